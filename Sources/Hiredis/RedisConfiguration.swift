@@ -74,6 +74,13 @@ package struct RedisPreamble: Sendable {
     }
 
     package static let none = RedisPreamble(commands: [])
+
+    /// Tries again later where the server is a replica: after a failover, an address leads to the old master for a while. A server that
+    /// does not tell its role is accepted.
+    package static let masterOnly = RedisPreamble(commands: [RedisCommand("ROLE")]) { replies in
+        guard replies.first?.array?.first?.string == "slave" else { return nil }
+        return RedisError(.connectFailed, "The server is a replica; its address must lead to the master.")
+    }
 }
 
 /// How a connection is doing.

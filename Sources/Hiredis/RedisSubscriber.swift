@@ -178,6 +178,12 @@ package final class RedisSubscriber {
         }
     }
 
+    /// Gives the connection up, if there is one; the subscriptions are made again on the next.
+    package func replaceConnection(because reason: RedisError) {
+        reactor.checkIsolated()
+        connector.replace(because: reason)
+    }
+
     /// Closes; each subscription hears `interrupted` with `closed`.
     package func closeNow() {
         reactor.checkIsolated()

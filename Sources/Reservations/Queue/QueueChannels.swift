@@ -64,10 +64,13 @@ actor QueueChannels {
         guard !isClosed else { return nil }
         if subscriber == nil {
             // The URL was checked when the client was made.
-            subscriber = try? RedisSubscriber(url: url, configuration: configuration, reactor: reactor)
+            subscriber = try? RedisSubscriber(
+                url: url, configuration: configuration, reactor: reactor, preamble: .masterOnly)
         }
         return subscriber
     }
+
+    func replaceConnection(because reason: RedisError) { subscriber?.replaceConnection(because: reason) }
 
     func close() {
         isClosed = true

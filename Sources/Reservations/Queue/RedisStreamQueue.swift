@@ -59,7 +59,8 @@ public final class RedisStreamQueue: ReservationQueue {
         }
         do throws(RedisError) {
             self.url = try RedisURL(url)
-            client = try RedisClient(url: self.url, configuration: Self.connection(configuration), reactor: reactor)
+            client = try RedisClient(
+                url: self.url, configuration: Self.connection(configuration), preamble: .masterOnly, reactor: reactor)
         } catch {
             reactor.stop()
             throw QueueError(.misconfigured, error.message)
@@ -124,7 +125,7 @@ public final class RedisStreamQueue: ReservationQueue {
             throw QueueError(error, reading: key(partition))
         }
         if reply.isNull { return (nil, []) }
-        if let error = reply.serverError { throw QueueError(error) }
+        if let error = reply.serverError { throw await refused(error) }
         guard let streams = reply.array, streams.count == 1, let stream = streams[0].array, stream.count == 2,
             let entries = stream[1].array
         else { throw .nonsense }
@@ -149,7 +150,8 @@ public final class RedisStreamQueue: ReservationQueue {
         try readers.withLock { (readers) throws(RedisError) in
             guard let all = readers else { throw RedisError(.closed, "The queue was closed.") }
             if let known = all[partition] { return known }
-            let made = try RedisClient(url: url, configuration: Self.connection(configuration), reactor: reactor)
+            let made = try RedisClient(
+                url: url, configuration: Self.connection(configuration), preamble: .masterOnly, reactor: reactor)
             readers?[partition] = made
             return made
         }
@@ -166,7 +168,7 @@ public final class RedisStreamQueue: ReservationQueue {
         }
         if let error = reply.serverError {
             if error.message.contains("no such key") { return nil }
-            throw QueueError(error)
+            throw await refused(error)
         }
         guard let fields = reply.array, let name = fields.firstIndex(where: { $0.string == "last-generated-id" }),
             fields.indices.contains(name + 1), let position = fields[name + 1].string.flatMap(QueuePosition.init)
@@ -325,20 +327,22 @@ public final class RedisStreamQueue: ReservationQueue {
         for result in await client.pipeline(commands, timeout: configuration.timeout) {
             switch result {
             case .failure(let error): throw QueueError(error)
-            case .success(.error(let error)):
-                if error.isOfReplica { await leaveReplica(error) }
-                throw QueueError(error)
+            case .success(.error(let error)): throw await refused(error)
             case .success(let reply): replies.append(reply)
             }
         }
         return replies
     }
 
-    /// After a failover, the same address may lead to the new master. Reading goes on without an error, and finds nothing any more.
-    private func leaveReplica(_ error: RedisServerError) async {
+    /// Leaves a server that says it is a replica. After a failover, the same address may lead to the new master; on the old one, reading
+    /// and listening go on without an error, and find nothing any more.
+    private func refused(_ error: RedisServerError) async -> QueueError {
+        guard error.isOfReplica else { return QueueError(error) }
         let reason = RedisError(.connectionLost, "The queue's server is a replica: \(error.message)")
         let readers = readers.withLock { Array(($0 ?? [:]).values) }
         for client in readers + [client] { await client.replaceConnection(because: reason) }
+        await channels.replaceConnection(because: reason)
+        return QueueError(error)
     }
 
     /// See ``ReservationQueue/close()``.

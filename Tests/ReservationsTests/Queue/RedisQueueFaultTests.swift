@@ -90,7 +90,7 @@ struct RedisQueueFaultTests {
             """
             lines on >s3cret ~{rsv:q:*} ~{rsv:q:*}:* resetchannels &{rsv:q:*}:served -@all +xadd +xread +xtrim +xinfo|stream \
             +zadd +zrem +zmscore +zremrangebyscore +pexpire +time +publish +subscribe +unsubscribe +ping +auth +select \
-            +client|setname
+            +role +client|setname
             """
         ]
         return options

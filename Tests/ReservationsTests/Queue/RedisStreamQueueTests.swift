@@ -5,11 +5,11 @@ import Testing
 
 @Suite("A queue on Redis Streams", .timeLimit(.minutes(5)))
 struct RedisStreamQueueTests {
-    private static func names(_ numbers: Range<Int>) -> [RequestName] {
+    static func names(_ numbers: Range<Int>) -> [RequestName] {
         numbers.map { RequestName(caller: "buyer-\($0)", key: "k") }
     }
 
-    private static func with(
+    static func with(
         _ options: RedisTestServer.Options = .init(), timeout: Duration = .seconds(2),
         _ body: (RedisStreamQueue, RedisTestServer) async throws -> Void
     ) async throws {
@@ -25,27 +25,6 @@ struct RedisStreamQueueTests {
             }
             await queue.close()
             try result.get()
-        }
-    }
-
-    @Test("After a failover, the queue leaves the old master, which would keep it connected")
-    func demoted() async throws {
-        try await Self.with { queue, server in
-            let connections = { () throws -> Set<Substring> in
-                let list = try server.command("CLIENT", "LIST").split(separator: "\n")
-                return Set(
-                    list.filter { $0.contains("name=reservation-queue") }.compactMap { $0.split(separator: " ").first })
-            }
-            try await queue.append(Self.names(0..<1), to: 0)
-            _ = try await queue.read(0, after: .start, limit: 1, wait: .seconds(1))
-            let old = try connections()
-            #expect(old.count == 2)
-            // Of a master that is not there: all that counts is that this one is none any more.
-            _ = try server.command("REPLICAOF", "127.0.0.1", "1")
-            await #expect(throws: QueueError.self) { try await queue.append(Self.names(1..<2), to: 0) }
-            try await waitUntil("the old connections are gone") { try old.isDisjoint(with: connections()) }
-            _ = try server.command("REPLICAOF", "NO", "ONE")
-            try await queue.append(Self.names(1..<2), to: 0)
         }
     }
 
@@ -415,7 +394,7 @@ struct RedisStreamQueueTests {
 
 extension RedisStreamQueue {
     /// As the first of their names.
-    fileprivate func append(_ names: [RequestName], to partition: Int) async throws(QueueError) {
+    func append(_ names: [RequestName], to partition: Int) async throws(QueueError) {
         try await append(names.map { WaitingRequest(name: $0, number: 1) }, to: partition)
     }
 }

@@ -226,8 +226,10 @@ extension ReservationService {
 
 extension ReservationError {
     /// The buyer has also asked in another process, or may have, and the answer is for that one. Nobody knows whether it still waits.
-    fileprivate static let waitsElsewhere = ReservationError(
-        .outcomeUnknown,
-        "The request keeps its place in the line, because it was sent more than once; withdraw it to give the place up.",
-        retryAfter: RetryAdvice.busy(attempts: 1))
+    fileprivate static var waitsElsewhere: ReservationError {
+        ReservationError(
+            .outcomeUnknown,
+            "The request keeps its place in the line, because it was sent more than once; withdraw it to give the place up.",
+            retryAfter: RetryAdvice.busy(attempts: 1))
+    }
 }

@@ -78,7 +78,7 @@ struct MachineryTests {
     @Test("A schedule leaves nothing behind")
     func remains() async throws {
         let reactor = try Reactor(name: "simulation")
-        let areGone = await SimulationCampaign.perform(on: reactor) {
+        let leaking = await SimulationCampaign.perform(on: reactor) {
             func run(_ seed: UInt64) -> [WeakReference] {
                 let simulation = Simulation(
                     seed: seed, options: SimulationOptions(), reactor: reactor, isTraced: false)
@@ -86,10 +86,10 @@ struct MachineryTests {
                 simulation.run()
                 return ([simulation] + parts).map { WeakReference($0) }
             }
-            return (1...20).map { run(UInt64($0)).allSatisfy { $0.object == nil } }
+            return (1...100).filter { seed in run(seed).contains { $0.object != nil } }
         }
         await reactor.stopAndWait()
-        #expect(areGone == Array(repeating: true, count: 20))
+        #expect(leaking.isEmpty)
     }
 
     private struct WeakReference {

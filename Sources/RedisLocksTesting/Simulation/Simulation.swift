@@ -114,6 +114,8 @@ package final class Simulation: @unchecked Sendable {
         checkEnd()
         for client in clients { client.dismantle() }
         clients = []
+        // Names that are still registered refer to their clients.
+        for server in servers { server.reads = [] }
         queue.removeAll()
         messages = []
     }

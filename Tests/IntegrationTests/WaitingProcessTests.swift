@@ -107,6 +107,28 @@ struct WaitingProcessTests {
         }
     }
 
+    @Test("A client that has waited before, and loses the race after a notification, has asked once as well")
+    func warmLoser() async throws {
+        try await withLocks(configuration: .patient) { server, locks in
+            for name in ["other", "x"] { try server.command("SET", name, "foreign", "PX", "600000") }
+            async let other = locks.acquire("other", wait: .upTo(.seconds(600)))
+            try await server.waitUntilRegistered()
+            async let waiting = locks.acquire("x", wait: .upTo(.seconds(600)))
+            try await server.waitUntilRegistered(2)
+            // By plain commands the first time, by the script when it knows of rivals. A script that is refused sets nothing.
+            let acquires = { try server.evaluations + server.commands()["set", default: 0] }
+            for change in 1...3 {
+                let asked = try acquires()
+                // As if another had been faster: it is told of a change, and the name is held.
+                try server.command("PEXPIRE", "x", "\(600_000 + change * 1_000)")
+                try await server.waitUntilRegistered(2)
+                #expect(try acquires() == asked + 1, "after change \(change)")
+            }
+            try server.command("DEL", "x", "other")
+            for lease in try await [waiting, other] { try await lease.release() }
+        }
+    }
+
     @Test("A process whose tasks always want the lock still lets another one have its turn", arguments: [2, 5])
     func turns(_ count: Int) async throws {
         try await withLocks(configuration: .patient) { server, busy in

@@ -185,6 +185,16 @@ struct AcquireMachineTests {
         }
     }
 
+    @Test("Who reads the name after a refusal needs no script to learn that, unless the wait is over by then")
+    func vagueBeforeLook() {
+        for (answered, action) in [(Int64(1), AcquireMachine.Action.refused(.contended(hint: nil))), (5, .askAgain)] {
+            var machine = machine(1)
+            machine.looksUntil = at(5)
+            expect(
+                machine.acquireAnswered(by: 0, with: .reply(.undecided(mayHold: false)), at: at(answered)), is: action)
+        }
+    }
+
     @Test("Plain commands that took the names and got no token are followed by the script, and that is no round")
     func vagueToken() {
         var machine = machine(3)

@@ -57,6 +57,8 @@ package struct AcquireMachine: ~Copyable {
     /// Nodes were asked by plain commands, which do not tell all.
     private var isVague = false
     private var isDecided = false
+    /// Until then a refusal is followed by a look at the name, which tells for how long it is held.
+    package var looksUntil: Instant?
 
     /// - Parameter isLast: whether a refusal ends the wait. Then even a hopeless attempt waits for late answers: if one
     ///   of them is a grant, the vote was split between several waiters, and it is worth another try.
@@ -172,7 +174,7 @@ package struct AcquireMachine: ~Copyable {
             let reason = reasonForTooFewVotes()
             if case .contended = reason {
                 // Whoever has to wait needs to know for how long.
-                if isVague { return .askAgain }
+                if isVague, looksUntil.map({ now >= $0 }) ?? true { return .askAgain }
                 if isLast, pending > 0, won + passed == 0 { return .wait }
             }
             return refuse(reason)

@@ -23,7 +23,7 @@ extension LockEngine {
     }
 
     /// Whether enough nodes announce changes, so that a waiter hears when it may get the names.
-    private var isTold: Bool { nodes.count(where: \.isWatching) >= nodes.count / 2 + 1 }
+    var isTold: Bool { nodes.count(where: \.isWatching) >= nodes.count / 2 + 1 }
 
     /// The attempt was refused, and there is time left.
     func pause(_ waiter: Waiter, after attempt: Attempt, _ refusal: AcquireMachine.Refusal) {

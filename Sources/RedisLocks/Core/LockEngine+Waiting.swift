@@ -154,8 +154,10 @@ extension LockEngine {
         request.block = block(for: waiter)
         let isProbablyFree = isProbablyFree(for: waiter)
         request.isProbablyFree = isProbablyFree
-        let machine = AcquireMachine(
+        var machine = AcquireMachine(
             nodes: nodes.count, terms: terms, start: start, isLast: start >= waiter.budgetEnd)
+        // After a notification: all but one of those who were told lose, and shall not ask twice for that.
+        if isProbablyFree, waiter.attempts > 1, isTold { machine.looksUntil = waiter.budgetEnd }
         let attempt = Attempt(request: request, machine: machine, now: start, nodes: nodes.count, of: waiter, in: self)
         attempt.outlook = outlook(for: waiter, isProbablyFree: isProbablyFree)
         setAttempt(attempt, of: waiter)

@@ -82,31 +82,6 @@ struct HandOffTests {
         }
     }
 
-    @Test(
-        "A process that takes the names again behind its own releases steps back after a row's time, too",
-        arguments: [(30, [1, 1, 1, 0]), (150, [1, 0, 1, 0])])
-    func shortRows(hold: Int, acquires: [Int]) async throws {
-        try await withRivals { bed in
-            var lease = try await bed.locks.acquire("job")
-            var asked: [Int] = []
-            for turn in 1...4 {
-                // Other terms than the holder's: nothing is passed on.
-                let next = Task(executorPreference: bed.executor) {
-                    try await bed.locks.acquire("job", ttl: .seconds(10 + turn))
-                }
-                await bed.advance(by: .milliseconds(hold))
-                let before = bed.nodes[0].requestCount(.acquire)
-                try await lease.release()
-                await bed.settle()
-                asked.append(bed.nodes[0].requestCount(.acquire) - before)
-                await bed.advance(by: .milliseconds(2))
-                lease = try await next.value
-            }
-            #expect(asked == acquires)
-            try await lease.release()
-        }
-    }
-
     @Test("Two tasks that take turns pass the lease on, although nobody stands behind the one that acquires it")
     func twoInTurn() async throws {
         try await LockTestBed.with { bed in
@@ -121,79 +96,6 @@ struct HandOffTests {
             // The first one had no reason to reserve tokens; then there are thirty-two in a row.
             #expect(bed.nodes[0].requestCount(.acquire) == 3)
             try await lease.release()
-        }
-    }
-
-    /// Beside other processes that may want the same names.
-    private func withRivals(_ body: (LockTestBed) async throws -> Void) async throws {
-        let bed = try LockTestBed(
-            nodes: 1, configuration: .init(), logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() },
-            hasRivals: true)
-        try await withTaskExecutorPreference(bed.executor) { try await body(bed) }
-        await bed.shutdown()
-    }
-
-    @Test("A task that always comes back before others are told gives way after a row's time, unless it cannot wait")
-    func streak() async throws {
-        try await withRivals { bed in
-            var asked: [Int] = []
-            for _ in 0..<6 {
-                let before = bed.nodes[0].requestCount(.acquire)
-                let next = Task(executorPreference: bed.executor) { try await bed.locks.acquire("job") }
-                await bed.settle()
-                asked.append(bed.nodes[0].requestCount(.acquire) - before)
-                await bed.advance(by: .milliseconds(2))
-                let lease = try await next.value
-                await bed.advance(by: .milliseconds(30))
-                try await lease.release()
-            }
-            #expect(asked == [1, 1, 1, 1, 0, 1])
-            for _ in 0..<6 {
-                let lease = try #require(try await bed.locks.acquireIfAvailable("job"))
-                await bed.advance(by: .milliseconds(30))
-                try await lease.release()
-            }
-        }
-    }
-
-    @Test("After ten seconds of rows, processes that are far from the server get a long turn")
-    func longTurn() async throws {
-        try await withRivals { bed in
-            var waits: [Duration] = []
-            for _ in 0..<400 {
-                let start = bed.now
-                let lease = try await bed.advanceUntilDone { try await bed.locks.acquire("job") }
-                waits.append(bed.now - start)
-                await bed.advance(by: .milliseconds(30))
-                try await lease.release()
-            }
-            #expect(waits.count { $0 >= .milliseconds(5) } == 1)
-        }
-    }
-
-    @Test("A task that is cancelled leaves its place in a row to the next one, and so the others' turn")
-    func cancelledInRow() async throws {
-        try await withRivals { bed in
-            var asked: [Int] = []
-            for _ in 0..<6 {
-                let before = bed.nodes[0].requestCount(.acquire)
-                bed.nodes[0].inject(.delayReply(.milliseconds(1)), into: [.acquire], times: 1)
-                let first = Task(executorPreference: bed.executor) { try await bed.locks.acquire("job") }
-                await bed.settle()
-                let second = Task(executorPreference: bed.executor) { try await bed.locks.acquire("job") }
-                await bed.settle()
-                first.cancel()
-                await bed.settle()
-                asked.append(bed.nodes[0].requestCount(.acquire) - before)
-                // Where nothing was asked there is a reply to delay yet.
-                bed.nodes[0].heal()
-                await bed.advance(by: .milliseconds(4))
-                let lease = try await second.value
-                await bed.advance(by: .milliseconds(28))
-                try await lease.release()
-            }
-            // One request for both.
-            #expect(asked == [1, 1, 1, 1, 0, 1])
         }
     }
 

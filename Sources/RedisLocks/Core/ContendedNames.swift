@@ -11,6 +11,8 @@ struct ContendedNames {
         var usual = 0.0
         /// How often in a row nobody had it when we asked.
         var unopposed = 0
+        /// How often it was left to others since one of them had it.
+        var offered = 0
     }
 
     private var recent: [LockName: Turns] = [:]
@@ -19,6 +21,8 @@ struct ContendedNames {
     /// After so many, we assume that no other process wants it. Not after the first: a task that comes back at once
     /// beats waiters that a loaded machine has yet to wake.
     private static let mostUnopposed = 8
+    /// A turn that nobody takes is lost. Once, a waiter may have been slow to wake.
+    private static let mostOffered = 2
     /// One rival has a name once between two turns of ours, and now and then twice.
     private static let oneRival = 1.5
 
@@ -27,7 +31,7 @@ struct ContendedNames {
         for name in names {
             var turns = self[name] ?? Turns()
             turns.ofOthers += 1
-            turns.unopposed = 0
+            (turns.unopposed, turns.offered) = (0, 0)
             set(turns, for: name)
         }
     }
@@ -57,6 +61,19 @@ struct ContendedNames {
     /// Whether more than one other process wants one of the names, so that one of them probably gets it first.
     func hasRivals(for names: [LockName]) -> Bool {
         names.contains { name in self[name].map { max($0.usual, Double($0.ofOthers)) > Self.oneRival } ?? false }
+    }
+
+    /// Whether to leave the names to another process, which probably waits for them: it has had one of them lately. Counts as doing so.
+    mutating func givesWay(_ names: [LockName]) -> Bool {
+        guard !recent.isEmpty || !older.isEmpty else { return false }
+        var isWanted = false
+        for name in names {
+            guard var turns = self[name], turns.offered < Self.mostOffered else { continue }
+            turns.offered += 1
+            set(turns, for: name)
+            isWanted = true
+        }
+        return isWanted
     }
 
     func contains(anyOf names: [LockName]) -> Bool {

@@ -164,8 +164,15 @@ extension LockEngine {
     ///
     /// Nobody tells us whether others wait. So if the names were refused to us lately, it pauses each time; otherwise
     /// only now and then, since a pause that nobody uses is lost.
-    func endsCohort(_ lease: LeaseRecord, at now: Instant) -> Bool {
-        guard mayPause, isRowOver(lease, at: now) else { return false }
+    ///
+    /// - Parameter isFollowed: whether a task of this process waits for the names.
+    func endsCohort(_ lease: LeaseRecord, isFollowed: Bool, at now: Instant) -> Bool {
+        guard mayPause else { return false }
+        // A task that comes back needs the round trips that another process needs: nothing is saved by letting it go first.
+        if !isFollowed, now - lease.row.began >= Self.shortestTurn, contended.givesWay(lease.terms.names) {
+            return true
+        }
+        guard isRowOver(lease, at: now) else { return false }
         if contended.contains(anyOf: lease.terms.names) { return true }
         return lastStepBack.map { now - $0 >= Self.stepBackInterval } ?? true
     }
@@ -253,6 +260,8 @@ extension LockEngine {
         return now + roundTrips + .microseconds(Int64.random(in: Self.stepBackRange, using: &generator))
     }
 
+    /// Longer than it takes to wake another process, so that changes do not take most of the time.
+    private static var shortestTurn: Duration { .milliseconds(1) }
     private static var longestRoundTrips: Duration { .milliseconds(100) }
     private static var longPauseInterval: Duration { .seconds(10) }
     /// Milliseconds.

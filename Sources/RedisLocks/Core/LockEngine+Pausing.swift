@@ -135,8 +135,8 @@ extension LockEngine {
         report(.toldInVain(names: waiter.terms.nameStrings))
     }
 
-    /// The longest delay in favour of other processes: about what they need to hear of a release, and to ask.
-    private static var courtesy: Duration { .microseconds(500) }
+    /// The longest delay in favour of other processes: about twice what they need to hear of a release, and to ask.
+    private static var courtesy: Duration { .milliseconds(1) }
 
     /// Microseconds within which those who were told at the same time start.
     private static var spread: Int64 { 256 }

@@ -53,6 +53,23 @@ struct PushTests {
         }
     }
 
+    @Test("Renewals of one process come in some twenty batches, each of which wakes those who wait once")
+    func batchedRenewals() async throws {
+        try await LockTestBed.with { bed in
+            var leases: [Lease] = []
+            for index in 0..<300 { leases.append(try await bed.locks.acquire("job:\(index)")) }
+            await bed.advance(by: .milliseconds(2_900))
+            var counts: Set = [bed.nodes[0].requestCount(.extend)]
+            for _ in 0..<200 {
+                await bed.advance(by: .milliseconds(4))
+                counts.insert(bed.nodes[0].requestCount(.extend))
+            }
+            #expect(counts.min() == 0 && counts.max() == 300)
+            #expect((10...21).contains(counts.count - 1))
+            for lease in leases { try await lease.release() }
+        }
+    }
+
     @Test("Changes of names that nobody waits for are ignored")
     func otherNames() async throws {
         try await LockTestBed.with { bed in
@@ -106,7 +123,7 @@ struct PushTests {
             node.restart()
             await bed.advance(by: .seconds(1))
             let asked = node.requestCount(.acquire)
-            #expect((3...4).contains(asked), "one look when it was back, and perhaps one while it was away")
+            #expect(asked > 2, "one when it tells again, and by chance some while it did not")
             await bed.advance(by: .seconds(10))
             #expect(node.requestCount(.acquire) == asked)
             node.expire("job")

@@ -171,8 +171,8 @@ static inline void *redis_locks_create_bool(const redisReadTask *task, int value
 }
 #endif
 
-// Puts the guard into the context's reader. Must come before the first read: a task copies privdata when it starts.
-static inline void redis_locks_install_guard(redisContext *context, redis_locks_guard *guard) {
+// Puts the guard into a reader. Must come before the first read: a task copies privdata when it starts.
+static inline void redis_locks_install_guard(redisReader *reader, redis_locks_guard *guard) {
     static redisReplyObjectFunctions functions = {
         .createString = redis_locks_create_string,
         .createArray = redis_locks_create_array,
@@ -184,8 +184,8 @@ static inline void redis_locks_install_guard(redisContext *context, redis_locks_
         .createNil = redis_locks_create_nil,
         .freeObject = redis_locks_free_tree,
     };
-    context->reader->fn = &functions;
-    context->reader->privdata = guard;
+    reader->fn = &functions;
+    reader->privdata = guard;
 }
 
 // Bytes that were read from the socket and are not yet part of a reply.

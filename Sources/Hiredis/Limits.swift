@@ -22,7 +22,7 @@ package struct RedisLimits: Sendable, Equatable {
     var unparsedBytes: Int { max(bulkBytes, lineBytes) + 64 }
 
     /// - Returns: a guard for one connection. The caller frees it, after the context that refers to it.
-    func makeGuard() -> UnsafeMutablePointer<redis_locks_guard> {
+    package func makeGuard() -> UnsafeMutablePointer<redis_locks_guard> {
         let pointer = UnsafeMutablePointer<redis_locks_guard>.allocate(capacity: 1)
         pointer.initialize(to: redis_locks_guard())
         pointer.pointee.max_depth = max(depth, 1)

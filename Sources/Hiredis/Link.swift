@@ -88,7 +88,7 @@ final class Link: ReadinessHandler {
             throw RedisError(.connectFailed, "Could not connect to \(location): \(reason).")
         }
         redis_locks_tune_socket(created.pointee.fd, CInt(clamping: keepalive.components.seconds))
-        redis_locks_install_guard(created, guardian)
+        redis_locks_install_guard(created.pointee.reader, guardian)
         context = created
         let watch = reactor.watch(created.pointee.fd, handler: self)
         self.watch = watch

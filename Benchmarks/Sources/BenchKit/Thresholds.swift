@@ -34,8 +34,8 @@ package struct Thresholds: Sendable, Equatable, Codable {
     static func allowance(of counter: String, limit: Double) -> Double {
         switch counter {
         case "allocations": max(limit * 0.05, 0.5)
-        // A task whose functions' frames outgrow its first kilobyte takes another one.
-        case "bytes": limit * 0.25
+        // The limit is a promise.
+        case "bytes": 0
         case "writes", "reads": limit * 0.25 + 0.5
         // A pair that wakes the client's thread on its way out does it twice.
         case "wakes": limit + 1

@@ -13,7 +13,7 @@ public struct Part: Sendable {
 
     /// All there are.
     public static let all: [Part] = [
-        encoding, decoding, quorum, fiveNodes, leases, extending, timers, cancelledTimers, line, handOff,
+        plainEncoding, encoding, decoding, quorum, fiveNodes, leases, extending, timers, cancelledTimers, line, handOff,
     ]
 
     /// Keeps the optimizer from leaving out what nobody looks at.
@@ -36,7 +36,20 @@ extension Part {
         }
     }
 
-    /// The arguments of an acquire, put together as one command.
+    /// What takes a name that is probably free.
+    static let plainEncoding = Part(name: "encode plain acquire") {
+        var generator = SystemRandomNumberGenerator()
+        let request = AcquireRequest(Self.terms, owner: OwnerID(using: &generator))
+        var encoder = RESPEncoder()
+        return { count in
+            for _ in 0..<count {
+                encoder.encodeSet(request)
+                use(encoder.bytes.count)
+            }
+        }
+    }
+
+    /// The arguments of the script that acquires, put together as one command.
     static let encoding = Part(name: "encode acquire") {
         let script = RedisScript(source: LockScripts.acquire)
         let name = Array("seat:A12".utf8)
@@ -61,10 +74,12 @@ extension Part {
         }
     }
 
-    /// What a grant answers, from its bytes to a value.
+    /// What a grant answers, from its bytes to a value, within the limits that a connection has.
     static let decoding = Part(name: "decode a grant") {
         let bytes = Array("*4\r\n:1\r\n$16\r\n1795551474000001\r\n:10000\r\n:1795551474000001\r\n".utf8)
+        // Both last as long as the process.
         let reader = redisReaderCreate()
+        redis_locks_install_guard(reader, RedisLimits().makeGuard())
         return { count in
             for _ in 0..<count {
                 var reply: UnsafeMutableRawPointer?
@@ -75,7 +90,7 @@ extension Part {
                     preconditionFailure("hiredis does not understand what is written here.")
                 }
                 use(RedisValue(reply.assumingMemoryBound(to: redisReply.self).pointee))
-                freeReplyObject(reply)
+                redis_locks_free_tree(reply)
             }
         }
     }

@@ -148,7 +148,7 @@ final class PlainProposal {
 }
 
 extension RESPEncoder {
-    fileprivate mutating func encodeSet(_ request: AcquireRequest) {
+    package mutating func encodeSet(_ request: AcquireRequest) {
         encode("SET", arguments: 5) { encoder in
             encoder.append(request.names)
             encoder.append(request.owner)

@@ -65,16 +65,10 @@ import Testing
         try await withTemporaryDirectory { folder in
             let file = "\(folder)/results"
             try "earlier;".write(toFile: file, atomically: true, encoding: .utf8)
-            let (own, descriptor) = (dup(STDERR_FILENO), open(file, O_WRONLY | O_APPEND))
-            defer { close(own) }
-            dup2(descriptor, STDERR_FILENO)
-            close(descriptor)
-            let result = Result { try OutputFile(path: "/dev/stderr").write("new") }
-            dup2(own, STDERR_FILENO)
-            try result.get()
-            // Other tests may have written there meanwhile.
-            let text = try String(contentsOfFile: file, encoding: .utf8)
-            #expect(text.hasPrefix("earlier;") && text.contains("new"))
+            let descriptor = open(file, O_WRONLY | O_APPEND | O_CLOEXEC)
+            defer { close(descriptor) }
+            try OutputFile(path: "/dev/fd/\(descriptor)", streams: [descriptor]).write("new")
+            #expect(try String(contentsOfFile: file, encoding: .utf8) == "earlier;new")
         }
     }
 

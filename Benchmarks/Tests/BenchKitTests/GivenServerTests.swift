@@ -83,6 +83,8 @@ import Testing
                 try somebody.query(["XADD", "log", "MAXLEN", "1", "*", "a", "b"])
             }
         }
+        // If something throws: the end of the scope waits for the traffic.
+        defer { isOver.store(true, ordering: .relaxed) }
         let given = try Servers.given(own.endpoints.map(\.url))
         var context = Context(options: .quick, servers: given, progress: Progress(workloads: 1))
         context.company = try await given.company()

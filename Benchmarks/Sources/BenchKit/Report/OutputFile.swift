@@ -6,6 +6,8 @@ import Foundation
 /// into: a device, a pipe, or a link to a file that stands elsewhere.
 struct OutputFile {
     let path: String
+    /// What this process writes to besides.
+    var streams = [STDOUT_FILENO, STDERR_FILENO]
 
     /// Why it cannot be written, without touching it: `nil` when it can.
     var obstacle: String? {
@@ -39,7 +41,7 @@ struct OutputFile {
     private var ownDescriptor: CInt? {
         var file = stat()
         guard stat(path, &file) == 0 else { return nil }
-        return [STDOUT_FILENO, STDERR_FILENO].first { descriptor in
+        return streams.first { descriptor in
             var own = stat()
             return fstat(descriptor, &own) == 0 && own.st_dev == file.st_dev && own.st_ino == file.st_ino
         }

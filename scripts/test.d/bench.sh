@@ -44,6 +44,7 @@ for row in rows:
     # In so short a time there may be too few pairs for the last percentiles.
     percentiles = [row[name] for name in ("p50_us", "p99_us", "p999_us") if row[name] is not None]
     assert row["ops_per_s"] > 0 and 0 < percentiles[0] and percentiles == sorted(percentiles), row
+    assert row["server_cpu_us_per_op"] > 0, row
     assert row["quick"] is True and "target" not in row, row
 assert next(row for row in rows if row["impl"] == "raw")["ratio_to_raw"] == 1
 # The plain loop waits for its releases, and so is no measure for those that do not.
@@ -64,17 +65,22 @@ assert {row["ratio_to_raw"] for row in rows} == {None}, rows
 for nodes in (1, 5):
     assert find("hand-off", "library", nodes)["owner_changes_per_s"] > 0
     assert find("hand-off", "library, no hand-off", nodes)["commands_per_op"] > find("hand-off", "library", nodes)["commands_per_op"]
+    assert find("hand-off", "library, withLock", nodes)["owner_changes_per_s"] > 0
     owners = find("owners", "library", nodes)
     # In so short a time one process may have had it all.
     assert owners["owner_changes_per_s"] >= owners["process_changes_per_s"] >= 0, owners
     assert owners["owner_changes_to_raw"] > 0 and 0 <= owners["least_share"] <= 1, owners
     assert find("owners", "raw", nodes)["ops_per_s"] > 0
-assert 0 < find("hold", "library")["share_of_ideal"] <= 1
+# Four commands for each of five nodes; a node that is slow gets a script for three of them.
+assert find("hand-off", "library, no hand-off", 5)["commands_per_op"] > 15.5
+hold = find("hold", "library")
+assert 0 <= hold["share_of_ideal_min"] <= hold["share_of_ideal"] <= hold["holds_to_ideal"] <= 1 and hold["holds_to_ideal"] > 0, hold
 for impl in ("library", "raw waiter", "raw waiter, told to a task"):
     assert find("wake", impl)["p50_us"] > 0
 assert find("wake", "library")["p50_ratio"] > 0 and find("wake", "library")["p50_ratio_to_task"] > 0
 crowd = find("crowd", "library")
 assert crowd["commands"] == 0 and crowd["cancel_ms"] > 0, crowd
+assert find("crowd", "library, holders renew")["cancel_ms"] > 0
 PYTHON
 }
 

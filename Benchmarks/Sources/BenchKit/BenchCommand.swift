@@ -142,7 +142,7 @@ public struct BenchCommand: AsyncParsableCommand {
         print("Redis \(report.serverVersion); \(report.machine)")
         if report.isQuick { print(Report.quickWarning) }
         if !rows.isEmpty { print(table.text) }
-        for row in rows where !row.extra.isEmpty { print("\(row.workload), \(row.impl): \(Figure.text(row.extra))") }
+        for row in rows where !row.extra.isEmpty { print("\(row.workload), \(row.impl): \(Figure.text(of: row))") }
         let problems = report.problems + write(report)
         for problem in problems { FileHandle.standardError.write(Data((problem + "\n").utf8)) }
         if !problems.isEmpty { throw ExitCode.failure }

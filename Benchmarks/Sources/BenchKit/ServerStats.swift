@@ -8,6 +8,8 @@ struct ServerStats: Sendable, Equatable {
     var commands: [String: Command] = [:]
     var reads = 0
     var memory = 0
+    /// Of its process, user and system.
+    var processorSeconds = 0.0
     /// Names that somebody is to be told of.
     var trackedKeys = 0
 
@@ -23,6 +25,7 @@ struct ServerStats: Sendable, Equatable {
             let key = line[..<colon]
             let value = line[line.index(after: colon)...]
             if key == "total_reads_processed" { reads = Int(value) ?? 0 }
+            if key == "used_cpu_sys" || key == "used_cpu_user" { processorSeconds += Double(value) ?? 0 }
             if key == "used_memory" { memory = Int(value) ?? 0 }
             if key == "tracking_total_keys" { trackedKeys = Int(value) ?? 0 }
             if key.hasPrefix("cmdstat_") { commands[String(key.dropFirst(8))] = Self.command(value) }
@@ -46,11 +49,14 @@ struct ServerDelta: Sendable, Equatable {
     var microseconds: [String: Int] = [:]
     /// Of all clients together; `nil` where others than the harness are among them.
     var reads: Int? = 0
+    /// Like ``reads``.
+    var processorSeconds: Double? = 0
 
     init() {}
 
     init(from before: [ServerStats], to after: [ServerStats]) {
         reads = zip(before, after).reduce(0) { $0 + $1.1.reads - $1.0.reads }
+        processorSeconds = zip(before, after).reduce(0) { $0 + $1.1.processorSeconds - $1.0.processorSeconds }
         for (before, after) in zip(before, after) {
             for (name, command) in after.commands {
                 let earlier = before.commands[name] ?? .init()
@@ -63,10 +69,14 @@ struct ServerDelta: Sendable, Equatable {
     func adding(_ other: ServerDelta) -> ServerDelta {
         var sum = self
         sum.reads = reads.flatMap { reads in other.reads.map { reads + $0 } }
+        sum.processorSeconds = processorSeconds.flatMap { seconds in other.processorSeconds.map { seconds + $0 } }
         sum.calls.merge(other.calls, uniquingKeysWith: +)
         sum.microseconds.merge(other.microseconds, uniquingKeysWith: +)
         return sum
     }
+
+    /// What the servers cannot tell apart by client.
+    mutating func forgetWhatOthersShare() { (reads, processorSeconds) = (nil, nil) }
 
     /// Whether there was something among it that the harness counts as its own when it runs.
     var hasCommandsOfLocks: Bool { sent(["evalsha", "eval", "set", "del", Self.registration]) > 0 }

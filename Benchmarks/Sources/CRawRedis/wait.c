@@ -109,6 +109,8 @@ int64_t raw_compete(const raw_rival *rival, uint64_t until_ns, raw_hold *holds, 
         if (raw_append(rival->commands->context, rival->release, &lock) != REDIS_OK) return -1;
         if (redisGetReply(rival->commands->context, &reply) != REDIS_OK || reply == NULL) return -1;
         freeReplyObject(reply);
+        // The others' turn, as with the library: to ask at once would mostly be to keep the name.
+        nanosleep(&(struct timespec){0, 1000000}, NULL);
     }
     return count;
 }

@@ -23,6 +23,32 @@ import Testing
         #expect(history.leastShare(processes: 3) == 0)
     }
 
+    @Test func `a task that keeps taking the name again is far from the ideal, however fast it is`() throws {
+        // Both have 500 holds of 2 ms in a second.
+        let histories = try [250, 1].map { (inARow: Int64) in
+            let holds = (0..<500).map { (turn: Int64) in
+                let began = UInt64(turn) * 2_000_000
+                return Self.hold(turn, turn / inARow % 2, began, began + 2_000_000)
+            }
+            return try HoldHistory(holds, workersPerProcess: 1)
+        }
+        let workload = try #require(ContestWorkload.all.first { $0.name == "hold" })
+        var row = ResultRow(workload: "hold", impl: "library", nodes: 1, workers: 8)
+        workload.add(histories[...], beside: [], to: &row)
+        #expect(row.extra["holds_to_ideal"] == 1)
+        #expect(row.spreads["share_of_ideal"] == Spread([0.002, 0.998]))
+        #expect(row.targets.map { $0.isMet(by: row) } == [false])
+        let line = try row.json()
+        #expect(line.contains("\"share_of_ideal_min\":0.002") && line.contains("\"share_of_ideal_max\":0.998"))
+    }
+
+    @Test func `renewals of the holders are not taken for acquires of those who wait`() {
+        var delta = ServerDelta()
+        delta.calls = ["evalsha": 200, "pexpire": 100, "client|caching": 100, "pttl": 200]
+        #expect(CrowdWorkload.commands(in: delta, seconds: 2) == ["renewals_per_s": 50, "acquires_per_renewal": 1])
+        #expect(CrowdWorkload.commands(in: ServerDelta(), seconds: 2) == ["commands": 0])
+    }
+
     @Test func `two holders at once, a token that comes twice and one that comes late end the run`() {
         let first = Self.hold(7, 0, 0, 10)
         for second in [Self.hold(8, 1, 9, 20), Self.hold(7, 1, 10, 20), Self.hold(6, 1, 10, 20)] {

@@ -73,6 +73,26 @@ import Testing
         #expect(delta.sent(["set"]) == 12)
     }
 
+    @Test func `a server's processor time is that of user and system, and not that of its children`() {
+        let before = ServerStats(info: "used_cpu_sys:1.5\r\nused_cpu_user:2.0\r\nused_cpu_sys_children:7.0\r\n")
+        let after = ServerStats(info: "used_cpu_sys:2.0\r\nused_cpu_user:2.25\r\nused_cpu_sys_children:9.0\r\n")
+        var delta = ServerDelta(from: [before, before], to: [after, after])
+        #expect(delta.adding(delta).processorSeconds == 3)
+        delta.forgetWhatOthersShare()
+        #expect(ServerDelta().adding(delta).processorSeconds == nil)
+    }
+
+    @Test func `the library is compared with whichever other one was the fastest in a round`() throws {
+        let rounds = { (pairs: [Int]) in pairs.map { Sample(operations: $0, seconds: 1) } }
+        let workload = try #require(LockWorkload.all.first { $0.name == "d" })
+        var row = ResultRow(workload: "d", impl: "library", nodes: 5, workers: 64)
+        workload.compare(&row, rounds([60, 60]), with: [])
+        #expect(row.targets.isEmpty)
+        workload.compare(&row, rounds([60, 60]), with: [rounds([20, 5]), rounds([10, 15])])
+        #expect(row.spreads["ratio_to_best_peer"] == Spread([3, 4]))
+        #expect(row.targets.map { $0.isMet(by: row) } == [false])
+    }
+
     @Test func `who registers a name sends two commands, though scripts use the second one, too`() {
         var delta = ServerDelta()
         delta.calls = ["evalsha": 100, "client|caching": 50, "pttl": 90]

@@ -58,6 +58,12 @@ final class ContenderProcess: Sendable {
         }
     }
 
+    /// Ends it without a moment to give anything back, and waits for that.
+    func kill() {
+        if process.isRunning { Foundation.kill(process.processIdentifier, SIGKILL) }
+        process.waitUntilExit()
+    }
+
     /// Lets it end, and waits for that.
     func end() {
         try? input.close()

@@ -9,7 +9,7 @@ enum ContenderRole: Sendable, Equatable {
         name: String, firstWorker: Int, workers: Int, holdMicroseconds: Int, isPrivate: Bool, urls: [String])
     /// The same without the library (``RawRival``), one worker; its commands come as for `waitRaw`.
     case contestRaw(name: String, worker: Int, holdMicroseconds: Int, url: String)
-    /// Waits for a name: `wait NAME`, answered by when it got it.
+    /// Waits for a name: `wait NAME`, answered by when it got it. Or takes one and keeps it, to be killed: `hold NAME`.
     case wait(url: String)
     /// The same without the library (``RawWaiter``); the commands come by `acquire` and `release`, a part in each line.
     case waitRaw(url: String)
@@ -116,8 +116,13 @@ public enum ContenderMain {
         try await RedisLocks.with(.node(url), configuration: .benchmark) { locks in
             try await locks.connect()
             say("ready")
+            var kept: [Lease] = []
             for await line in lines() {
                 let words = line.split(separator: " ")
+                if words.count == 2, words[0] == "hold" {
+                    kept.append(try await locks.acquire(String(words[1]), ttl: .seconds(2)))
+                    say("held")
+                }
                 guard words.count == 2, words[0] == "wait" else { continue }
                 let began = try await locks.withLock(
                     String(words[1]), ttl: Context.ttl, wait: .upTo(.seconds(60))

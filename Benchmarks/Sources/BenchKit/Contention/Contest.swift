@@ -11,6 +11,8 @@ struct Contest: Sendable {
     var workers: Int
     /// For how long each keeps the lock; zero: it is given back at once.
     var hold: Duration = .zero
+    /// Whether by `withLock`, instead of `acquire` and `release`.
+    var hasBody = false
 
     /// The holds of all of them, unordered.
     func run(seconds: Double) async throws -> [Hold] {
@@ -24,14 +26,26 @@ struct Contest: Sendable {
     private func work(_ worker: Int, until end: UInt64) async throws -> [Hold] {
         var holds: [Hold] = []
         while raw_now_ns() < end {
-            let lease = try await locks.acquire(name, ttl: Context.ttl, wait: .upTo(.seconds(60)))
-            var hold = Hold(token: lease.fencingToken, worker: Int64(worker), began: raw_now_ns(), ended: 0)
-            if self.hold > .zero { try await Task.sleep(for: self.hold, tolerance: .zero) }
-            hold.ended = raw_now_ns()
-            holds.append(hold)
-            try await lease.release()
+            if hasBody {
+                holds.append(
+                    try await locks.withLock(name, ttl: Context.ttl, wait: Self.wait) { try await keep($0, as: worker) }
+                )
+            } else {
+                let lease = try await locks.acquire(name, ttl: Context.ttl, wait: Self.wait)
+                holds.append(try await keep(lease, as: worker))
+                try await lease.release()
+            }
         }
         return holds
+    }
+
+    private static let wait = Wait.upTo(.seconds(60))
+
+    @inline(__always)  // A frame of the harness would be counted as the library's.
+    private func keep(_ lease: Lease, as worker: Int) async throws -> Hold {
+        let began = raw_now_ns()
+        if hold > .zero { try await Task.sleep(for: hold, tolerance: .zero) }
+        return Hold(token: lease.fencingToken, worker: Int64(worker), began: began, ended: raw_now_ns())
     }
 }
 

@@ -11,12 +11,13 @@ protocol ContestContender: Contender {
 /// Tasks of this process, by one client.
 final class LocalContest: ContestContender {
     let name: String
-    let verbs: Set<String> = contestVerbs
+    let verbs: Set<String>
     private let contest: Contest
     private let past = Mutex<[HoldHistory]>([])
 
-    init(_ name: String, _ contest: Contest) {
+    init(_ name: String, _ contest: Contest, verbs: Set<String>) {
         self.name = name
+        self.verbs = verbs
         self.contest = contest
     }
 
@@ -35,7 +36,7 @@ final class LocalContest: ContestContender {
 /// Tasks of several processes.
 final class ProcessContest: ContestContender {
     let name: String
-    let verbs: Set<String> = contestVerbs
+    let verbs: Set<String>
     private let workers: Int
     private let children: [ContenderProcess]
     /// Where they write what they had.
@@ -44,8 +45,12 @@ final class ProcessContest: ContestContender {
 
     /// - Parameters:
     ///   - workers: of each process.
-    init(_ name: String, lock: String, processes: Int, workers: Int, holdMicroseconds: Int, servers: Servers) throws {
+    init(
+        _ name: String, lock: String, processes: Int, workers: Int, holdMicroseconds: Int, servers: Servers,
+        verbs: Set<String>
+    ) throws {
         self.name = name
+        self.verbs = verbs
         self.workers = workers
         files = try OwnFolder("contest")
         children = try (0..<processes).map {
@@ -61,6 +66,7 @@ final class ProcessContest: ContestContender {
         _ name: String, lock: String, processes: Int, holdMicroseconds: Int, url: String, commands: LockCommands
     ) throws {
         self.name = name
+        verbs = ["evalsha", ServerDelta.registration]
         workers = 1
         files = try OwnFolder("contest")
         children = try (0..<processes).map {
@@ -97,8 +103,10 @@ final class ProcessContest: ContestContender {
     }
 }
 
-/// Both halves of a pair, and what a waiter's look costs.
-private let contestVerbs: Set<String> = ["evalsha", "set", "xadd", ServerDelta.registration]
+extension OpenedLibrary {
+    /// Both halves of a pair, and what a waiter's look costs.
+    var contestVerbs: Set<String> { verbs.union([ServerDelta.registration]) }
+}
 
 extension Sample {
     fileprivate init(_ history: HoldHistory, workers: Int, clientMicroseconds: Double) {

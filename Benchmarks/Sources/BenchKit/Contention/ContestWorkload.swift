@@ -42,26 +42,7 @@ struct ContestWorkload: Sendable {
         off.handOff = .off
         let urls = servers.endpoints.map(\.url)
         let alone = try RedisLocks(urls.count == 1 ? .node(urls[0]) : .redlock(urls), configuration: off)
-        var contests: [any ContestContender] = []
-        if processes == 1 {
-            contests.append(LocalContest("library", Contest(locks: library.locks, name: lock, workers: tasks)))
-            contests.append(LocalContest("library, no hand-off", Contest(locks: alone, name: lock, workers: tasks)))
-        } else {
-            contests.append(
-                try await onThread {
-                    try ProcessContest(
-                        "library", lock: lock, processes: processes, workers: tasks,
-                        holdMicroseconds: holdMicroseconds, servers: servers)
-                })
-        }
-        if holdMicroseconds > 0, tasks == 1, let commands = library.commands.first {
-            contests.append(
-                try await onThread {
-                    try ProcessContest(
-                        "raw, \(processes) processes", lock: "\(lock):rivals", processes: processes,
-                        holdMicroseconds: holdMicroseconds, url: urls[0], commands: commands)
-                })
-        }
+        let contests = try await contests(for: lock, on: servers, library, without: alone, tasks: tasks)
         // Nobody else wants its name: with a hold, what is left of the ideal is what the round trips and the timer take.
         let raw = try RawContender(
             holdMicroseconds > 0 ? "raw, alone" : "raw, one after the other", nodes: servers.endpoints,
@@ -89,24 +70,52 @@ struct ContestWorkload: Sendable {
             if let contest = contender as? any ContestContender {
                 add(contest.histories.dropFirst(), beside: serial, to: &row)
             } else if holdMicroseconds > 0 {
-                row.extra["share_of_ideal"] = Spread(serial.map { shareOfIdeal($0.perSecond) })?.median
+                row.set("holds_to_ideal", to: Spread(serial.map { shareOfIdeal($0.perSecond) }))
             }
             return row
         }
     }
 
-    private func add(_ histories: ArraySlice<HoldHistory>, beside serial: [Sample], to row: inout ResultRow) {
+    /// - Parameter alone: a client without hand-off.
+    private func contests(
+        for lock: String, on servers: Servers, _ library: OpenedLibrary, without alone: RedisLocks, tasks: Int
+    ) async throws -> [any ContestContender] {
+        let verbs = library.contestVerbs
+        guard processes > 1 else {
+            return [
+                ("library", Contest(locks: library.locks, name: lock, workers: tasks)),
+                ("library, withLock", Contest(locks: library.locks, name: lock, workers: tasks, hasBody: true)),
+                ("library, no hand-off", Contest(locks: alone, name: lock, workers: tasks)),
+            ].map { LocalContest($0, $1, verbs: verbs) }
+        }
+        let ours = try await onThread {
+            try ProcessContest(
+                "library", lock: lock, processes: processes, workers: tasks, holdMicroseconds: holdMicroseconds,
+                servers: servers, verbs: verbs)
+        }
+        guard holdMicroseconds > 0, tasks == 1, let commands = library.commands.first else { return [ours] }
+        let raw = try await onThread {
+            try ProcessContest(
+                "raw, \(processes) processes", lock: "\(lock):rivals", processes: processes,
+                holdMicroseconds: holdMicroseconds, url: servers.endpoints[0].url, commands: commands)
+        }
+        return [ours, raw]
+    }
+
+    func add(_ histories: ArraySlice<HoldHistory>, beside serial: [Sample], to row: inout ResultRow) {
         let changes = histories.map(\.changesPerSecond.worker)
-        row.extra["owner_changes_per_s"] = Spread(changes)?.median
+        row.set("owner_changes_per_s", to: Spread(changes))
         if processes > 1 {
-            row.extra["process_changes_per_s"] = Spread(histories.map(\.changesPerSecond.process))?.median
-            row.extra["least_share"] = Spread(histories.map { $0.leastShare(processes: processes) })?.median
+            row.set("process_changes_per_s", to: Spread(histories.map(\.changesPerSecond.process)))
+            row.set("least_share", to: Spread(histories.map { $0.leastShare(processes: processes) }))
         }
         if holdMicroseconds > 0 {
-            row.extra["share_of_ideal"] =
-                Spread(histories.map { shareOfIdeal(Double($0.count) / max($0.seconds, 1e-9)) })?.median
+            // Holds would flatter: a task that takes the name again and again serves nobody who waits.
+            row.set("share_of_ideal", to: Spread(changes.map(shareOfIdeal)))
+            row.set(
+                "holds_to_ideal", to: Spread(histories.map { shareOfIdeal(Double($0.count) / max($0.seconds, 1e-9)) }))
         } else {
-            row.extra["owner_changes_to_raw"] = Spread.ratio(of: changes, to: serial.map(\.perSecond))?.median
+            row.set("owner_changes_to_raw", to: Spread.ratio(of: changes, to: serial.map(\.perSecond)))
         }
         row.targets = row.impl.hasPrefix("library") && !row.impl.contains("no hand-off") ? targets(of: row) : []
     }

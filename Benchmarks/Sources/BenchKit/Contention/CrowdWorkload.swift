@@ -4,63 +4,95 @@ import RedisLocks
 struct CrowdWorkload {
     static let name = "crowd"
 
-    func run(_ context: Context) async throws -> Outcome {
+    private let context: Context
+    private let tasks: Int
+    private let names: Int
+    private let seconds: Double
+
+    init(_ context: Context) {
+        self.context = context
+        (tasks, names, seconds) = context.options.isQuick ? (500, 50, 1.0) : (10_000, 1_000, 60.0)
+    }
+
+    /// Twice: while nothing happens to the names, and while their holders renew them as often as they do by default.
+    func run() async throws -> Outcome {
         guard let servers = context.servers(1, for: Self.name) else { return Outcome() }
-        let isQuick = context.options.isQuick
-        let (tasks, names, seconds) = isQuick ? (500, 50, 1.0) : (10_000, 1_000, 60.0)
         var configuration = RedisLocks.Configuration.benchmark
-        // No renewal while it is measured: each wakes those who wait, once.
-        configuration.maximumTTL = .seconds(600)
+        configuration.maximumTTL = Self.endless
         return try await OpenedLibrary.with(servers, configuration: configuration) { library in
-            let prefix = "\(context.mark):crowd:"
-            var holders: [Lease] = []
-            for index in 0..<names {
-                holders.append(try await library.locks.acquire("\(prefix)\(index)", ttl: .seconds(600)))
-            }
-            let crowd = try await onThread {
-                try ContenderProcess(
-                    .crowd(prefix: prefix, names: names, tasks: tasks, url: servers.endpoints[0].url))
-            }
-            defer { crowd.end() }
-            let watcher = try RawConnection(servers.endpoints[0])
-            context.progress.step(Self.name, "\(tasks) tasks come")
-            _ = try await onThread { try crowd.ask("start") }
-            try await Self.settle(names: names, within: .seconds(30)) { try ServerStats(watcher) }
-            context.progress.step(Self.name, "\(tasks) tasks wait for \(Int(seconds)) s")
-            let before = try ServerStats(watcher)
-            let spent = try await onThread { Double(try crowd.ask("spend \(seconds)")) ?? 0 }
-            let delta = ServerDelta(from: [before], to: [try ServerStats(watcher)])
-            let memory = try await onThread { Double(try crowd.ask("memory")) ?? 0 }
-            context.progress.step(Self.name, "\(tasks) tasks are cancelled")
-            let sleeping = try await onThread {
-                try Self.memoryOfSleepers(prefix: prefix, tasks: tasks, url: servers.endpoints[0].url)
-            }
-            let end = try await onThread { try crowd.ask("cancel").split(separator: " ").compactMap { Double($0) } }
-            for lease in holders { try await lease.release() }
-            guard end.count == 2, Int(end[1]) == tasks else {
-                throw BenchmarkError(
-                    "Of \(tasks) tasks \(end.last.map { Int($0) } ?? 0) were cancelled while they waited.")
-            }
-            var row = ResultRow(workload: Self.name, impl: "library", nodes: 1, workers: tasks)
-            row.rounds = 1
-            row.extra["percent_of_a_core"] = spent / seconds / 1e4
-            row.extra["commands"] = Double(delta.sent(["evalsha", "eval", "set", "xadd", ServerDelta.registration]))
-            row.extra["bytes_per_waiter"] = memory / Double(tasks)
-            row.extra["bytes_per_sleeping_task"] = sleeping / Double(tasks)
-            row.extra["cancel_ms"] = end[0] / 1000
-            row.targets = [
-                Target(kind: .atMost, value: 1, of: "percent_of_a_core"),
-                Target(kind: .atMost, value: 0, of: "commands"),
-                Target(kind: .atMost, value: 2048, of: "bytes_per_waiter"),
-                Target(kind: .atMost, value: 100, of: "cancel_ms"),
-            ]
-            return Outcome(rows: [row])
+            let endpoint = servers.endpoints[0]
+            var quiet = try await measure("library", library, on: endpoint, ttl: Self.endless)
+            let sleepers = try await onThread { [tasks] in try Self.memoryOfSleepers(tasks: tasks, url: endpoint.url) }
+            quiet.extra["bytes_per_sleeping_task"] = sleepers / Double(tasks)
+            quiet.targets.append(Target(kind: .atMost, value: 0, of: "commands"))
+            let ttl = context.options.isQuick ? .seconds(2) : Context.ttl
+            return Outcome(rows: [quiet, try await measure("library, holders renew", library, on: endpoint, ttl: ttl)])
         }
     }
 
+    /// Not renewed while it is measured.
+    private static let endless: Duration = .seconds(600)
+
+    private func measure(_ impl: String, _ library: OpenedLibrary, on endpoint: Endpoint, ttl: Duration) async throws
+        -> ResultRow
+    {
+        let prefix = "\(context.mark):crowd:\(ttl.components.seconds):"
+        var holders: [Lease] = []
+        for index in 0..<names { holders.append(try await library.locks.acquire("\(prefix)\(index)", ttl: ttl)) }
+        let crowd = try await onThread { [names, tasks] in
+            try ContenderProcess(.crowd(prefix: prefix, names: names, tasks: tasks, url: endpoint.url))
+        }
+        defer { crowd.end() }
+        let watcher = try RawConnection(endpoint)
+        context.progress.step(Self.name, "\(tasks) tasks come")
+        _ = try await onThread { try crowd.ask("start") }
+        if ttl == Self.endless {
+            try await Self.settle(names: names, within: .seconds(30)) { try ServerStats(watcher) }
+        } else {
+            // sleep: the server does not come to rest; by then each name has been asked for, and renewed
+            try await Task.sleep(for: ttl / 2)
+        }
+        context.progress.step(Self.name, "\(tasks) tasks wait for \(Int(seconds)) s")
+        let before = try ServerStats(watcher)
+        let spent = try await onThread { [seconds] in Double(try crowd.ask("spend \(seconds)")) ?? 0 }
+        let delta = ServerDelta(from: [before], to: [try ServerStats(watcher)])
+        let memory = try await onThread { Double(try crowd.ask("memory")) ?? 0 }
+        context.progress.step(Self.name, "\(tasks) tasks are cancelled")
+        let end = try await onThread { try crowd.ask("cancel").split(separator: " ").compactMap { Double($0) } }
+        for lease in holders { try await lease.release() }
+        guard end.count == 2, Int(end[1]) == tasks else {
+            throw BenchmarkError("Of \(tasks) tasks \(end.last.map { Int($0) } ?? 0) were cancelled while they waited.")
+        }
+        var row = ResultRow(workload: Self.name, impl: impl, nodes: 1, workers: tasks)
+        row.rounds = 1
+        row.extra["percent_of_a_core"] = spent / seconds / 1e4
+        row.extra["bytes_per_waiter"] = memory / Double(tasks)
+        row.extra["cancel_ms"] = end[0] / 1000
+        row.extra.merge(Self.commands(in: delta, seconds: seconds)) { $1 }
+        row.targets = [
+            Target(kind: .atMost, value: 1, of: "percent_of_a_core"),
+            Target(kind: .atMost, value: 2048, of: "bytes_per_waiter"),
+            Target(kind: .atMost, value: 100, of: "cancel_ms"),
+        ]
+        return row
+    }
+
+    /// What those who wait have sent. The holders' renewals are scripts, too, and the only ones that call `PEXPIRE`.
+    static func commands(in delta: ServerDelta, seconds: Double) -> [String: Double] {
+        let renewals = delta.calls["pexpire", default: 0]
+        guard renewals > 0 else {
+            return ["commands": Double(delta.sent(["evalsha", "eval", "set", "xadd", ServerDelta.registration]))]
+        }
+        let acquires = delta.calls["evalsha", default: 0] - renewals + delta.calls["set", default: 0]
+        return [
+            "renewals_per_s": Double(renewals) / seconds, "acquires_per_renewal": Double(acquires) / Double(renewals),
+        ]
+    }
+
     /// What as many tasks take that only sleep, in a process of their own: no waiting task can take less.
-    private static func memoryOfSleepers(prefix: String, tasks: Int, url: String) throws -> Double {
-        let sleepers = try ContenderProcess(.crowd(prefix: prefix, names: 1, tasks: tasks, url: url))
+    private static func memoryOfSleepers(tasks: Int, url: String) throws -> Double {
+        let sleepers = try ContenderProcess(
+            .crowd(prefix: "\(Context.mark):sleepers:", names: 1, tasks: tasks, url: url))
         defer { sleepers.end() }
         _ = try sleepers.ask("sleep")
         return Double(try sleepers.ask("memory")) ?? 0

@@ -20,12 +20,13 @@ struct WakeWorkload {
             }
             let commands = library.commands[0]
             for line in TaughtCommands.lines(acquire: commands.acquire, release: commands.release) { try raw.say(line) }
-            return try await measure(context, library, try RawConnection(servers.endpoints[0]), [ours, raw])
+            return try await measure(context, library, try RawConnection(servers.endpoints[0]), [ours, raw], url: url)
         }
     }
 
     private func measure(
-        _ context: Context, _ library: OpenedLibrary, _ watcher: RawConnection, _ waiters: [ContenderProcess]
+        _ context: Context, _ library: OpenedLibrary, _ watcher: RawConnection, _ waiters: [ContenderProcess],
+        url: String
     ) async throws -> Outcome {
         let rounds = context.options.rounds
         let turns = context.options.isQuick ? 20 : 200
@@ -49,46 +50,60 @@ struct WakeWorkload {
         }
         var rows = Self.names.indices.map { row in Self.row(row, samples.map { $0[row] }) }
         Self.compare(&rows[0], samples)
-        rows[0].extra["killed_holder_ms"] = try await killedHolder(context, watcher, waiters[0])
+        rows[0].extra["killed_holder_ms"] = try await killedHolders(context, watcher, waiters[0], url: url)
         rows[0].targets.append(Target(kind: .atMost, value: 150, of: "killed_holder_ms"))
         return Outcome(rows: rows)
     }
 
-    /// The longest time, in milliseconds, from the expiry of a dead holder's key to the next grant.
-    private func killedHolder(
-        _ context: Context, _ watcher: RawConnection, _ waiter: ContenderProcess
-    ) async throws -> Double {
-        var latest = 0.0
-        for turn in 0..<(context.options.isQuick ? 2 : 20) {
+    /// The longest time, in milliseconds, from the expiry of a killed holder's key to the next grant.
+    private func killedHolders(
+        _ context: Context, _ watcher: RawConnection, _ waiter: ContenderProcess, url: String
+    ) async throws -> Double? {
+        var delays: [Double] = []
+        for turn in 0..<(context.options.isQuick ? 1 : 20) {
             let name = "\(context.mark):killed:\(turn)"
-            let expiry = raw_now_ns() + Self.remainder * 1_000_000
-            try watcher.query(["SET", name, "gone", "PX", "\(Self.remainder)"])
-            let granted = try await onThread { UInt64(try waiter.ask("wait \(name)")) ?? 0 }
+            context.progress.step(Self.name, "a holder is killed")
+            let holder = try await onThread { try ContenderProcess(.wait(url: url)) }
+            defer { holder.end() }
+            _ = try await onThread { try holder.ask("hold \(name)") }
+            let owner = try watcher.query(["GET", name])
+            try await Self.register(waiter, for: name, watcher)
+            try await onThread { holder.kill() }
+            let (asked, left) = (raw_now_ns(), UInt64(try watcher.query(["PTTL", name])))
+            // On a machine that stands still, the lease may have ended before its holder.
+            let isLeftBehind = try watcher.query(["EVAL", Self.isOwners, "1", name, owner]) == "1"
+            let granted = try await onThread { UInt64(try waiter.ask(nil)) ?? 0 }
+            guard isLeftBehind, let left else { continue }
+            let expiry = asked + left * 1_000_000
             guard granted > expiry - 2_000_000 else {
                 throw BenchmarkError("A waiter got a lock before its holder's time was over.")
             }
-            latest = max(latest, (Double(granted) - Double(expiry)) / 1e6)
+            delays.append((Double(granted) - Double(expiry)) / 1e6)
         }
-        return latest
+        return delays.max()
     }
 
-    /// Milliseconds that a holder has left when it dies.
-    private static let remainder: UInt64 = 200
+    private static let isOwners = "return redis.call('GET', KEYS[1]) == ARGV[1] and 1 or 0"
 
-    /// Nanoseconds until it had the lock, and until its task knew where that is another moment. All clocks are the machine's.
-    private func once(
-        _ name: String, _ library: OpenedLibrary, _ watcher: RawConnection, _ waiter: ContenderProcess
-    ) async throws -> [UInt64] {
-        let lease = try await library.locks.acquire(name, ttl: .seconds(60))
+    /// Lets it wait for the name, and returns when the server would tell it of a change.
+    private static func register(_ waiter: ContenderProcess, for name: String, _ watcher: RawConnection) async throws {
         // What a granted request has read stays registered: only one more than now is the waiter's.
-        let before = try Self.tracked(watcher)
+        let before = try tracked(watcher)
         try waiter.say("wait \(name)")
         let patience = raw_now_ns() + 30_000_000_000
         repeat {
             guard raw_now_ns() < patience else { throw BenchmarkError("A waiter's name was never registered.") }
             // sleep: no event tells that the server has registered a name
             try await Task.sleep(for: .milliseconds(1))
-        } while try Self.tracked(watcher) <= before
+        } while try tracked(watcher) <= before
+    }
+
+    /// Nanoseconds until it had the lock, and until its task knew where that is another moment. All clocks are the machine's.
+    private func once(
+        _ name: String, _ library: OpenedLibrary, _ watcher: RawConnection, _ waiter: ContenderProcess
+    ) async throws -> [UInt64] {
+        let lease = try await library.locks.acquire(name, ttl: .seconds(60))
+        try await Self.register(waiter, for: name, watcher)
         // Everybody sleeps.
         try await Task.sleep(for: .milliseconds(5))
         let released = raw_now_ns()
@@ -126,8 +141,8 @@ struct WakeWorkload {
                 rounds.compactMap { $0[row].microseconds(percentile: percentile) }
             }
             let name = "p\(Int(percentile))_ratio"
-            row.extra[name] = Spread.ratio(of: figures[0], to: figures[1])?.median
-            row.extra["\(name)_to_task"] = Spread.ratio(of: figures[0], to: figures[2])?.median
+            row.set(name, to: Spread.ratio(of: figures[0], to: figures[1]))
+            row.set("\(name)_to_task", to: Spread.ratio(of: figures[0], to: figures[2]))
             row.targets.append(Target(kind: .atMost, value: limit, of: name))
         }
     }

@@ -43,7 +43,8 @@ struct ContentionCharts {
             note: "Its part of all holds, by an equal part: 1 is fair.", figure: "least_share", reference: 1, digits: 2),
         Kind(
             name: "contention-ideal", title: "Share of the ideal, when each holds the lock for 2 ms",
-            note: "1 is 500 holds per second, with nothing between them.", figure: "share_of_ideal", reference: 1,
+            note: "1 is 500 changes of owner per second, with nothing between them.", figure: "share_of_ideal",
+            reference: 1,
             digits: 2),
     ]
 
@@ -57,7 +58,8 @@ struct ContentionCharts {
                 isBaseline || !row.impl.hasPrefix("raw")
             else { continue }
             let bar = BarChart.Bar(
-                label: row.impl, value: value, target: row.targets.first { $0.of == kind.figure }?.value,
+                label: row.impl, value: value, least: row.spreads[kind.figure]?.min,
+                greatest: row.spreads[kind.figure]?.max, target: row.targets.first { $0.of == kind.figure }?.value,
                 series: isBaseline ? "raw" : row.impl.contains("no hand-off") ? "plain" : "library",
                 text: kind.digits == 0 ? value.short : value.formatted(kind.digits))
             let title = "\(row.workload), \(row.nodes) node\(row.nodes == 1 ? "" : "s")"

@@ -15,13 +15,19 @@ enum Figure {
         "p99_ratio_to_task": "p99 to raw that is told to a task", "peak_to_mean": "busiest half second to mean",
         "killed_holder_ms": "after a killed holder's time in ms", "refused_p99_us": "refused p99 us",
         "longest_us": "longest us", "release_p50_us": "release p50 us",
+        "share_of_ideal": "changes of owner to ideal", "holds_to_ideal": "holds to ideal",
+        "ratio_to_best_peer": "to the fastest other library",
     ]
 
     /// What there is none of, of those that make a run fail, is said in one word.
-    static func text(_ extra: [String: Double]) -> String {
+    static func text(of row: ResultRow) -> String {
+        let extra = row.extra
         let isClean = faults.allSatisfy { extra[$0] == 0 }
         let figures = extra.filter { !isClean || !faults.contains($0.key) }.sorted { $0.key < $1.key }
-            .map { "\(title($0.key)) \($0.value.plain)" }
+            .map { name, value in
+                let range = row.spreads[name].map { " (\($0.min.plain) to \($0.max.plain))" }
+                return "\(title(name)) \(value.plain)\(range ?? "")"
+            }
         return ((isClean ? ["no fault"] : []) + figures).joined(separator: ", ")
     }
 

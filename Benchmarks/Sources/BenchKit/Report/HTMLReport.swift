@@ -174,7 +174,7 @@ struct HTMLReport {
 
     private var extras: String {
         let items = report.rows.filter { !$0.extra.isEmpty }.map {
-            "<li>\($0.workload.escaped), \($0.impl.escaped): \(Figure.text($0.extra).escaped)</li>"
+            "<li>\($0.workload.escaped), \($0.impl.escaped): \(Figure.text(of: $0).escaped)</li>"
         }
         return items.isEmpty ? "" : "<ul>\(items.joined())</ul>"
     }

@@ -41,7 +41,7 @@ struct Report: Sendable {
         if isQuick { parts.append(Self.quickWarning) }
         if !rows.isEmpty { parts.append(ResultTable(rows: rows).table.markdown) }
         let extras = rows.filter { !$0.extra.isEmpty }.map {
-            "- \($0.workload), \($0.impl): \(Figure.text($0.extra))"
+            "- \($0.workload), \($0.impl): \(Figure.text(of: $0))"
         }
         if !extras.isEmpty { parts.append(extras.joined(separator: "\n")) }
         for chart in charts { parts.append("\(chart.title)\n\n" + Self.table(of: chart.curves).markdown) }

@@ -35,7 +35,10 @@ struct ResultRow: Sendable, Equatable, Codable {
     var commandsPerOp: Double?
     var readsPerOp: Double?
     var clientMicrosecondsPerOp: Double?
+    /// Of all nodes, in the commands themselves.
     var serverMicrosecondsPerOp: Double?
+    /// Of all nodes' processes: also to read, to parse, to write and to wake up, which takes longer unless many come at once.
+    var serverProcessorMicrosecondsPerOp: Double?
     /// Of one node.
     var halves: HalfTimes?
     /// For each request.
@@ -46,8 +49,15 @@ struct ResultRow: Sendable, Equatable, Codable {
     var targets: [Target] = []
     /// What only this workload has, such as the processor share of renewals.
     var extra: [String: Double] = [:]
+    /// Of those figures of ``extra`` that are the median of the rounds.
+    private(set) var spreads: [String: Spread] = [:]
     var serverVersion = ""
     var machine = ""
+
+    /// Notes a figure that only this workload has, and that each round has given.
+    mutating func set(_ name: String, to spread: Spread?) {
+        (extra[name], spreads[name]) = (spread?.median, spread)
+    }
 }
 
 /// What a row should reach.
@@ -94,6 +104,7 @@ extension ResultRow {
             "p999_us": .optional(p999), "commands_per_op": .optional(commandsPerOp),
             "reads_per_op": .optional(readsPerOp), "client_cpu_us_per_op": .optional(clientMicrosecondsPerOp),
             "server_us_per_op": .optional(serverMicrosecondsPerOp),
+            "server_cpu_us_per_op": .optional(serverProcessorMicrosecondsPerOp),
             "server_us_per_acquire": .optional(halves?.acquire), "server_us_per_release": .optional(halves?.release),
             "connection_us_per_op": .optional(database?.microseconds),
             "lock_wait_us_per_op": .optional(database?.waiting), "fairness": .optional(fairness),
@@ -102,7 +113,7 @@ extension ResultRow {
         let ratios = [
             ("ratio_to_raw", ratioToRaw), ("ratio_to_majority", ratioToMajority), ("ratio_to_plain", ratioToPlain),
         ]
-        for (name, spread) in ratios {
+        for (name, spread) in ratios + spreads.map({ ($0.key, $0.value) }) {
             fields[name] = .optional(spread?.median)
             fields["\(name)_min"] = .optional(spread?.min)
             fields["\(name)_max"] = .optional(spread?.max)

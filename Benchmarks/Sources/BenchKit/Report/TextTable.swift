@@ -60,7 +60,8 @@ struct ResultTable {
     private static let header = [
         "workload", "implementation", "nodes", "pairs/s", "p50 us", "p99 us", "p99.9 us", "to raw", "(min-max)",
         "to majority", "to plain",
-        "target", "cmds/op", "client us/op", "server us/op", "acquire us", "release us", "connection us",
+        "target", "cmds/op", "client us/op", "server cpu us/op", "server us/op", "acquire us", "release us",
+        "connection us",
         "lock wait us", "fairness", "errors",
     ]
 
@@ -75,7 +76,9 @@ struct ResultTable {
                 range(row.ratioToRaw),
                 row.ratioToMajority?.median.formatted(2) ?? "",
                 row.ratioToPlain?.median.formatted(2) ?? "", target(row), row.commandsPerOp?.formatted(2) ?? "",
-                row.clientMicrosecondsPerOp?.formatted(1) ?? "", row.serverMicrosecondsPerOp?.formatted(1) ?? "",
+                row.clientMicrosecondsPerOp?.formatted(1) ?? "",
+                row.serverProcessorMicrosecondsPerOp?.formatted(1) ?? "",
+                row.serverMicrosecondsPerOp?.formatted(1) ?? "",
                 row.halves?.acquire.formatted(1) ?? "", row.halves?.release.formatted(1) ?? "",
                 row.database?.microseconds.short ?? "", row.database?.waiting.short ?? "",
                 row.fairness?.formatted(2) ?? "", "\(row.errors)",

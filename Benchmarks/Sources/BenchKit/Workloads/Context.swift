@@ -96,7 +96,7 @@ struct Workload: Sendable {
             Workload(name: WakeWorkload.name, title: "From a release to the next holder", nodes: 1) {
                 try await WakeWorkload().run($0)
             },
-            Workload(name: CrowdWorkload.name, title: "Many wait", nodes: 1) { try await CrowdWorkload().run($0) },
+            Workload(name: CrowdWorkload.name, title: "Many wait", nodes: 1) { try await CrowdWorkload($0).run() },
             Workload(name: "scale", title: "How cost grows", nodes: 9, isDefault: false) {
                 try await ScaleWorkload($0).run()
             },

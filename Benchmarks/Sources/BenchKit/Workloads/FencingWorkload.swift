@@ -37,8 +37,9 @@ struct FencingWorkload {
             row.impl = (index == 0 ? "fenced" : "plain") + ", \(nodes.count == 1 ? "1 node" : "\(nodes.count) nodes")"
             row.halves = index == 0 ? halves.ours : halves.plain
             if index == 0 {
-                row.extra["cost_of_fencing"] =
-                    Spread.ratio(of: samples[1].map(\.perSecond), to: samples[0].map(\.perSecond))?.median
+                row.set(
+                    "cost_of_fencing",
+                    to: Spread.ratio(of: samples[1].map(\.perSecond), to: samples[0].map(\.perSecond)))
                 row.targets = [Target(kind: .atMost, value: 1.10, of: "cost_of_fencing")]
             }
             return row

@@ -8,14 +8,16 @@ struct LockWorkload: Sendable {
     var workers: Int
     var isPinned = false
     var target: Double?
+    /// How many times as fast as the fastest other library it is to be, where those are measured.
+    var lead: Double?
 
     static let all = [
         LockWorkload(name: "a", title: "1 worker, 1 node", nodes: 1, workers: 1, target: 0.80),
         LockWorkload(
             name: "a'", title: "1 worker, 1 node, all on one core", nodes: 1, workers: 1, isPinned: true, target: 0.60),
-        LockWorkload(name: "b", title: "64 workers, 64 names, 1 node", nodes: 1, workers: 64, target: 0.75),
+        LockWorkload(name: "b", title: "64 workers, 64 names, 1 node", nodes: 1, workers: 64, target: 0.75, lead: 1),
         LockWorkload(name: "c", title: "1 worker, 5 nodes", nodes: 5, workers: 1, target: 0.85),
-        LockWorkload(name: "d", title: "64 workers, 64 names, 5 nodes", nodes: 5, workers: 64, target: 0.70),
+        LockWorkload(name: "d", title: "64 workers, 64 names, 5 nodes", nodes: 5, workers: 64, target: 0.70, lead: 4),
     ]
 }
 
@@ -56,6 +58,7 @@ extension LockWorkload {
         let index = { (wanted: String) in contenders.firstIndex { $0.name == wanted } }
         let plain = index("plain").map { all[$0] }
         let majority = index(Self.majorityBaseline).map { all[$0] }
+        let peers = zip(contenders, all).filter { $0.0 is PeerContender }.map(\.1)
         let halves = await HalfTimes.both(context, library, on: servers.endpoints, depth: workers, in: name)
         return zip(contenders, all).map { contender, samples in
             let raw = index(contender.baseline).map { all[$0] }
@@ -71,16 +74,24 @@ extension LockWorkload {
                 row.extra["deletions_per_pair"] = Double(deleted) / Double(max(pairs, 1))
             }
             if contender.name == "library", let told = index(RelayContender.title).map({ all[$0] }) {
-                row.extra["ratio_to_task"] =
-                    Spread.ratio(of: samples.map(\.perSecond), to: told.map(\.perSecond))?.median
+                row.set("ratio_to_task", to: Spread.ratio(of: samples.map(\.perSecond), to: told.map(\.perSecond)))
             }
             row.isPinned = isPinned
             if !row.isPeer { row.halves = contender.name == "plain" ? halves.plain : halves.ours }
             if contender.name == "library", let target {
                 row.targets = [Target(kind: .atLeast, value: target, of: "ratio_to_raw")]
+                compare(&row, samples, with: peers)
             }
             return row
         }
+    }
+
+    /// Round by round, with whichever other library was the fastest in it.
+    func compare(_ row: inout ResultRow, _ samples: [Sample], with peers: [[Sample]]) {
+        guard !peers.isEmpty else { return }
+        let best = samples.indices.map { round in peers.map { $0[round].perSecond }.max() ?? 0 }
+        row.set("ratio_to_best_peer", to: Spread.ratio(of: samples.map(\.perSecond), to: best))
+        if let lead { row.targets.append(Target(kind: .atLeast, value: lead, of: "ratio_to_best_peer")) }
     }
 
     private static let pipelinedBaseline = "raw, release pipelined"

@@ -30,7 +30,7 @@ struct Rounds {
                 var sample = try await contender.run(seconds: seconds)
                 let after = try watchers.map { try ServerStats($0) }
                 sample.server = watchers.isEmpty ? nil : ServerDelta(from: before, to: after)
-                if !countsReads { sample.server?.reads = nil }
+                if !countsReads { sample.server?.forgetWhatOthersShare() }
                 samples[index].append(sample)
             }
         }
@@ -64,6 +64,7 @@ extension ResultRow {
         row.readsPerOp = all.server?.reads.map { Double($0) / operations }
         row.clientMicrosecondsPerOp = all.clientMicroseconds / operations
         row.serverMicrosecondsPerOp = all.server.map { Double($0.microseconds(contender.verbs)) / operations }
+        row.serverProcessorMicrosecondsPerOp = all.server?.processorSeconds.map { $0 * 1e6 / operations }
         row.fairness = all.byWorker.count > 1 ? all.fairness : nil
         row.errors = all.errors
         row.firstError = all.firstError

@@ -50,7 +50,7 @@ struct ScaleWorkload {
                 points.add("Time of a pair by nodes, 1 worker", "nodes", "median, us", "raw", x, raw.p50)
                 let busy = "Processor time of a pair by nodes, 64 workers"
                 points.add(busy, "nodes", "us", "client", x, many.clientMicrosecondsPerOp)
-                points.add(busy, "nodes", "us", "all servers", x, many.serverMicrosecondsPerOp)
+                points.add(busy, "nodes", "us", "all servers", x, many.serverProcessorMicrosecondsPerOp)
                 points.add(
                     "Pairs per second by nodes, 64 workers", "nodes", "pairs/s", "library", x,
                     many.opsPerSecond?.median)
@@ -116,43 +116,40 @@ struct ScaleWorkload {
 
     // MARK: Names
 
+    /// What a lock costs while the same client holds so many names.
     private func names() async throws -> Outcome {
         guard let servers = context.servers(1, for: Self.name) else { return Outcome() }
-        let counts = context.options.isQuick ? [100, 1000] : [100, 1000, 10_000, 100_000]
-        // As many at every point, each with names of its own: only the number of names changes.
-        let workers = 64
+        let counts = context.options.isQuick ? [1, 1000] : [1, 10, 100, 1000, 10_000, 100_000]
         return try await OpenedLibrary.with(servers) { library in
             var points = Points()
-            let watcher = try RawConnection(servers.endpoints[0])
             for count in counts {
-                let prefix = "\(context.mark):names:\(count):"
-                let before = try ServerStats(watcher).memory
-                // Every name has been locked once: its counter is there.
-                _ = try await RawContender(
-                    "raw", nodes: servers.endpoints, commands: library.commands,
-                    settings: .init(depth: workers, prefix: prefix, names: count, maximumPairs: count)
-                ).run(seconds: 600)
-                let grown = Double(try ServerStats(watcher).memory - before)
-                var row = try await measure(
-                    LibraryContender("library", library, workers: workers, ttl: Context.ttl) { worker, turn in
-                        "\(prefix)\(Self.name(of: worker, in: turn, workers: workers, names: count))"
-                    },
-                    "library, \(count) name(s)", nodes: 1, workers: workers, servers)
-                let x = Double(count)
-                // Below that the allocator's own steps are what is seen.
-                if count >= 1000 {
-                    row.extra["server_bytes_per_name"] = grown / x
-                    points.add("Memory of the server for a name", "names", "bytes", "server", x, grown / x)
-                }
+                let row = try await measure(library, holding: count, servers)
                 points.rows.append(row)
-                let title = "Processor time of a pair by names"
+                let (x, title) = (Double(count), "Processor time of a pair by names")
                 points.add(title, "names", "us", "client", x, row.clientMicrosecondsPerOp)
-                points.add(title, "names", "us", "server", x, row.serverMicrosecondsPerOp)
-                points.add(
-                    "Pairs per second by names", "names", "pairs/s", "library", x, row.opsPerSecond?.median)
+                points.add(title, "names", "us", "server", x, row.serverProcessorMicrosecondsPerOp)
+                points.add("Pairs per second by names", "names", "pairs/s", "library", x, row.opsPerSecond?.median)
             }
             return points.outcome(isLogarithmic: true)
         }
+    }
+
+    /// As many workers at every point. They take as many other names in turn, and one each at least.
+    private func measure(_ library: OpenedLibrary, holding count: Int, _ servers: Servers) async throws -> ResultRow {
+        let (workers, prefix) = (64, "\(context.mark):names:\(count):")
+        let watcher = try RawConnection(servers.endpoints[0])
+        let before = try ServerStats(watcher).memory
+        let held = try await RenewalWorkload.acquire(count, library.locks, prefix: "\(prefix)held:", ttl: .seconds(60))
+        let grown = Double(try ServerStats(watcher).memory - before)
+        var row = try await measure(
+            LibraryContender("library", library, workers: workers, ttl: Context.ttl) { worker, turn in
+                "\(prefix)\(Self.name(of: worker, in: turn, workers: workers, names: max(count, workers)))"
+            },
+            "library, \(count) name(s)", nodes: 1, workers: workers, servers)
+        try await RenewalWorkload.release(held)
+        // Below that the allocator's own steps are what is seen.
+        if count >= 10_000 { row.extra["server_bytes_per_name"] = grown / Double(count) }
+        return row
     }
 
     /// Each worker takes the names that are its own in turn: the one with its number, and every one `workers` further on. There

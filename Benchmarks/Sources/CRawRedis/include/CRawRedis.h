@@ -127,8 +127,8 @@ typedef struct raw_rival {
     uint64_t seed;
 } raw_rival;
 
-// Takes the name as often as it can until `until_ns`. How often that was, of which `holds` has the first `capacity`; -1 when a
-// connection broke.
+// Takes the name again and again until `until_ns`, and leaves it to others for a millisecond after each time. How often that was, of
+// which `holds` has the first `capacity`; -1 when a connection broke.
 int64_t raw_compete(const raw_rival *rival, uint64_t until_ns, raw_hold *holds, int64_t capacity);
 
 // The halves of an exchange that two threads share: one sends a command to each node, the other waits for an answer from each

@@ -131,6 +131,28 @@ struct TurnTests {
         }
     }
 
+    @Test("To give way for one name does not count as a pause for another, whose rivals are not known")
+    func otherName() async throws {
+        try await withRivals { bed in
+            var busy = try await bed.locks.acquire("busy")
+            for turn in 1...2 {
+                // Other terms than the holder's: nothing is passed on.
+                let next = Task(executorPreference: bed.executor) {
+                    try await bed.locks.acquire("busy", ttl: .seconds(10 + turn))
+                }
+                #expect(try await comebacks(1, holding: .milliseconds(2), bed) == [false])
+                let before = bed.nodes[0].requestCount(.acquire)
+                try await busy.release()
+                await bed.settle()
+                // The second lease ends a row.
+                #expect(bed.nodes[0].requestCount(.acquire) - before == (turn == 1 ? 1 : 0))
+                await bed.advance(by: .milliseconds(2))
+                busy = try await next.value
+            }
+            try await busy.release()
+        }
+    }
+
     @Test("Holds that are shorter than a change of process follow each other for a millisecond")
     func comingBackQuickly() async throws {
         try await withRivals { bed in

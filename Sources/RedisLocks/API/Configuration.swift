@@ -76,7 +76,8 @@ extension RedisLocks {
 
         /// The bounds within which a lease is passed on inside a process, so that other processes get their turn.
         ///
-        /// A lease is passed on only while at least its ``minimumValidity`` is left.
+        /// A lease is passed on only while at least its ``minimumValidity`` is left. Where no task of the process waits, and another
+        /// process has had the name lately, a turn ends after a millisecond already, unless ``maximumCount`` is 0.
         public struct HandOff: Sendable, Hashable {
             /// How often in a row: 0 ... 31. 0 turns it off. Default 31.
             public var maximumCount = 31

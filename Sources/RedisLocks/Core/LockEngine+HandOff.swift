@@ -164,15 +164,8 @@ extension LockEngine {
     ///
     /// Nobody tells us whether others wait. So if the names were refused to us lately, it pauses each time; otherwise
     /// only now and then, since a pause that nobody uses is lost.
-    ///
-    /// - Parameter isFollowed: whether a task of this process waits for the names.
-    func endsCohort(_ lease: LeaseRecord, isFollowed: Bool, at now: Instant) -> Bool {
-        guard mayPause else { return false }
-        // A task that comes back needs the round trips that another process needs: nothing is saved by letting it go first.
-        if !isFollowed, now - lease.row.began >= Self.shortestTurn, contended.givesWay(lease.terms.names) {
-            return true
-        }
-        guard isRowOver(lease, at: now) else { return false }
+    func endsCohort(_ lease: LeaseRecord, at now: Instant) -> Bool {
+        guard mayPause, isRowOver(lease, at: now) else { return false }
         if contended.contains(anyOf: lease.terms.names) { return true }
         return lastStepBack.map { now - $0 >= Self.stepBackInterval } ?? true
     }
@@ -189,12 +182,23 @@ extension LockEngine {
     func follow(_ lease: LeaseRecord, _ ids: [WaitLine.ID], at now: Instant) {
         // A full row is over, even if no pause follows it.
         let row = isRowOver(lease, at: now) ? nil : lease.row
-        if ids.isEmpty, mayPause, wasReleased(lease, at: now) { rows.interrupted(lease.terms.names, row, at: now) }
+        if ids.isEmpty, mayPause, wasReleased(lease, at: now) { interrupt(row, of: lease, at: now) }
         for id in ids {
             line.waiter(id)?.follows = row
             line.waiter(id)?.notes.stoodBehindHolder = true
         }
         advance(ids)
+    }
+
+    /// No task of this process waits. One that comes back needs the round trips that another process needs, so nothing is saved by
+    /// letting it go before those that probably wait.
+    private func interrupt(_ row: Row?, of lease: LeaseRecord, at now: Instant) {
+        let names = lease.terms.names
+        if now - lease.row.began >= Self.shortestTurn, contended.givesWay(names) {
+            rows.ended(names, pausingUntil: nextStep(behind: lease, isLong: false), at: now)
+        } else {
+            rows.interrupted(names, row, at: now)
+        }
     }
 
     /// A request that comes right after a release, behind which no local task stood, continues the row too, or waits

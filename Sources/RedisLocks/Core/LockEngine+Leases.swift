@@ -97,11 +97,7 @@ extension LockEngine {
             releasing += 1
             Release(lease, nodes: nodes.count, in: self, completion: completion).start(at: now, in: self)
         }
-        if endsCohort(lease, isFollowed: !next.isEmpty, at: now) {
-            stepBack(next, behind: lease, at: now)
-        } else {
-            follow(lease, next, at: now)
-        }
+        if endsCohort(lease, at: now) { stepBack(next, behind: lease, at: now) } else { follow(lease, next, at: now) }
         updateDemand()
         // Asked during a shutdown only: going through all leases at each release would be slow with many.
         if let onLeasesGone, !leases.contains(where: \.hasBody) { onLeasesGone() }

@@ -32,28 +32,38 @@ extension LockEngine {
             return backOff(waiter, hint: nil)
         }
         contended.refused(waiter.terms.names)
-        waiter.notes.idleLooks.refused(until: hint.map { now + $0 }, at: now, after: now - attempt.sent)
         let wasTracked = attempt.outlook != nil
+        // Plain commands do not tell the expiry; the look behind them does.
+        let learnsExpiry = hint == nil && attempt.machine.looksUntil != nil
+        if !learnsExpiry { noteExpiry(in: hint, for: waiter, asked: attempt.sent) }
         let outlook = attempt.outlook ?? Outlook(attempt.machine.outcomes, at: now)
         attempt.outlook = outlook
         waiter.notes.outlook = outlook
         waiter.notes.splits = outlook.wasSplit ? waiter.notes.splits + 1 : 0
         watchNodes()
-        if !wasTracked, isTold { return register(waiter) }
+        if !wasTracked, isTold { return register(waiter, learnsExpiry: learnsExpiry) }
         // Refused again and again although a majority looks free: whatever the reason, trying at once does not help.
         let isFutile = outlook.advice == .tryNow && waiter.notes.splits > Self.hurriedTries
         rest(waiter, isFutile ? .backOff : outlook.advice, hint: hint)
     }
 
+    private func noteExpiry(in remaining: Duration?, for waiter: Waiter, asked: Instant) {
+        waiter.notes.idleLooks.refused(until: remaining.map { now + $0 }, at: now, after: now - asked)
+    }
+
     /// Reads the name once more, so that the node announces its next change. Several nodes or names are tried again.
-    private func register(_ waiter: Waiter) {
+    private func register(_ waiter: Waiter, learnsExpiry: Bool) {
         guard isOneHolder(waiter) else { return attempt(waiter) }
         let outlook = Outlook(watched: [true])
         waiter.notes.outlook = outlook
-        let deadline = now + waiter.terms.times.nodeTimeout
+        let asked = now
+        let deadline = asked + waiter.terms.times.nodeTimeout
         rest(waiter, .waitUntil(deadline), hint: nil)
         nodes[0].send(.look(waiter.terms.names[0]), deadline: deadline) { response in
             outlook.looked(at: 0, response, now: self.now)
+            if learnsExpiry, self.line.contains(waiter), case .heldByOther(let remaining) = response.acquireOutcome {
+                self.noteExpiry(in: remaining, for: waiter, asked: asked)
+            }
             if let heir = self.heir(of: outlook, waiter) { self.reconsider(heir) }
         }
     }

@@ -140,6 +140,7 @@ extension LockEngine {
         waiter.inherit(predecessor)
         waiter.attempts = predecessor.attempts
         attempt.heir = waiter
+        if attempt.machine.looksUntil != nil { attempt.machine.looksUntil = waiter.budgetEnd }
         setAttempt(attempt, of: waiter)
         return true
     }

@@ -80,7 +80,7 @@ for impl in ("library", "raw waiter", "raw waiter, told to a task"):
 assert find("wake", "library")["p50_ratio"] > 0 and find("wake", "library")["p50_ratio_to_task"] > 0
 crowd = find("crowd", "library")
 assert crowd["commands"] == 0 and crowd["cancel_ms"] > 0, crowd
-assert find("crowd", "library, holders renew")["cancel_ms"] > 0
+assert find("crowd", "library, renewed")["cancel_ms"] > 0
 PYTHON
 }
 

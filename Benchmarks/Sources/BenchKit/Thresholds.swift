@@ -29,6 +29,15 @@ package struct Thresholds: Sendable, Equatable, Codable {
         try text.write(to: URL(fileURLWithPath: file))
     }
 
+    /// With what was measured as the new limits, but for bytes: those are promised, and stay.
+    package func updated(to measured: [String: [String: Double]]) -> Thresholds {
+        var new = measured
+        for (operation, counters) in limits {
+            if let bytes = counters["bytes"] { new[operation]?["bytes"] = bytes }
+        }
+        return Thresholds(limits: new)
+    }
+
     /// How far above its limit a figure may be: little for what the code alone decides, more for what also depends on
     /// which thread was quicker.
     static func allowance(of counter: String, limit: Double) -> Double {

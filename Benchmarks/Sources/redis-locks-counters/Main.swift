@@ -96,7 +96,10 @@ struct CountersCommand: AsyncParsableCommand {
 
     private func judge(_ measured: [String: [String: Double]]) throws {
         guard let thresholds else { return }
-        if update { return try Thresholds(limits: measured).write(to: thresholds) }
+        if update {
+            let old = (try? Thresholds(file: thresholds)) ?? Thresholds()
+            return try old.updated(to: measured).write(to: thresholds)
+        }
         let excesses = try Thresholds(file: thresholds).excesses(in: measured)
         for excess in excesses { print("too much: \(excess)") }
         if !excesses.isEmpty { throw ExitCode.failure }

@@ -175,6 +175,13 @@ import Testing
         #expect(decades.position(0) == 0)
     }
 
+    @Test func `a limit of bytes has nothing to spare, and outlasts an update`() {
+        let limits = Thresholds(limits: ["task": ["bytes": 2048, "allocations": 9]])
+            .updated(to: ["task": ["bytes": 1600, "allocations": 5]])
+        #expect(limits.limits == ["task": ["bytes": 2048, "allocations": 5]])
+        #expect(limits.excesses(in: ["task": ["bytes": 2049]]).count == 1)
+    }
+
     @Test func `limits are exceeded by more than their allowance, and by what has none`() {
         let limits = Thresholds(limits: ["pair": ["allocations": 100, "writes": 2]])
         #expect(limits.excesses(in: ["pair": ["allocations": 105, "writes": 2.9]]).isEmpty)

@@ -14,31 +14,54 @@ struct CrowdWorkload {
         (tasks, names, seconds) = context.options.isQuick ? (500, 50, 1.0) : (10_000, 1_000, 60.0)
     }
 
-    /// Twice: while nothing happens to the names, and while their holders renew them as often as they do by default.
+    /// While nothing happens to the names, and while their holders renew them as often as they do by default. One client renews in
+    /// batches, and those who wait wake once for each; many clients do not.
     func run() async throws -> Outcome {
         guard let servers = context.servers(1, for: Self.name) else { return Outcome() }
-        var configuration = RedisLocks.Configuration.benchmark
-        configuration.maximumTTL = Self.endless
-        return try await OpenedLibrary.with(servers, configuration: configuration) { library in
-            let endpoint = servers.endpoints[0]
-            var quiet = try await measure("library", library, on: endpoint, ttl: Self.endless)
-            let sleepers = try await onThread { [tasks] in try Self.memoryOfSleepers(tasks: tasks, url: endpoint.url) }
-            quiet.extra["bytes_per_sleeping_task"] = sleepers / Double(tasks)
-            quiet.targets.append(Target(kind: .atMost, value: 0, of: "commands"))
-            let ttl = context.options.isQuick ? .seconds(2) : Context.ttl
-            return Outcome(rows: [quiet, try await measure("library, holders renew", library, on: endpoint, ttl: ttl)])
+        let endpoint = servers.endpoints[0]
+        var quiet = try await measure("library", on: endpoint, clients: 1, ttl: Self.endless)
+        let sleepers = try await onThread { [tasks] in try Self.memoryOfSleepers(tasks: tasks, url: endpoint.url) }
+        quiet.extra["bytes_per_sleeping_task"] = sleepers / Double(tasks)
+        quiet.targets.append(Target(kind: .atMost, value: 0, of: "commands"))
+        var outcome = Outcome(rows: [quiet])
+        for clients in context.options.isQuick ? [2] : [1, 100] {
+            let impl = "library, renewed by \(Figure.count(clients, "client"))"
+            var row = try await measure(impl, on: endpoint, clients: clients, ttl: Context.ttl)
+            // The ends of the measurement cut through some renewals.
+            row.targets.append(Target(kind: .atMost, value: 1.01, of: "acquires_per_renewal"))
+            outcome.rows.append(row)
         }
+        return outcome
     }
 
     /// Not renewed while it is measured.
     private static let endless: Duration = .seconds(600)
 
-    private func measure(_ impl: String, _ library: OpenedLibrary, on endpoint: Endpoint, ttl: Duration) async throws
-        -> ResultRow
-    {
-        let prefix = "\(context.mark):crowd:\(ttl.components.seconds):"
-        var holders: [Lease] = []
-        for index in 0..<names { holders.append(try await library.locks.acquire("\(prefix)\(index)", ttl: ttl)) }
+    /// - Parameter clients: how many share the names, and hold them.
+    private func measure(_ impl: String, on endpoint: Endpoint, clients: Int, ttl: Duration) async throws -> ResultRow {
+        var configuration = RedisLocks.Configuration.benchmark
+        configuration.maximumTTL = Self.endless
+        let holders = try (0..<clients).map { _ in try RedisLocks(.node(endpoint.url), configuration: configuration) }
+        let prefix = "\(context.mark):crowd:\(clients):\(ttl.components.seconds):"
+        var leases: [Lease] = []
+        let row: Result<ResultRow, any Error>
+        do {
+            for index in 0..<names {
+                leases.append(try await holders[index % clients].acquire("\(prefix)\(index)", ttl: ttl))
+            }
+            row = .success(try await measure(impl, waitingFor: prefix, on: endpoint, ttl: ttl))
+        } catch {
+            row = .failure(error)
+        }
+        // That gives the names back.
+        for holder in holders { await holder.shutdown() }
+        withExtendedLifetime(leases) {}
+        return try row.get()
+    }
+
+    private func measure(
+        _ impl: String, waitingFor prefix: String, on endpoint: Endpoint, ttl: Duration
+    ) async throws -> ResultRow {
         let crowd = try await onThread { [names, tasks] in
             try ContenderProcess(.crowd(prefix: prefix, names: names, tasks: tasks, url: endpoint.url))
         }
@@ -49,8 +72,8 @@ struct CrowdWorkload {
         if ttl == Self.endless {
             try await Self.settle(names: names, within: .seconds(30)) { try ServerStats(watcher) }
         } else {
-            // sleep: the server does not come to rest; by then each name has been asked for, and renewed
-            try await Task.sleep(for: ttl / 2)
+            // sleep: the server does not come to rest; the first renewals are about to begin then
+            try await Task.sleep(for: ttl * 0.3)
         }
         context.progress.step(Self.name, "\(tasks) tasks wait for \(Int(seconds)) s")
         let before = try ServerStats(watcher)
@@ -59,7 +82,6 @@ struct CrowdWorkload {
         let memory = try await onThread { Double(try crowd.ask("memory")) ?? 0 }
         context.progress.step(Self.name, "\(tasks) tasks are cancelled")
         let end = try await onThread { try crowd.ask("cancel").split(separator: " ").compactMap { Double($0) } }
-        for lease in holders { try await lease.release() }
         guard end.count == 2, Int(end[1]) == tasks else {
             throw BenchmarkError("Of \(tasks) tasks \(end.last.map { Int($0) } ?? 0) were cancelled while they waited.")
         }

@@ -116,7 +116,7 @@ struct ScaleWorkload {
 
     // MARK: Names
 
-    /// What a lock costs while the same client holds so many names.
+    /// What a lock costs while the same client holds so many names. Their renewals are not due yet: e measures those.
     private func names() async throws -> Outcome {
         guard let servers = context.servers(1, for: Self.name) else { return Outcome() }
         let counts = context.options.isQuick ? [1, 1000] : [1, 10, 100, 1000, 10_000, 100_000]

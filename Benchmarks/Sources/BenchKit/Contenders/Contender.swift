@@ -6,6 +6,8 @@ protocol Contender: AnyObject, Sendable {
     var verbs: Set<String> { get }
     /// Whose figures the ratio to raw is taken from.
     var baseline: String { get }
+    /// Whether it may be run for some milliseconds at a time.
+    var takesShortTurns: Bool { get }
     /// Takes and releases locks for so long.
     func run(seconds: Double) async throws -> Sample
     func close() async
@@ -13,6 +15,7 @@ protocol Contender: AnyObject, Sendable {
 
 extension Contender {
     var baseline: String { "raw" }
+    var takesShortTurns: Bool { true }
 
     func close() async {}
 }

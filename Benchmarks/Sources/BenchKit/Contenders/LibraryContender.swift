@@ -13,6 +13,8 @@ final class LibraryContender: Contender {
     private let ttl: Duration
     private let pair: LibraryPairs.Pair
     let baseline: String
+    /// A client that has blocked in vain does not for a while, which would pass while the others run.
+    let takesShortTurns: Bool
 
     init(
         _ name: String, _ library: OpenedLibrary, workers: Int, ttl: Duration,
@@ -27,6 +29,7 @@ final class LibraryContender: Contender {
         self.nameOf = nameOf
         self.pair = pair
         self.baseline = baseline
+        takesShortTurns = !library.mayBlock
     }
 
     func run(seconds: Double) async throws -> Sample {

@@ -4,6 +4,7 @@ import Foundation
 final class PeerContender: Contender {
     let name: String
     let verbs: Set<String> = ["set", "evalsha", "eval"]
+    let takesShortTurns = false
     private let python: String
     private let arguments: [String]
 

@@ -36,11 +36,17 @@ final class RelayContender: Contender {
     func run(seconds: Double) async throws -> Sample {
         try nodes.passTokens()
         state.withLock { $0.isBroken = false }
-        async let reading: Void = onThread { self.read() }
+        // To make a histogram, and to start a thread, takes longer than a pair: both stay out of what is measured.
+        var sample = Sample()
+        let (starts, started) = AsyncStream.makeStream(of: Void.self)
+        async let reading: Void = onThread {
+            started.finish()
+            self.read()
+        }
+        for await _ in starts {}
         let before = raw_process_cpu_us()
         let start = raw_now_ns()
         let end = start + UInt64(seconds * 1e9)
-        var sample = Sample()
         var last = start
         var isOver = false
         while !isOver {

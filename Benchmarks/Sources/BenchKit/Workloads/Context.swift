@@ -132,6 +132,8 @@ extension RedisLocks.Configuration {
 struct OpenedLibrary: Sendable {
     let locks: RedisLocks
     let commands: [LockCommands]
+    /// Whether its tasks may wait for answers on their own threads.
+    var mayBlock = false
     var verbs: Set<String> { commands.reduce(into: []) { $0.formUnion($1.verbs) } }
 
     /// Connects, lends the client to `body`, and shuts it down.
@@ -149,7 +151,8 @@ struct OpenedLibrary: Sendable {
             try await locks.connect()
             if servers.isPrivate { _ = try await locks.initializeNodes(force: true) }
             let commands = try await CommandCapture.watch(locks, nodes: servers.endpoints, ttl: Context.ttl)
-            let result = try await body(OpenedLibrary(locks: locks, commands: commands))
+            let mayBlock = configuration.maximumBlocking > .zero
+            let result = try await body(OpenedLibrary(locks: locks, commands: commands, mayBlock: mayBlock))
             await locks.shutdown()
             return result
         } catch {

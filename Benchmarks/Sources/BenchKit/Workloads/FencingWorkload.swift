@@ -28,7 +28,9 @@ struct FencingWorkload {
             try RawContender(
                 "plain", nodes: nodes, commands: try LockWorkload.plainCommands(on: nodes), settings: settings("plain")),
         ]
-        let samples = try await Rounds(context, on: servers).run(contenders) { context.progress.step(name, $0) }
+        var rounds = try Rounds(context, on: servers)
+        if servers.isPrivate { rounds = rounds.inShortTurns() }
+        let samples = try await rounds.run(contenders) { context.progress.step(name, $0) }
         let halves = await HalfTimes.both(context, library, on: nodes, depth: 1, in: name)
         return contenders.indices.map { index in
             var row = ResultRow.of(

@@ -53,7 +53,9 @@ extension LockWorkload {
         _ context: Context, _ servers: Servers, _ library: OpenedLibrary, _ blocking: OpenedLibrary?
     ) async throws -> [ResultRow] {
         let contenders = try contenders(context, servers, library, blocking)
-        let all = try await Rounds(context, on: servers).run(contenders) { context.progress.step(name, $0) }
+        var rounds = try Rounds(context, on: servers)
+        if workers == 1, servers.isPrivate { rounds = rounds.inShortTurns() }
+        let all = try await rounds.run(contenders) { context.progress.step(name, $0) }
         for contender in contenders { await contender.close() }
         let index = { (wanted: String) in contenders.firstIndex { $0.name == wanted } }
         let plain = index("plain").map { all[$0] }

@@ -2,11 +2,15 @@
 struct Rounds {
     var rounds: Int
     var seconds: Double
+    /// For how long one runs before the next does, if that is less than a round.
+    var longestTurn = Double.infinity
     /// One connection to each node, to read its counters; none where they count what others do, too.
     var watchers: [RawConnection]
     /// Whether all reads are the contender's.
     var countsReads: Bool
+}
 
+extension Rounds {
     /// As many rounds as the run was asked for, and as long, unless a workload has its own.
     init(_ context: Context, on servers: Servers, rounds: Int? = nil, seconds: Double? = nil) throws {
         self.rounds = rounds ?? context.options.rounds
@@ -15,6 +19,15 @@ struct Rounds {
         watchers = context.areServersShared ? [] : try servers.endpoints.map { try RawConnection($0) }
     }
 
+    /// For lone workers. Their speed is that at which cores wake up, and on a shared host that changes within a second. Many workers
+    /// need long turns: they take milliseconds to begin and to end. So do servers that may be far away.
+    func inShortTurns() -> Rounds {
+        var rounds = self
+        rounds.longestTurn = 0.05
+        return rounds
+    }
+
+    /// A sample for each contender and round.
     func run(
         _ contenders: [any Contender], progress: (String) -> Void
     ) async throws -> [[Sample]] {
@@ -24,17 +37,36 @@ struct Rounds {
         }
         var samples = [[Sample]](repeating: [], count: contenders.count)
         for round in 1...rounds {
-            for (index, contender) in contenders.enumerated() {
-                progress("round \(round) of \(rounds), \(contender.name)")
-                let before = try watchers.map { try ServerStats($0) }
-                var sample = try await contender.run(seconds: seconds)
-                let after = try watchers.map { try ServerStats($0) }
-                sample.server = watchers.isEmpty ? nil : ServerDelta(from: before, to: after)
-                if !countsReads { sample.server?.forgetWhatOthersShare() }
-                samples[index].append(sample)
+            let all = try await self.round(of: contenders) { progress("round \(round) of \(rounds), \($0)") }
+            for (index, sample) in all.enumerated() { samples[index].append(sample) }
+        }
+        return samples
+    }
+
+    private func round(of contenders: [any Contender], progress: (String) -> Void) async throws -> [Sample] {
+        let turns = max(Int((seconds / longestTurn).rounded()), 1)
+        var samples = contenders.map { _ in Sample() }
+        for turn in 0..<turns {
+            // Nobody always comes behind the same other, and finds the cores as that one has left them.
+            for index in turn == 0 ? Array(contenders.indices) : contenders.indices.shuffled() {
+                let contender = contenders[index]
+                // Otherwise it has the whole round's time at once, in the middle of the others' turns.
+                guard contender.takesShortTurns || turn == turns / 2 else { continue }
+                progress(contender.name)
+                let sample = try await measure(contender, for: seconds / Double(contender.takesShortTurns ? turns : 1))
+                samples[index] = Sample.merged([samples[index], sample])
             }
         }
         return samples
+    }
+
+    private func measure(_ contender: any Contender, for seconds: Double) async throws -> Sample {
+        let before = try watchers.map { try ServerStats($0) }
+        var sample = try await contender.run(seconds: seconds)
+        let after = try watchers.map { try ServerStats($0) }
+        sample.server = watchers.isEmpty ? nil : ServerDelta(from: before, to: after)
+        if !countsReads { sample.server?.forgetWhatOthersShare() }
+        return sample
     }
 }
 

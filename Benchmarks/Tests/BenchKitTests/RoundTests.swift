@@ -1,0 +1,54 @@
+import Synchronization
+import Testing
+
+@testable import BenchKit
+
+@Suite struct RoundTests {
+    /// Who ran, and for how long.
+    private final class Log: Sendable {
+        let turns = Mutex<[(name: String, seconds: Double)]>([])
+    }
+
+    private final class Runner: Contender {
+        let name: String
+        let verbs: Set<String> = []
+        let takesShortTurns: Bool
+        private let log: Log
+
+        init(_ name: String, takesShortTurns: Bool = true, _ log: Log) {
+            (self.name, self.takesShortTurns, self.log) = (name, takesShortTurns, log)
+        }
+
+        func run(seconds: Double) async throws -> Sample {
+            log.turns.withLock { $0.append((name, seconds)) }
+            return Sample(operations: 1, seconds: seconds)
+        }
+    }
+
+    @Test func `a round of short turns gives each the same time, and one that is slow to start all at once`()
+        async throws
+    {
+        let log = Log()
+        let runners = [Runner("a", log), Runner("b", log), Runner("slow", takesShortTurns: false, log)]
+        let rounds = Rounds(rounds: 2, seconds: 1, watchers: [], countsReads: true).inShortTurns()
+        let samples = try await rounds.run(runners) { _ in }
+        #expect(samples.map { $0.map(\.operations) } == [[20, 20], [20, 20], [1, 1]])
+        #expect(samples.joined().allSatisfy { abs($0.seconds - 1) < 1e-9 })
+        // Behind the warming up, nobody is ever more than a turn ahead.
+        var lead = 0
+        for turn in log.turns.withLock({ $0 }).dropFirst(runners.count) where turn.name != "slow" {
+            lead += turn.name == "a" ? 1 : -1
+            #expect(abs(lead) <= 1)
+        }
+    }
+
+    @Test func `otherwise a round is one turn of each`() async throws {
+        let log = Log()
+        let rounds = Rounds(rounds: 2, seconds: 1, watchers: [], countsReads: true)
+        _ = try await rounds.run([Runner("a", log), Runner("b", log)]) { _ in }
+        #expect(
+            log.turns.withLock { $0.dropFirst(2).map { "\($0.name) \($0.seconds)" } } == [
+                "a 1.0", "b 1.0", "a 1.0", "b 1.0",
+            ])
+    }
+}

@@ -104,12 +104,13 @@ struct WakeWorkload {
     ) async throws -> [UInt64] {
         let lease = try await library.locks.acquire(name, ttl: .seconds(60))
         try await Self.register(waiter, for: name, watcher)
+        // Before the release: to start a thread takes a core for half as long as what is measured.
+        async let said = onThread { try waiter.ask(nil) }
         // Everybody sleeps.
         try await Task.sleep(for: .milliseconds(5))
         let released = raw_now_ns()
         try await lease.release()
-        let answer = try await onThread { try waiter.ask(nil) }
-        let moments = answer.split(separator: " ").compactMap { UInt64($0) }
+        let moments = try await said.split(separator: " ").compactMap { UInt64($0) }
         guard let first = moments.first, first > released else {
             throw BenchmarkError("A waiter got a lock before it was released.")
         }

@@ -75,16 +75,20 @@ struct WaitingProcessTests {
 
     @Test("A release for which 64 clients wait, processes among them, costs one acquire for each of them and name")
     func herd() async throws {
-        try await withLocks(configuration: .patient) { server, _ in
+        // However slow the machine is, the winners do not renew meanwhile: that is a script, too.
+        let ttl = Duration.seconds(3_600)
+        var configuration = RedisLocks.Configuration.patient
+        (configuration.ttl, configuration.maximumTTL) = (ttl, ttl)
+        try await withLocks(configuration: .patient) { [configuration] server, _ in
             try await withTemporaryDirectory { folder in
                 // The workers' name, and one for which only clients in this process wait.
                 for name in ["x", "y"] { try server.command("SET", name, "foreign", "PX", "600000") }
                 let workers = try (0..<8).map { index in
                     try StepWorker(
                         "worker\(index)", "acquire,gate:never", urls: [server.url], store: server, folder: folder,
-                        firstID: index * 1000, wait: .seconds(600), ttl: .seconds(60))
+                        firstID: index * 1000, wait: .seconds(600), ttl: ttl)
                 }
-                let clients = try (0..<56).map { _ in try RedisLocks(.node(server.url), configuration: .patient) }
+                let clients = try (0..<56).map { _ in try RedisLocks(.node(server.url), configuration: configuration) }
                 // Whoever has it keeps it: what follows a second release is not counted.
                 let tasks = clients.flatMap { client in
                     ["x", "x", "y"].map { name in

@@ -18,6 +18,9 @@ package struct Readiness: OptionSet, Sendable {
     package static let writable = Readiness(rawValue: 2)
     /// The descriptor was closed by someone else while it was watched. It is no longer watched.
     package static let invalid = Readiness(rawValue: 4)
+
+    /// That of `OptionSet` is generic, which other modules call through tables: a dozen times for each lock.
+    package func contains(_ member: Readiness) -> Bool { rawValue & member.rawValue == member.rawValue }
 }
 
 /// Receives a descriptor's readiness, on the Reactor.

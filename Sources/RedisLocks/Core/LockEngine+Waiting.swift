@@ -279,51 +279,6 @@ extension LockEngine {
         }
     }
 
-    private func grant(_ waiter: Waiter, _ attempt: Attempt, top: Int64, deadline: Instant, at now: Instant) {
-        line.becomesHolder(waiter)
-        setAttempt(nil, of: waiter)
-        unschedule(waiter)
-        contended.granted(waiter.terms.names, atOnce: waiter.attempts == 1)
-        refusedLately.granted(waiter.terms.names)
-        let maximumHold = Mutant.isOn(.maximumHoldIgnored) ? nil : waiter.terms.times.maximumHold
-        let latestDeadline = maximumHold.map { attempt.sent + $0 }
-        if nodes.count > 1 { proposals.answered(after: now - attempt.sent) }
-        // The holder gets the first token of the block, those behind it the rest. No token is smaller than a block.
-        let block = min(attempt.request.block, top)
-        let state = LeaseState(
-            names: waiter.terms.names, token: top - block + 1, deadline: deadline, latestDeadline: latestDeadline)
-        let lease = LeaseRecord(
-            id: waiter.id, terms: waiter.terms, owner: attempt.owner, top: top, block: block, state: state,
-            hasBody: waiter.hasBody, latestDeadline: latestDeadline,
-            nextRenewal: renewalInstant(after: attempt.sent, waiter.terms), confirmed: now,
-            latency: now - attempt.sent, in: self)
-        continueRow(of: waiter, lease)
-        noteMissing(lease, after: attempt)
-        leases.insert(lease, as: lease.id)
-        openRelay(for: lease, keeping: waiter.relayLine)
-        arm(lease)
-        updateDemand()
-        waiter.answer(
-            .granted(
-                Grant(
-                    id: waiter.id, state: state, at: now, attempts: Int(waiter.attempts), waited: now - waiter.started,
-                    tokenRounds: attempt.machine.rounds, nodes: timings(of: attempt), relay: lease.relayLine?.relay)))
-    }
-
-    /// A loop, since each call of a closure here would check that it runs on the engine's executor.
-    private func timings(of attempt: Attempt) -> [NodeTiming] {
-        guard runtime.timesNodes else { return [] }
-        var timings: [NodeTiming] = []
-        timings.reserveCapacity(labels.count)
-        for (index, label) in labels.enumerated() {
-            // A node that was away or did not vote the last time is not "not needed": else a missing minority would go unnoticed.
-            let outcome = attempt.machine.outcome(of: index) ?? absences[index] ?? abstentions[index] ?? .notNeeded
-            let report = NodeReport(node: label, outcome: outcome)
-            timings.append(NodeTiming(report: report, latency: attempt.latencies[index]))
-        }
-        return timings
-    }
-
     private func refuse(_ waiter: Waiter, _ attempt: Attempt, _ refusal: AcquireMachine.Refusal) {
         if let relay = waiter.relayLine?.relay { recall(relay) }
         abandon(attempt, of: waiter)

@@ -256,9 +256,14 @@ package actor LockEngine {
     ///
     /// - Parameter resume: should capture a single object: then it takes no memory.
     nonisolated func tell(_ resume: @escaping @Sendable () -> Void) {
+        publishAnswer()
+        if runtime.reactor.isOnReactor { runtime.reactor.afterTurn(resume) } else { resume() }
+    }
+
+    /// See ``takeAnswer()``.
+    nonisolated func publishAnswer() {
         // An exchange, not a store: a store would break the ordering with answers from other threads.
         _ = hasAnswered.exchange(true, ordering: .acquiringAndReleasing)
-        if runtime.reactor.isOnReactor { runtime.reactor.afterTurn(resume) } else { resume() }
     }
 
     /// For the thread sanitizer. The runtime orders these writes before the caller's reads, but where the answer comes

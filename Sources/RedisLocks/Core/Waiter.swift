@@ -94,6 +94,16 @@ package final class Waiter: @unchecked Sendable {
         }
     }
 
+    var isTask: Bool { if case .task = caller { true } else { false } }
+
+    /// Like ``complete(_:)`` for a task, which goes on before the engine's turn is over.
+    func resumeAtOnce(_ result: AcquireResult) {
+        self.result = result
+        engine?.leaves()
+        engine?.publishAnswer()
+        resume()
+    }
+
     private func resume() {
         guard case .task(let continuation) = caller, let result = result.take() else { return }
         continuation.resume(returning: result)

@@ -35,25 +35,62 @@ struct PushTests {
         }
     }
 
-    @Test("A renewal of the holder costs one look, however many wait in this process")
-    func renewal() async throws {
+    @Test(
+        "A renewal costs one request, however many wait in this process: a read when it was due, or else an acquire",
+        arguments: [(3_000, true), (3_650, true), (2_000, false), (5_000, false)])
+    func renewal(everyMilliseconds: Int, isDue: Bool) async throws {
         try await LockTestBed.with { bed in
             bed.hold("job", for: .seconds(10))
             let tasks = (0..<10).map { _ in
                 Task(executorPreference: bed.executor) { try await bed.locks.withLock("job") { _ in } }
             }
-            await bed.advance(by: .seconds(1))
+            await bed.advance(by: .milliseconds(everyMilliseconds))
+            let node = bed.nodes[0]
+            let before = (acquires: node.requestCount(.acquire), reads: node.requestCount(.inspect))
             for renewal in 1...4 {
                 bed.hold("job", for: .seconds(10))
-                await bed.advance(by: .seconds(3))
-                #expect(bed.nodes[0].requestCount(.acquire) == 2 + renewal)
+                await bed.advance(by: .milliseconds(everyMilliseconds))
+                #expect(node.requestCount(.acquire) - before.acquires == (isDue ? 0 : renewal))
+                if isDue { #expect(node.requestCount(.inspect) - before.reads == renewal) }
             }
-            bed.nodes[0].expire("job")
+            node.expire("job")
             for task in tasks { try await task.value }
         }
     }
 
-    @Test("Renewals of one process come in some twenty batches, each of which wakes those who wait once")
+    @Test("A release that comes when a renewal was due is followed at once, by a read and one acquire")
+    func releaseInsteadOfRenewal() async throws {
+        try await LockTestBed.with { bed in
+            bed.hold("job", for: .seconds(10))
+            async let waiting = bed.locks.acquire("job")
+            await bed.advance(by: .milliseconds(3_333))
+            let node = bed.nodes[0]
+            let (released, acquires, reads) = (bed.now, node.requestCount(.acquire), node.requestCount(.inspect))
+            node.expire("job")
+            let lease = try await waiting
+            #expect(bed.now == released)
+            #expect(node.requestCount(.inspect) == reads + 1 && node.requestCount(.acquire) == acquires + 1)
+            try await lease.release()
+        }
+    }
+
+    @Test("A holder that dies after a renewal is followed when that one has expired, and not asked for before")
+    func expiryAfterRenewal() async throws {
+        try await LockTestBed.with { bed in
+            bed.hold("job", for: .seconds(10))
+            async let waiting = bed.locks.acquire("job")
+            await bed.advance(by: .milliseconds(3_333))
+            let acquires = bed.nodes[0].requestCount(.acquire)
+            bed.hold("job", for: .seconds(10))
+            await bed.advance(by: .milliseconds(9_999))
+            #expect(bed.nodes[0].requestCount(.acquire) == acquires)
+            await bed.advance(by: .milliseconds(3))
+            #expect(bed.nodes[0].requestCount(.acquire) == acquires + 1)
+            try await waiting.release()
+        }
+    }
+
+    @Test("Renewals of one process come in some ten batches, each of which wakes those who wait once")
     func batchedRenewals() async throws {
         try await LockTestBed.with { bed in
             var leases: [Lease] = []
@@ -65,7 +102,7 @@ struct PushTests {
                 counts.insert(bed.nodes[0].requestCount(.extend))
             }
             #expect(counts.min() == 0 && counts.max() == 300)
-            #expect((10...21).contains(counts.count - 1))
+            #expect((5...11).contains(counts.count - 1))
             for lease in leases { try await lease.release() }
         }
     }

@@ -11,7 +11,9 @@ struct OutlookTests {
     private let silence = NodeResponse.failure(NodeFailure(.ambiguous, .timedOut))
 
     private func outlook(_ answers: [NodeResponse?], watched: [Bool]? = nil) -> Outlook {
-        let outlook = Outlook(watched: watched ?? answers.map { _ in true })
+        var telling = NodeSet()
+        for node in answers.indices where watched?[node] ?? true { telling.insert(node) }
+        let outlook = Outlook(nodes: answers.count, watched: telling)
         for (node, answer) in answers.enumerated() {
             if let answer { outlook.answered(by: node, with: answer, at: start) }
         }
@@ -42,7 +44,7 @@ struct OutlookTests {
             (.reply(.free), .tryNow), (held(500), .waitUntil(start + .milliseconds(500))), (held(nil), .backOff),
             (silence, .backOff),
         ] as [(NodeResponse, Outlook.Advice)] {
-            let outlook = Outlook(watched: [true])
+            let outlook = Outlook(nodes: 1, watched: [0])
             outlook.looked(at: 0, answer, now: start)
             #expect(outlook.advice == advice)
         }
@@ -50,7 +52,7 @@ struct OutlookTests {
 
     @Test("A change that is announced before the answer arrives still counts")
     func changeInFlight() {
-        let overtaken = Outlook(watched: [true])
+        let overtaken = Outlook(nodes: 1, watched: [0])
         overtaken.changed(at: 0)
         overtaken.answered(by: 0, with: held(500), at: start)
         #expect(overtaken.advice == .tryNow)

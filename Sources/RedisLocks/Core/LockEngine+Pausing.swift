@@ -8,8 +8,9 @@ extension LockEngine {
         guard !isProbablyFree else { return nil }
         // Who asks for the last time needs no news, but the next in line does.
         guard now < waiter.budgetEnd || line.successor(of: waiter.id) != nil else { return nil }
-        let watched = nodes.map(\.isWatching)
-        return watched.contains(true) ? Outlook(watched: watched) : nil
+        var watched = NodeSet()
+        for index in nodes.indices where nodes[index].isWatching { watched.insert(index) }
+        return watched.isEmpty ? nil : Outlook(nodes: nodes.count, watched: watched)
     }
 
     /// Whether the attempt will probably succeed: nobody had the names lately, or the name was announced as free and at most one
@@ -52,9 +53,11 @@ extension LockEngine {
     }
 
     /// Reads the name once more, so that the node announces its next change. Several nodes or names are tried again.
-    private func register(_ waiter: Waiter, learnsExpiry: Bool) {
+    ///
+    /// - Parameter isATry: it stands for an acquire, and counts as a refusal when the name is held.
+    private func register(_ waiter: Waiter, learnsExpiry: Bool, isATry: Bool = false) {
         guard isOneHolder(waiter) else { return attempt(waiter) }
-        let outlook = Outlook(watched: [true])
+        let outlook = Outlook(nodes: 1, watched: [0])
         waiter.notes.outlook = outlook
         let asked = now
         let deadline = asked + waiter.terms.times.nodeTimeout
@@ -63,6 +66,8 @@ extension LockEngine {
             outlook.looked(at: 0, response, now: self.now)
             if learnsExpiry, self.line.contains(waiter), case .heldByOther(let remaining) = response.acquireOutcome {
                 self.noteExpiry(in: remaining, for: waiter, asked: asked)
+                // Perhaps it was a release after all, and another process was faster: then our turn comes nearer.
+                if isATry { self.contended.refused(waiter.terms.names) }
             }
             if let heir = self.heir(of: outlook, waiter) { self.reconsider(heir) }
         }
@@ -209,7 +214,22 @@ extension LockEngine {
     /// Changes matter only to the first in line for a name: the waiters behind it have not asked.
     private func changed(_ name: LockName, at index: Int) {
         guard let id = line.first(for: name), let waiter = line.waiter(id) else { return }
+        if expectsRenewal(waiter) { return register(waiter, learnsExpiry: true, isATry: true) }
         changed(waiter, at: index)
+    }
+
+    /// Redis does not say what has happened to a name. When its holder's renewal is due, it is probably that. Then a look is enough,
+    /// which costs the server and us a fraction of an acquire; if the name is free after all, that look has cost a round trip.
+    ///
+    /// Those who want the same name mostly ask for the same ttl.
+    private func expectsRenewal(_ waiter: Waiter) -> Bool {
+        guard isOneHolder(waiter), case .waitUntil = waiter.advice, let expiry = waiter.outlook?.expiry else {
+            return false
+        }
+        let now = now
+        guard waiter.terms.times.isRenewalDue(remaining: expiry - now) else { return false }
+        // Otherwise the node tells of changes that are none, and is asked more rarely.
+        return waiter.known?.idleLooks.earliest(at: now, isOneHolder: true) == nil
     }
 
     private func changed(_ waiter: Waiter, at index: Int) {

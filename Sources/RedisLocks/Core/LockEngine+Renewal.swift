@@ -76,12 +76,12 @@ extension LockEngine {
     }
 
     /// A third of the ttl later, a tenth more or less, so that a fleet that started together does not renew together; then
-    /// back to the grid of a hundredth, so that one process's renewals of about the same moment share a turn and a write. Those who
+    /// back to the grid of a fiftieth, so that one process's renewals of about the same moment share a turn and a write. Those who
     /// wait for these names wake once for all of them, too, and to wake costs them more than to ask.
     func renewalInstant(after instant: Instant, _ terms: LockTerms) -> Instant {
         let interval = terms.times.renewalInterval.nanoseconds
         let delay = Int64(Double(interval) * .random(in: 0.9...1.1, using: &generator))
-        let grid = interval / 100
+        let grid = interval / 50
         return origin + Duration(nanoseconds: (instant.nanoseconds(since: origin) + delay) / grid * grid)
     }
 

@@ -53,6 +53,14 @@ package struct LockTimes: Sendable, Equatable {
     /// Renewal is tried after this much of the ttl, give or take a tenth of it.
     package var renewalInterval: Duration { .milliseconds(ttl.milliseconds / 3) }
 
+    /// Whether a lease is about to be renewed of which the nodes have so much left.
+    func isRenewalDue(remaining: Duration) -> Bool {
+        // Besides that tenth, renewals come a little earlier to be sent together, and later on a busy machine.
+        let ttl = ttl.nanoseconds
+        let percent = ttl / 3 / 100
+        return (ttl - 115 * percent...ttl - 85 * percent).contains(remaining.nanoseconds)
+    }
+
     /// The local end of validity of a lease whose successful attempt began at `start`.
     package func deadline(from start: Instant) -> Instant {
         Mutant.isOn(.driftSign) ? start + ttl + drift : start + ttl - drift

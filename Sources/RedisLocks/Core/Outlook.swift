@@ -6,7 +6,7 @@ import Reactor
 /// since it said that they are held. A node that is silent or does not vote is *away*: nobody announces its return.
 ///
 /// An object, because the waiter keeps it while it rests, and the attempt adds late answers. The attempt itself, which is much
-/// larger, is not needed then.
+/// larger, is not needed then. It calls nobody while it changes, so its accesses are not checked for overlap.
 final class Outlook {
     enum Advice: Sendable, Equatable {
         /// A majority may be free.
@@ -25,22 +25,22 @@ final class Outlook {
         case away
     }
 
-    private var views: [View]
+    @exclusivity(unchecked) private var views: PerNode<View>
     /// The nodes that still announce changes of the names.
-    private var isWatched: [Bool]
+    @exclusivity(unchecked) private var watched: NodeSet
     private let majority: Int
     private var hasWon = false
 
     /// - Parameter watched: the nodes that will tell of changes after they have answered.
-    init(watched: [Bool]) {
-        views = Array(repeating: .pending, count: watched.count)
-        isWatched = watched
-        majority = watched.count / 2 + 1
+    init(nodes: Int, watched: NodeSet) {
+        views = PerNode(nodes, .pending)
+        self.watched = watched
+        majority = nodes / 2 + 1
     }
 
     /// What the answers of an attempt that nobody tracked have left.
     convenience init(_ outcomes: [NodeReport.Outcome?], at now: Instant) {
-        self.init(watched: Array(repeating: false, count: outcomes.count))
+        self.init(nodes: outcomes.count, watched: [])
         for (node, outcome) in outcomes.enumerated() {
             if let outcome { note(outcome, of: node, at: now) }
         }
@@ -80,7 +80,7 @@ final class Outlook {
 
     /// The node has lost what was registered.
     func stoppedWatching(at node: Int) {
-        isWatched[node] = false
+        watched.remove(node)
     }
 
     /// Whether the vote was split: we had some nodes, competing waiters had the rest, and nobody a majority.
@@ -97,8 +97,8 @@ final class Outlook {
     }
 
     private func held(isWatched wanted: Bool) -> Int {
-        zip(views, isWatched).count { view, isWatched in
-            if case .held = view { isWatched == wanted } else { false }
+        views.indices.count { node in
+            if case .held = views[node] { watched.contains(node) == wanted } else { false }
         }
     }
 
@@ -107,6 +107,7 @@ final class Outlook {
 
     /// When a majority is free by itself; `nil` when too few nodes know.
     var expiry: Instant? {
+        if views.count == 1, case .held(let end) = views[0] { return end }
         let missing = majority - views.count { $0 == .open }
         var ends: [Instant] = []
         for case .held(let end?) in views { ends.append(end) }

@@ -1,6 +1,14 @@
 /// Some of the nodes. There are never more than a few.
-struct NodeSet {
+struct NodeSet: ExpressibleByArrayLiteral {
     private var bits: UInt64 = 0
+
+    init() {}
+
+    init(arrayLiteral nodes: Int...) {
+        for node in nodes { insert(node) }
+    }
+
+    var isEmpty: Bool { bits == 0 }
 
     func contains(_ node: Int) -> Bool { bits & (1 << UInt64(node)) != 0 }
     mutating func insert(_ node: Int) { bits |= 1 << UInt64(node) }

@@ -159,7 +159,7 @@ final class RedisLockNode: LockNode {
             AcquireRun(request, lanesOf: names, at: self, completion: .closure(completion)).start(deadline: deadline)
         case .raise(let name, let top): raiseSequence(of: name, to: top, deadline: deadline, completion)
         case .inspect(let name, let tokens): inspect(name, tokens: tokens, deadline: deadline, completion)
-        case .look(let name): look(at: name, deadline: deadline, completion)
+        case .look(let name): Look(at: name, on: self, completion: completion).start(deadline: deadline)
         case .findTokens:
             lookForTokens(from: "0", of: facts.runID, deadline: deadline, completion) { completion(.reply(.pong)) }
         case .initialize(let isForced): initialize(isForced: isForced, deadline: deadline, completion)
@@ -202,17 +202,6 @@ final class RedisLockNode: LockNode {
 
     /// Two names may share a slot by chance; then the server would not refuse them.
     private static let crossSlot = "CROSSSLOT A Redis Cluster locks one name at a time"
-
-    private func look(
-        at name: LockName, deadline: Instant, _ completion: @escaping (NodeResponse) -> Void
-    ) {
-        var pttl = RedisCommand(verb: "PTTL")
-        pttl.append(bytes: name.bytes)
-        connection.submit([.registerNext, pttl], deadline: deadline) { results in
-            if case .success(.error(let refusal)) = results[0] { self.connection.onTrackingRefused?(refusal) }
-            completion(self.response(to: results[1]) { ScriptReply.look($0) })
-        }
-    }
 
     func submit(
         _ command: RedisCommand, deadline: Instant, _ completion: @escaping (NodeResponse) -> Void,

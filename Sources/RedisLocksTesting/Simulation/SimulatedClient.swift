@@ -30,8 +30,8 @@ final class SimulatedClient: TimerScheduler, @unchecked Sendable {
     var proposals = Proposals()
     var tasks: [SimulatedTask] = []
 
-    /// How many requests for a name have gone to servers.
-    private(set) var acquiresSent = 0
+    /// How many requests for a name, or looks at one, have gone to servers.
+    private(set) var questionsSent = 0
     /// When a lease's own acquire began, and when it was granted by the client's clock.
     private struct Origin {
         var invoked: Int64
@@ -201,8 +201,9 @@ final class SimulatedClient: TimerScheduler, @unchecked Sendable {
     // MARK: What happens on its links
 
     func noteSent(_ request: NodeRequest) {
+        if case .look = request { questionsSent += 1 }
         if case .acquire(let request) = request, !request.names.isEmpty {
-            acquiresSent += 1
+            questionsSent += 1
             lastOwners[SimulationCatalogue.index(of: request.names)] = request.owner
         }
     }

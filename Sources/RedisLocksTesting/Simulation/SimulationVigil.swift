@@ -156,13 +156,13 @@ final class SimulationVigil: @unchecked Sendable {
         let quiet = watchers.filter { client in
             !deaf.contains(client.index) && client.links.allSatisfy(\.isWatching)
         }
-        let asked = quiet.map(\.acquiresSent)
+        let asked = quiet.map(\.questionsSent)
         world.drain(until: world.now + world.chaos.between(500_000_000, 4_000_000_000))
-        for (client, before) in zip(quiet, asked) where client.acquiresSent > before {
+        for (client, before) in zip(quiet, asked) where client.questionsSent > before {
             world.violations.append(
                 Violation(
                     .polling,
-                    "\(client.label) has asked \(client.acquiresSent - before) times until \(world.now), though it is told."
+                    "\(client.label) has asked \(client.questionsSent - before) times until \(world.now), though it is told."
                 ))
         }
     }
@@ -171,7 +171,8 @@ final class SimulationVigil: @unchecked Sendable {
         let client = world.chaos.pick(watchers)
         let links = world.chaos.chance(500) ? [world.chaos.pick(client.links)] : client.links
         switch world.chaos.below(10) {
-        case 0, 1: take(for: Self.hold)
+        case 0: take(for: Self.hold)
+        case 1: renewWhenDue()
         case 2: for link in links { link.breakSubscription() }
         case 3: for link in links { link.breakConnection(forHowLong: world.chaos.between(0, 100 * latency)) }
         case 4: for link in links { link.refuseWatch(forHowLong: world.chaos.between(0, 1_000_000_000)) }
@@ -186,6 +187,14 @@ final class SimulationVigil: @unchecked Sendable {
             cancelFirst()
         default: cancelFirst()
         }
+    }
+
+    /// A change that comes when two thirds of the waiters' ttl are left, which they answer with a look.
+    private func renewWhenDue() {
+        let ttl = world.plan.catalogue.terms[0].times.ttl.milliseconds
+        take(for: ttl * 7 / 10)
+        world.drain(until: world.now + min(world.chaos.between(0, 8 * latency), ttl * 1_000_000 / 15))
+        take(for: Self.hold)
     }
 
     /// `SET name value PX ms` everywhere, whoever had it.

@@ -80,7 +80,8 @@ for impl in ("library", "raw waiter", "raw waiter, told to a task"):
 assert find("wake", "library")["p50_ratio"] > 0 and find("wake", "library")["p50_ratio_to_task"] > 0
 crowd = find("crowd", "library")
 assert crowd["commands"] == 0 and crowd["cancel_ms"] > 0, crowd
-assert find("crowd", "library, renewed")["cancel_ms"] > 0
+renewed = find("crowd", "library, renewed")
+assert renewed["cancel_ms"] > 0 and renewed["raw_percent_of_a_core"] > 0, renewed
 PYTHON
 }
 

@@ -114,3 +114,44 @@ int64_t raw_compete(const raw_rival *rival, uint64_t until_ns, raw_hold *holds, 
     }
     return count;
 }
+
+static int look(redisContext *context, const char *name, size_t length) {
+    if (redisAppendCommand(context, "CLIENT CACHING YES") != REDIS_OK) return -1;
+    return redisAppendCommand(context, "PTTL %b", name, length) == REDIS_OK ? 0 : -1;
+}
+
+// Reads each name of a notification again. How many those are, or -1.
+static int look_again(redisContext *context, const redisReply *message) {
+    const redisReply *names = message->elements == 3 ? message->element[2] : NULL;
+    size_t index, count = names != NULL ? names->elements : 0;
+    for (index = 0; index < count; index++) {
+        if (look(context, names->element[index]->str, names->element[index]->len) != 0) return -1;
+    }
+    return (int)count;
+}
+
+static int64_t thread_cpu_us(void) {
+    struct timespec time = {0, 0};
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+    return (int64_t)time.tv_sec * 1000000 + time.tv_nsec / 1000;
+}
+
+int64_t raw_follow(raw_connection *commands, raw_connection *told, uint64_t until_ns) {
+    int64_t before = thread_cpu_us();
+    while (raw_now_ns() < until_ns) {
+        void *message = NULL;
+        int answers = 0;
+        if (redisGetReply(told->context, &message) != REDIS_OK) return -1;
+        while (message != NULL) {
+            int count = look_again(commands->context, message);
+            freeReplyObject(message);
+            if (count < 0 || redisGetReplyFromReader(told->context, &message) != REDIS_OK) return -1;
+            answers += 2 * count;
+        }
+        for (; answers > 0; answers--) {
+            if (redisGetReply(commands->context, &message) != REDIS_OK || message == NULL) return -1;
+            freeReplyObject(message);
+        }
+    }
+    return thread_cpu_us() - before;
+}

@@ -44,8 +44,10 @@ import Testing
 
     @Test func `renewals of the holders are not taken for acquires of those who wait`() {
         var delta = ServerDelta()
-        delta.calls = ["evalsha": 200, "pexpire": 100, "client|caching": 100, "pttl": 200]
-        #expect(CrowdWorkload.commands(in: delta, seconds: 2) == ["renewals_per_s": 50, "acquires_per_renewal": 1])
+        delta.calls = ["evalsha": 125, "pexpire": 100, "client|caching": 100, "pttl": 125]
+        #expect(
+            CrowdWorkload.commands(in: delta, seconds: 2)
+                == ["renewals_per_s": 50, "acquires_per_renewal": 0.25, "reads_per_renewal": 1])
         #expect(CrowdWorkload.commands(in: ServerDelta(), seconds: 2) == ["commands": 0])
     }
 

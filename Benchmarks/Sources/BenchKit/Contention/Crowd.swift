@@ -97,12 +97,13 @@ struct Crowd: Sendable {
         }
     }
 
-    /// Memory that this process has in use; 0 where the system does not tell.
+    /// Memory that this process has in use, without the pages of files, such as its code; 0 where the system does not tell.
     private static var residentBytes: Int {
         #if os(Linux)
             guard let text = try? String(contentsOfFile: "/proc/self/statm", encoding: .utf8) else { return 0 }
-            let fields = text.split(separator: " ")
-            return (fields.count > 1 ? Int(fields[1]) ?? 0 : 0) * Int(sysconf(CInt(_SC_PAGESIZE)))
+            // proc(5): size, resident, resident and backed by a file.
+            let pages = text.split(separator: " ").compactMap { Int($0) }
+            return pages.count > 2 ? (pages[1] - pages[2]) * Int(sysconf(CInt(_SC_PAGESIZE))) : 0
         #else
             return 0
         #endif

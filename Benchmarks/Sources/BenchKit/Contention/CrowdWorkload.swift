@@ -19,16 +19,27 @@ struct CrowdWorkload {
     func run() async throws -> Outcome {
         guard let servers = context.servers(1, for: Self.name) else { return Outcome() }
         let endpoint = servers.endpoints[0]
-        var quiet = try await measure("library", on: endpoint, clients: 1, ttl: Self.endless)
+        var quiet = try await withHolders(1, on: endpoint, ttl: Self.endless) {
+            try await measure("library", waitingFor: $0, on: endpoint, ttl: Self.endless)
+        }
         let sleepers = try await onThread { [tasks] in try Self.memoryOfSleepers(tasks: tasks, url: endpoint.url) }
         quiet.extra["bytes_per_sleeping_task"] = sleepers / Double(tasks)
         quiet.targets.append(Target(kind: .atMost, value: 0, of: "commands"))
         var outcome = Outcome(rows: [quiet])
         for clients in context.options.isQuick ? [2] : [1, 100] {
             let impl = "library, renewed by \(Figure.count(clients, "client"))"
-            var row = try await measure(impl, on: endpoint, clients: clients, ttl: Context.ttl)
-            // The ends of the measurement cut through some renewals.
-            row.targets.append(Target(kind: .atMost, value: 1.01, of: "acquires_per_renewal"))
+            var row = try await withHolders(clients, on: endpoint, ttl: Context.ttl) {
+                try await measure(impl, waitingFor: $0, on: endpoint, ttl: Context.ttl)
+            }
+            // With holders of its own: renewals of leases that began together spread more and more.
+            row.extra["raw_percent_of_a_core"] = try await withHolders(clients, on: endpoint, ttl: Context.ttl) {
+                try await follow($0, on: endpoint)
+            }
+            row.targets += [
+                // The ends of the measurement cut through some renewals, and a few come too late to be known as such.
+                Target(kind: .atMost, value: 1.01, of: "reads_per_renewal"),
+                Target(kind: .atMost, value: 0.05, of: "acquires_per_renewal"),
+            ]
             outcome.rows.append(row)
         }
         return outcome
@@ -37,26 +48,28 @@ struct CrowdWorkload {
     /// Not renewed while it is measured.
     private static let endless: Duration = .seconds(600)
 
-    /// - Parameter clients: how many share the names, and hold them.
-    private func measure(_ impl: String, on endpoint: Endpoint, clients: Int, ttl: Duration) async throws -> ResultRow {
+    /// Lets so many clients share the names and hold them, while `body` runs with what the names begin with.
+    private func withHolders<Figures>(
+        _ clients: Int, on endpoint: Endpoint, ttl: Duration, _ body: (String) async throws -> Figures
+    ) async throws -> Figures {
         var configuration = RedisLocks.Configuration.benchmark
         configuration.maximumTTL = Self.endless
         let holders = try (0..<clients).map { _ in try RedisLocks(.node(endpoint.url), configuration: configuration) }
         let prefix = "\(context.mark):crowd:\(clients):\(ttl.components.seconds):"
         var leases: [Lease] = []
-        let row: Result<ResultRow, any Error>
+        let figures: Result<Figures, any Error>
         do {
             for index in 0..<names {
                 leases.append(try await holders[index % clients].acquire("\(prefix)\(index)", ttl: ttl))
             }
-            row = .success(try await measure(impl, waitingFor: prefix, on: endpoint, ttl: ttl))
+            figures = .success(try await body(prefix))
         } catch {
-            row = .failure(error)
+            figures = .failure(error)
         }
         // That gives the names back.
         for holder in holders { await holder.shutdown() }
         withExtendedLifetime(leases) {}
-        return try row.get()
+        return try figures.get()
     }
 
     private func measure(
@@ -99,6 +112,17 @@ struct CrowdWorkload {
         return row
     }
 
+    /// The share of a core that a loop in C takes, over the same time in the life of the leases as the crowd.
+    private func follow(_ prefix: String, on endpoint: Endpoint) async throws -> Double {
+        context.progress.step(Self.name, "a loop in C follows the renewals for \(Int(seconds)) s")
+        let follower = try await onThread { [names] in
+            try RawFollower(endpoint, names: (0..<names).map { "\(prefix)\($0)" })
+        }
+        // sleep: the first renewals are about to begin then
+        try await Task.sleep(for: Context.ttl * 0.3)
+        return try await onThread { [seconds] in try follower.percentOfACore(seconds: seconds) }
+    }
+
     /// What those who wait have sent. The holders' renewals are scripts, too, and the only ones that call `PEXPIRE`.
     static func commands(in delta: ServerDelta, seconds: Double) -> [String: Double] {
         let renewals = delta.calls["pexpire", default: 0]
@@ -108,6 +132,7 @@ struct CrowdWorkload {
         let acquires = delta.calls["evalsha", default: 0] - renewals + delta.calls["set", default: 0]
         return [
             "renewals_per_s": Double(renewals) / seconds, "acquires_per_renewal": Double(acquires) / Double(renewals),
+            "reads_per_renewal": Double(delta.calls[ServerDelta.registration, default: 0]) / Double(renewals),
         ]
     }
 

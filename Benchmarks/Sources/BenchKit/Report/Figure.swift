@@ -9,6 +9,7 @@ enum Figure {
         "renewals_per_s": "renewals/s", "renewals_per_read": "renewals in one read", "lease_count": "leases",
         "owner_changes_per_s": "changes of owner/s", "process_changes_per_s": "changes of process/s",
         "owner_changes_to_raw": "changes of owner to raw", "least_share": "poorest process' share",
+        "raw_percent_of_a_core": "% of a core for a loop in C",
         "percent_of_a_core": "% of a core", "bytes_per_waiter": "bytes a waiter",
         "bytes_per_sleeping_task": "bytes a sleeping task", "cancel_ms": "cancelled in ms",
         "ratio_to_task": "to raw that is told to a task", "p50_ratio_to_task": "p50 to raw that is told to a task",

@@ -136,6 +136,10 @@ int64_t raw_compete(const raw_rival *rival, uint64_t until_ns, raw_hold *holds, 
 int raw_send(raw_connection *const *connections, int nodes, const raw_command *commands, const char *name, uint64_t seed);
 int raw_receive(raw_connection *const *connections, int nodes, int answers);
 
+// The least that one must do who waits for names that are renewed: reads each name again that `told` announces, until the first
+// announcement after `until_ns`. Microseconds of the thread's processor time; -1 when a connection broke.
+int64_t raw_follow(raw_connection *commands, raw_connection *told, uint64_t until_ns);
+
 // A half of one lock's life. The owner is made of `seed`.
 typedef struct raw_errand {
     const char *name;

@@ -103,7 +103,7 @@ struct EndTests {
             try await waitUntil("it was refused") { await core.engine.hasBeenRefused(request) }
             #expect(try server.command("DEL", "x") == "1")
             let held = try await lease
-            #expect(request.known == nil && request.attempt == nil)
+            #expect(await core.engine.hasForgotten(request))
             try await held.release()
         }
     }
@@ -128,6 +128,7 @@ struct EndTests {
 extension LockEngine {
     fileprivate var attemptsUnderWay: Int { line.waiters.count { $0.attempt != nil } }
     fileprivate func hasBeenRefused(_ request: Waiter) -> Bool { request.outlook != nil }
+    fileprivate func hasForgotten(_ waiter: Waiter) -> Bool { waiter.known == nil && waiter.attempt == nil }
 }
 
 private final class WeakParts {

@@ -331,8 +331,7 @@ struct WaitingTests {
     @Test("A lock that is free costs no more than before, whether others are waited for or not")
     func freeLocks() async throws {
         try await withLocks(configuration: .patient) { server, locks in
-            // The first lock ever makes the server's sequence of tokens.
-            try await locks.withLock("first") { _ in }
+            try server.beginSequence()
             try await whileWaiting(server, locks) {
                 let before = try server.commands()
                 for _ in 0..<20 { try await locks.withLock("free") { _ in } }

@@ -159,6 +159,14 @@ package final class RedisTestServer: Sendable {
         return parts.count == 2 ? parts[0] * 1000 + parts[1] : nil
     }
 
+    /// Gives it a sequence of tokens that follows its clock, for tests that count what a free lock costs.
+    ///
+    /// One that a first lock begins is 5 ms ahead, anywhere in its millisecond. Should the next locks use that one's tokens up before the
+    /// clock is there, one of them needs the script.
+    package func beginSequence() throws {
+        try command("XADD", "{redis-locks:tokens}:fence", "MAXLEN", "0", "1-0", "", "")
+    }
+
     /// How often each command was called since the start or `CONFIG RESETSTAT`, by its lower-case name.
     ///
     /// Commands inside scripts count, as well as this fixture's own (`info`, and `auth` and `client|setname` once).

@@ -12,7 +12,8 @@ public enum Queue {
         for _ in 0..<2 {
             begin()
             let tasks = (0..<count).map { _ in Task.detached { _ = try? await locks.acquire(name) } }
-            while locks.engine.waiterCount < count { await Task.yield() }
+            // To yield takes memory, too: as much as the tasks, where one of their threads is held up.
+            while locks.engine.waiterCount < count { try await Task.sleep(for: .milliseconds(5)) }
             // Behind all that the client has to do for them.
             _ = await locks.engine.nodeLabels()
             end()

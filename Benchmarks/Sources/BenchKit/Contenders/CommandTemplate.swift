@@ -48,6 +48,12 @@ struct CommandTemplate: Sendable, Equatable {
         return verbs
     }
 
+    /// Without the commands that begin with this verb.
+    func removing(_ verb: String) -> CommandTemplate {
+        let others = parts.split(separator: .next).filter { $0.first != .literal(verb) }
+        return CommandTemplate(Array(others.joined(separator: [.next])))
+    }
+
     func filled(name: String, owner: String, token: String = "") -> [[String]] {
         parts.split(separator: .next).map { parts in
             parts.map { part in

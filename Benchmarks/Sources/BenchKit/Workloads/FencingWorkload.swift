@@ -20,31 +20,42 @@ struct FencingWorkload {
         _ context: Context, _ servers: Servers, _ library: OpenedLibrary
     ) async throws -> [ResultRow] {
         let nodes = servers.endpoints
-        let settings = { (name: String) in
-            RawContender.Settings(depth: 1, prefix: "\(context.mark):g:\(name):", names: 1)
-        }
-        let contenders = [
-            try RawContender("raw", nodes: nodes, commands: library.commands, settings: settings("raw")),
+        let variants = variants(ours: library.commands, plain: try LockWorkload.plainCommands(on: nodes))
+        let contenders = try variants.enumerated().map { index, variant in
             try RawContender(
-                "plain", nodes: nodes, commands: try LockWorkload.plainCommands(on: nodes), settings: settings("plain")),
-        ]
+                variant.name, nodes: nodes, commands: variant.commands,
+                settings: .init(depth: 1, prefix: "\(context.mark):g:\(index):", names: 1))
+        }
         var rounds = try Rounds(context, on: servers)
         if servers.isPrivate { rounds = rounds.inShortTurns() }
         let samples = try await rounds.run(contenders) { context.progress.step(name, $0) }
         let halves = await HalfTimes.both(context, library, on: nodes, depth: 1, in: name)
-        return contenders.indices.map { index in
+        let (fenced, plain) = (0, contenders.count - 1)
+        var rows = contenders.indices.map { index in
             var row = ResultRow.of(
-                contenders[index], in: name, nodes: nodes.count, workers: 1, samples: samples[index], raw: samples[0],
-                plain: samples[1])
-            row.impl = (index == 0 ? "fenced" : "plain") + ", \(nodes.count == 1 ? "1 node" : "\(nodes.count) nodes")"
-            row.halves = index == 0 ? halves.ours : halves.plain
-            if index == 0 {
-                row.set(
-                    "cost_of_fencing",
-                    to: Spread.ratio(of: samples[1].map(\.perSecond), to: samples[0].map(\.perSecond)))
-                row.targets = [Target(kind: .atMost, value: 1.10, of: "cost_of_fencing")]
-            }
+                contenders[index], in: name, nodes: nodes.count, workers: 1, samples: samples[index],
+                raw: samples[fenced], plain: samples[plain])
+            row.impl += nodes.count == 1 ? ", 1 node" : ", \(nodes.count) nodes"
+            guard index != plain else { return row }
+            row.set(cost, to: Spread.ratio(of: samples[plain].map(\.perSecond), to: samples[index].map(\.perSecond)))
             return row
         }
+        rows[fenced].targets = [Target(kind: .atMost, value: 1.10, of: cost)]
+        (rows[fenced].halves, rows[plain].halves) = (halves.ours, halves.plain)
+        return rows
+    }
+
+    private static let cost = "cost_of_fencing"
+
+    /// Ours, the plain ones, and what lies between them. The rows that are called plain have the usual release script, too.
+    static func variants(ours: [LockCommands], plain: [LockCommands]) -> [(name: String, commands: [LockCommands])] {
+        var variants = [("fenced", ours)]
+        let blind = ours.map { LockCommands(acquire: $0.acquire.removing("PEXPIRETIME"), release: $0.release) }
+        if blind.map(\.acquire) != ours.map(\.acquire) { variants.append(("fenced, clocks unread", blind)) }
+        // No command that gives or accepts a token can cost less than one that does nothing.
+        let pinging = plain.map {
+            LockCommands(acquire: CommandTemplate($0.acquire.parts + [.next, .literal("PING")]), release: $0.release)
+        }
+        return variants + [("plain and a PING", pinging), ("plain", plain)]
     }
 }

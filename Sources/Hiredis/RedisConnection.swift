@@ -11,7 +11,7 @@ import Reactor
 package final class RedisConnection {
     private let configuration: RedisConfiguration
     let reactor: Reactor
-    private let connector: Connector
+    let connector: Connector
 
     private let queue = RequestQueue()
     @exclusivity(unchecked) private var encoder = RESPEncoder()

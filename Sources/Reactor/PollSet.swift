@@ -24,6 +24,8 @@ package struct Readiness: OptionSet, Sendable {
 }
 
 /// Receives a descriptor's readiness, on the Reactor.
+///
+/// It may be told of data that is gone: a caller with a borrowed turn may have taken what the reactor's thread woke up for.
 package protocol ReadinessHandler: AnyObject {
     func ready(_ readiness: Readiness)
 }
@@ -138,7 +140,7 @@ final class PollSet {
 /// A thread's wait for a ``PollSet``'s descriptors, as they were when it lay down.
 ///
 /// Guard: ``wait(timeout:)`` is called by the reactor's thread, which holds no turn then; everything else by the same thread
-/// in its turn. Nobody else touches it. The one of callers who stay is used in their turns only.
+/// in its turn. Nobody else touches it. The one of callers who look for their answers is used in their turns only.
 final class Sleeper {
     /// Moved out by whoever changes it. So the compiler can prove that no two accesses overlap, and need not check it each time.
     private var descriptors: [pollfd] = []
@@ -164,9 +166,7 @@ final class Sleeper {
     /// the reactor.
     func look(at set: PollSet, atMost limit: Duration) -> Bool {
         know(set)
-        var polled = takeDescriptors()
-        let count = Platform.poll(&polled, atMost: limit.nanoseconds)
-        return note(count, in: polled)
+        return wait(timeout: limit.nanoseconds)
     }
 
     private func know(_ set: PollSet) {

@@ -83,7 +83,8 @@ package final class Reactor: SerialExecutor, TaskExecutor, TimerScheduler {
     }
 
     /// Like ``execute(_:)``, but runs `work` on the calling thread, as a turn of its own, while the reactor's thread sleeps and
-    /// ``isLendingTurns`` is set: what it sends leaves without waking a thread first.
+    /// ``isLendingTurns`` is set: what it sends leaves without waking a thread first. An answer that is there at once may be
+    /// delivered on the calling thread, too (``Glancing``).
     ///
     /// Never call it while holding a lock that `work` or the code it resumes might take, nor from a cancellation
     /// handler, which runs under a lock of the runtime.
@@ -123,7 +124,7 @@ package final class Reactor: SerialExecutor, TaskExecutor, TimerScheduler {
                 turns += 1
             }
             // Until a caller has its answer, or no request is under way.
-            loop.stay(until: { !loop.wakeUps.isEmpty || isLendingTurns }, on: self)
+            loop.fetchAnswer(until: { !loop.wakeUps.isEmpty || isLendingTurns }, on: self)
             if loop.isMissedBySleeper(isAwaited: isAwaited) { wake() }
             loop.takeWakeUps(for: &wakeUps)
         }

@@ -47,10 +47,11 @@ final class ReactorLoop {
     private var isRoomy = false
     /// The descriptors that the reactor's thread polls, while it holds no turn.
     let sleeper = Sleeper()
-    /// The descriptors that a caller polls while it stays for its answer.
+    /// The descriptors that a caller polls for its answer.
     private let guest = Sleeper()
     private let callersStay: Bool
     private var staying: Staying
+    @exclusivity(unchecked) private var glancing = Glancing()
     /// When the thread will wake by itself; nil for never.
     private var sleepsUntil: Instant?
     /// A timer was set that is due before that.
@@ -130,11 +131,26 @@ final class ReactorLoop {
         return block ? pollTimeout() : 0
     }
 
-    /// In a borrowed turn, polls the sockets and delivers answers, until `isDone` or the patience ends.
+    /// In a borrowed turn, lets the caller take its answer by itself, if it can.
+    func fetchAnswer(until isDone: () -> Bool, on reactor: Reactor) {
+        guard !isDone() else { return }
+        if callersStay { stay(until: isDone, on: reactor) } else { glance(isDone, on: reactor) }
+    }
+
+    /// Delivers what is there, and waits for nothing: see ``Glancing``.
+    private func glance(_ isDone: () -> Bool, on reactor: Reactor) {
+        guard glancing.isWorthIt else { return glancing.callerLeaves(isAnswered: false) }
+        _ = guest.look(at: descriptors, atMost: .zero)
+        deliver(what: guest)
+        runTurn(on: reactor)
+        glancing.callerLeaves(isAnswered: isDone())
+    }
+
+    /// Polls the sockets and delivers answers, until `isDone` or the patience ends.
     ///
     /// Only while the reactor's thread naps (see ``Staying``): else it would wake up for the same answers.
-    func stay(until isDone: () -> Bool, on reactor: Reactor) {
-        guard callersStay, staying.isThreadNapping else { return }
+    private func stay(until isDone: () -> Bool, on reactor: Reactor) {
+        guard staying.isThreadNapping else { return }
         let end = Instant.now + staying.patience
         while !isDone() {
             let rest = end - .now

@@ -8,6 +8,30 @@ import Testing
 /// What a connection does on threads that are not the Reactor's own.
 @Suite("Borrowed turns", .timeLimit(.minutes(5)))
 struct BorrowedTurnTests {
+    #if TLS
+        private static let encryptions = [false, true]
+    #else
+        private static let encryptions = [false]
+    #endif
+
+    @Test("a connection goes on when it is told of data that a caller has taken meanwhile", arguments: encryptions)
+    func staleReadiness(isEncrypted: Bool) async throws {
+        var options = RedisTestServer.Options()
+        if isEncrypted { options.tls = RedisTestServer.TLS() }
+        try await RedisTestServer.with(options) { server in
+            try await withClient(isEncrypted ? server.tlsURL() : server.url) { client in
+                _ = try await client.command("PING")
+                let isReady = await client.withConnection {
+                    $0.connector.readyLink?.ready(.readable)
+                    return $0.connector.isReady
+                }
+                #expect(isReady)
+                #expect(try await client.command("PING") == .status("PONG"))
+                #expect(await client.generation == 1)
+            }
+        }
+    }
+
     @Test("a write to a peer that is gone is an error, no signal, also where SIGPIPE is not blocked")
     func brokenPipe() async throws {
         var wasHere = false

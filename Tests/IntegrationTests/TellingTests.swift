@@ -25,7 +25,8 @@ struct TellingTests {
                     try await lease.release()
                 }
             }
-            #expect(witness.seen.resumed >= 150)
+            // Each task that is made. One whose answer is there at once is not suspended.
+            #expect(witness.seen.resumed >= 50)
             #expect(witness.seen.early == 0)
         }
     }

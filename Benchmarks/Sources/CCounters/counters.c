@@ -85,14 +85,18 @@ ssize_t send(int descriptor, const void *bytes, size_t length, int flags) {
     return syscall(SYS_sendto, descriptor, bytes, length, flags, NULL, 0);
 }
 
+static ssize_t count_read(ssize_t result) {
+    count(result < 0 && errno == EAGAIN ? &polls : &reads, 1);
+    return result;
+}
+
 ssize_t read(int descriptor, void *bytes, size_t length) {
-    if (is_socket(descriptor)) count(&reads, 1);
-    return syscall(SYS_read, descriptor, bytes, length);
+    ssize_t result = syscall(SYS_read, descriptor, bytes, length);
+    return is_socket(descriptor) ? count_read(result) : result;
 }
 
 ssize_t recv(int descriptor, void *bytes, size_t length, int flags) {
-    count(&reads, 1);
-    return syscall(SYS_recvfrom, descriptor, bytes, length, flags, NULL, NULL);
+    return count_read(syscall(SYS_recvfrom, descriptor, bytes, length, flags, NULL, NULL));
 }
 
 int poll(struct pollfd *descriptors, nfds_t number, int milliseconds) {

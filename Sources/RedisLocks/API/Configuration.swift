@@ -104,6 +104,8 @@ extension RedisLocks {
         /// that asks while the client has nothing else to do waits for the answer itself, and goes on at once. Of use where few
         /// tasks take many short locks, one after the other, on near servers; each of them may then keep a thread of the pool from
         /// other tasks for that long. When an answer is not there in time, nobody blocks for a while. See <doc:Performance>.
+        ///
+        /// With 0, too, a task takes an answer that is there as soon as its request is written, and then goes on without being suspended.
         public var maximumBlocking: Duration = .zero
 
         /// How many names one lock may cover: 1 ... 128. Default 16.

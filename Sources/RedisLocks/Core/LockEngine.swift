@@ -4,7 +4,7 @@ import Synchronization
 /// The shell around the lock's state machines: sends what they decide, on one executor.
 ///
 /// Everything a lock does between the caller's request and the answer happens here, on the Reactor: fan-out, replies,
-/// timers, renewal. A caller crosses threads once each way. Nothing of the user's runs here.
+/// timers, renewal. A caller crosses threads at most once each way. Nothing of the user's runs here.
 ///
 /// What is marked `@exclusivity(unchecked)` calls nobody while it changes. So no two accesses overlap, and that need not be checked at run
 /// time: fifty times for each lock, it took a twelfth of the client's work.
@@ -117,7 +117,7 @@ package actor LockEngine {
     /// Waits for the names and takes them.
     ///
     /// Not isolated, like ``release(_:_:)``, to save thread switches: one hands the request over, one brings the
-    /// answer. While the Reactor's thread sleeps, the caller even runs the request itself.
+    /// answer. While the Reactor's thread sleeps, the caller even runs the request itself, and takes an answer that is there at once.
     @inline(__always)  // One frame less for each task that waits.
     package nonisolated func acquire(_ waiter: Waiter) async -> AcquireResult {
         if Task.isCancelled { return .failed(.cancelledWait(waiter.terms.nameStrings)) }

@@ -15,8 +15,9 @@ typedef struct counters {
     uint64_t writes;
     // To anything else: wake-ups.
     uint64_t wakes;
-    // From sockets, those that found nothing among them.
+    // From sockets.
     uint64_t reads;
+    // With the reads that found nothing: like polls, they depend on which thread was quicker.
     uint64_t polls;
     // How often a thread went to sleep: each hop to another one is such a time.
     uint64_t sleeps;

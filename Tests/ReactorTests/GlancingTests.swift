@@ -1,0 +1,76 @@
+import Foundation
+import Testing
+
+@testable import Reactor
+
+/// Callers that take an answer which is there at once.
+@Suite(.timeLimit(.minutes(5)))
+struct GlancingTests {
+    /// Whether each caller has glanced, where each one's answer is there or not.
+    private func glances(answers: [Bool]) -> [Bool] {
+        var glancing = Glancing()
+        return answers.map { isThere in
+            let glances = glancing.isWorthIt
+            glancing.callerLeaves(isAnswered: glances && isThere)
+            return glances
+        }
+    }
+
+    @Test("where answers take their time, few callers glance")
+    func farAway() {
+        let glances = glances(answers: Array(repeating: false, count: 100))
+        #expect(glances.indices.filter { glances[$0] } == Array(0..<8) + [32, 64, 96])
+    }
+
+    @Test("all callers glance again once one has found its answer")
+    func nearAgain() {
+        let glances = glances(answers: (0..<50).map { $0 >= 20 && $0.isMultiple(of: 2) })
+        #expect(glances.indices.filter { glances[$0] } == Array(0..<8) + Array(32..<50))
+    }
+
+    @Test("a task whose answers are always there gives up its thread now and then")
+    func alwaysThere() {
+        let glances = glances(answers: Array(repeating: true, count: 60))
+        #expect(glances.indices.filter { !glances[$0] } == [16, 33, 50])
+    }
+
+    @Test("an answer that is there at once is told once, on the caller's thread, before its call returns")
+    func answeredHere() async throws {
+        try await withReactor { reactor in
+            let echo = try Echo(reactor)
+            await echo.start()
+            var (asked, answeredHere) = (0, 0)
+            // Not each one: while the reactor's thread is awake, it runs the requests itself.
+            while answeredHere < 100 {
+                try Task.checkCancellation()
+                let here = Self.thisThread
+                echo.ask()
+                asked += 1
+                let heard = echo.heard.elements
+                if heard.count == asked, heard.last == here { answeredHere += 1 }
+                _ = await echo.heard.wait(for: asked)
+                await Task.yield()
+            }
+            await echo.stop()
+            #expect(echo.heard.elements.count == asked)
+        }
+    }
+
+    @Test("a caller does not wait for an answer that is not there")
+    func answeredLater() async throws {
+        try await withReactor { reactor in
+            let echo = try Echo(reactor)
+            await echo.start()
+            for round in 1...200 {
+                echo.ask(isAnswered: false)
+                #expect(echo.heard.elements.count == round - 1)
+                _ = await reactor.perform { true }
+                echo.pipe.write()
+                _ = await echo.heard.wait(for: round)
+            }
+            await echo.stop()
+        }
+    }
+
+    private static var thisThread: ObjectIdentifier { ObjectIdentifier(Thread.current) }
+}

@@ -221,6 +221,13 @@ static inline ssize_t redis_locks_send(int fd, const void *bytes, size_t length)
     return -1;
 }
 
+// Takes what has arrived. 0: the server has closed the connection; -1: nothing is there, or `error` is set to an errno.
+static inline ssize_t redis_locks_receive(int fd, void *bytes, size_t length, int *error) {
+    ssize_t count = recv(fd, bytes, length, 0);
+    if (count < 0 && errno != EAGAIN && errno != EWOULDBLOCK && errno != EINTR) *error = errno;
+    return count;
+}
+
 // Forgets the first bytes that waited to be written. 1: no others wait; 0: some do.
 //
 // hiredis gives the buffer back after each write, to allocate another for the next command.

@@ -18,17 +18,21 @@ protocol LinkDelegate: AnyObject {
 
 /// One hiredis context and its socket.
 ///
-/// hiredis connects, buffers what is written, and reads and parses replies; when, is decided here. Its own asynchronous side would
-/// allocate memory for each command, look for subscriptions in each, and trust the server's replies more than its parser does.
+/// hiredis connects, buffers what is written, and parses replies, but for ``ShortReplies``; when, is decided here. Its own asynchronous
+/// side would allocate memory for each command, look for subscriptions in each, and trust the server's replies more than its parser does.
 ///
 /// The memory rules, which the whole of `Hiredis` rests on:
 /// - The context has one owner, this link, which frees it exactly once: see ``free()``. No C code keeps a pointer into Swift.
 /// - The link lives as long as its socket is watched: the Reactor holds the `Watch`, and that retains the link.
 /// - With TLS, the `TLSChannel` owns the socket, and the context has none.
-/// - The guard that `reader->privdata` points to is allocated with the link and freed with it: after the context.
+/// - The guard that `reader->privdata` points to is allocated with the link and freed with it: after the context. So is `input`.
 final class Link: ReadinessHandler {
     private var context: UnsafeMutablePointer<redisContext>?
     private let guardian: UnsafeMutablePointer<redis_locks_guard>
+    /// Takes what one read brings, of which nothing stays here.
+    private let input = UnsafeMutableRawBufferPointer.allocate(byteCount: 16 * 1_024, alignment: 1)
+    /// Whether hiredis has been given the beginning of a reply, and not its end.
+    private var isWithinReply = false
     private let limits: RedisLimits
     private let earlyWriteSize: Int
     private let location: String
@@ -69,6 +73,7 @@ final class Link: ReadinessHandler {
     deinit {
         redis_locks_empty_guard(guardian)
         guardian.deallocate()
+        input.deallocate()
     }
 
     /// Starts to connect.
@@ -91,6 +96,7 @@ final class Link: ReadinessHandler {
         redis_locks_install_guard(created.pointee.reader, guardian)
         context = created
         let watch = reactor.watch(created.pointee.fd, handler: self)
+        if case .tcp = address { watch.isTCP = true }
         self.watch = watch
         // That is how the end of the attempt shows.
         reactor.setInterest(.writable, of: watch)
@@ -155,16 +161,18 @@ final class Link: ReadinessHandler {
     func ready(_ readiness: Readiness) {
         guard let context else { return }
         if isClosed { return free() }
-        if readiness.contains(.invalid) {
-            // Somebody closed our descriptor; its number may be someone else's by now.
-            if let tls { tls.forgetSocket() } else { context.pointee.fd = -1 }
-            return fail(lossOfConnection("the socket was closed by other code"))
-        }
+        if readiness.contains(.invalid) { return loseSocket(context) }
         guard isConnected else { return finishConnecting(context) }
         if readiness.contains(.readable) {
             if let tls { receive(through: tls) } else { receive(context) }
         }
         if readiness.contains(.writable), !isClosed, let context = self.context { write(context) }
+    }
+
+    /// Somebody closed our descriptor; its number may be someone else's by now.
+    private func loseSocket(_ context: UnsafeMutablePointer<redisContext>) {
+        if let tls { tls.forgetSocket() } else { context.pointee.fd = -1 }
+        fail(lossOfConnection("the socket was closed by other code"))
     }
 
     private func finishConnecting(_ context: UnsafeMutablePointer<redisContext>) {
@@ -185,17 +193,34 @@ final class Link: ReadinessHandler {
     // MARK: Reading
 
     private func receive(_ context: UnsafeMutablePointer<redisContext>) {
-        guard redisBufferRead(context) == REDIS_OK else { return fail(lossOfConnection(Self.text(of: context))) }
-        deliver()
+        var error: CInt = 0
+        let count = redis_locks_receive(context.pointee.fd, input.baseAddress, input.count, &error)
+        if count > 0 { return parse(UnsafeRawBufferPointer(rebasing: input[..<count])) }
+        if count == 0 { return fail(lossOfConnection("the server closed it")) }
+        if error == EBADF { return loseSocket(context) }
+        if error != 0 { fail(lossOfConnection(String(cString: strerror(error)))) }
     }
 
-    /// Takes all replies that are complete out of what was read.
-    private func deliver() {
+    /// Delivers all replies that are complete with these bytes.
+    private func parse(_ bytes: UnsafeRawBufferPointer) {
         lastRead = .now
-        while !isClosed, let reader = context?.pointee.reader {
+        var replies = ShortReplies(bytes)
+        if !isWithinReply, limits.allowsShortReplies {
+            while !isClosed, let value = replies.next() { delegate?.link(self, didReceive: value) }
+        }
+        if !replies.rest.isEmpty { parseByHiredis(replies.rest) }
+    }
+
+    private func parseByHiredis(_ bytes: UnsafeRawBufferPointer) {
+        guard !isClosed, let context else { return }
+        // If there is no memory for them, the reader says so below.
+        redisReaderFeed(context.pointee.reader, bytes.baseAddress?.assumingMemoryBound(to: CChar.self), bytes.count)
+        isWithinReply = true
+        while isWithinReply, !isClosed, let reader = self.context?.pointee.reader {
             var reply: UnsafeMutableRawPointer?
             guard redisReaderGetReply(reader, &reply) == REDIS_OK else { return fail(misreading(by: reader)) }
             guard let reply else { break }
+            isWithinReply = unparsedBytes > 0
             let value = RedisValue(reply.assumingMemoryBound(to: redisReply.self).pointee)
             redis_locks_free_tree(reply)
             delegate?.link(self, didReceive: value)
@@ -283,13 +308,6 @@ final class Link: ReadinessHandler {
         fail(RedisError(.connectFailed, "\(location) ended the connection during the TLS handshake."))
     }
 
-    /// Gives hiredis what it would have read by itself.
-    private func parse(_ bytes: UnsafeRawBufferPointer) {
-        guard let context else { return }
-        redisReaderFeed(context.pointee.reader, bytes.baseAddress?.assumingMemoryBound(to: CChar.self), bytes.count)
-        deliver()
-    }
-
     /// Like `redis_locks_flush`. Encrypts piece by piece, for OpenSSL keeps the room that the largest has needed.
     private func flush(_ context: UnsafeMutablePointer<redisContext>, through tls: TLSChannel) -> CInt {
         while true {
@@ -326,10 +344,6 @@ final class Link: ReadinessHandler {
         self.delegate = nil
         free()
         delegate?.link(self, didFail: error)
-    }
-
-    private static func text(of context: UnsafeMutablePointer<redisContext>) -> String {
-        text(context.pointee.errstr)
     }
 
     /// One of hiredis' buffers with a sentence.

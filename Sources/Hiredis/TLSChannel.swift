@@ -103,6 +103,7 @@ struct TLSPeer {
                 let count = recv(socket, buffer.baseAddress, buffer.count, 0)
                 if count > 0 { return BIO_write(arrived, buffer.baseAddress, CInt(count)) == count ? .done : .ended }
                 let isEarly = count < 0 && [EAGAIN, EWOULDBLOCK, EINTR].contains(errno)
+                if count < 0, errno == EBADF { forgetSocket() }
                 return isEarly ? .waiting : .ended
             }
         }

@@ -4,6 +4,9 @@
 /// `write` returns. A caller that takes it need not go to sleep, nor be woken by the reactor's thread. A glance in vain costs a system
 /// call, so few callers glance where servers are further away.
 ///
+/// That thread polls the socket all the while, and would wake up for an answer that is gone when it gets to run. So a lone TCP socket is muted
+/// from before the write until after the glance: two system calls are cheaper than two switches of threads.
+///
 /// Whatever else has come in is handled as well, on that thread: one read for each socket, or a step of a connection's set-up.
 struct Glancing {
     /// How many callers in a row have gone without an answer since one had it.

@@ -25,7 +25,8 @@ package struct Readiness: OptionSet, Sendable {
 
 /// Receives a descriptor's readiness, on the Reactor.
 ///
-/// It may be told of data that is gone: a caller with a borrowed turn may have taken what the reactor's thread woke up for.
+/// It may be told of data that is not there: a caller with a borrowed turn may have taken what the reactor's thread woke up for, or
+/// may only be trying (``Glancing``).
 package protocol ReadinessHandler: AnyObject {
     func ready(_ readiness: Readiness)
 }
@@ -39,6 +40,8 @@ package final class Watch {
     /// What the descriptor is watched for; empty means errors only.
     package var interest: Readiness { wanted }
     fileprivate var wanted: Readiness = []
+    /// Only such a socket can be muted: see ``Glancing``.
+    package var isTCP = false
 
     fileprivate init(descriptor: CInt, handler: any ReadinessHandler, index: Int) {
         self.descriptor = descriptor
@@ -47,6 +50,17 @@ package final class Watch {
     }
 
     fileprivate static let removed = -1
+
+    /// Lets the handler try to read, which costs no more than to ask whether it can.
+    func tryReading() {
+        if wanted.contains(.readable) { handler?.ready(.readable) }
+    }
+
+    /// While it is muted, a short answer does not wake the thread that polls the socket. That is made up for when it ends.
+    func setMuted(_ isMuted: Bool) {
+        // Otherwise the number may be another socket's by now.
+        if isTCP, index != Self.removed { Platform.setMuted(isMuted, socket: descriptor) }
+    }
 }
 
 /// The descriptors that one `poll(2)` waits for. `poll` is portable, and right for tens of descriptors.
@@ -111,6 +125,12 @@ final class PollSet {
         room.removeAll(keepingCapacity: true)
         room.append(contentsOf: descriptors)
         return (room, watches)
+    }
+
+    /// The only descriptor, if it waits for nothing but input.
+    var loneReader: Watch? {
+        guard watches.count == 2, let watch = watches[1], watch.wanted == .readable else { return nil }
+        return watch
     }
 
     /// The reactor's thread goes to sleep with an up-to-date copy.

@@ -117,14 +117,13 @@ package final class Reactor: SerialExecutor, TaskExecutor, TimerScheduler {
         }
         var wakeUps = ActionList()
         asReactor {
-            loop.runTurn(on: self, with: work)
+            loop.runBorrowedTurn(on: self, with: work)
             var turns = 1
             while goesOnServing(after: turns) {
                 loop.runTurn(on: self)
                 turns += 1
             }
-            // Until a caller has its answer, or no request is under way.
-            loop.fetchAnswer(until: { !loop.wakeUps.isEmpty || isLendingTurns }, on: self)
+            loop.fetchAnswer(on: self)
             if loop.isMissedBySleeper(isAwaited: isAwaited) { wake() }
             loop.takeWakeUps(for: &wakeUps)
         }

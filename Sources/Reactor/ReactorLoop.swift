@@ -52,6 +52,8 @@ final class ReactorLoop {
     private let callersStay: Bool
     private var staying: Staying
     @exclusivity(unchecked) private var glancing = Glancing()
+    /// The socket at which the caller who has the turn is going to glance.
+    @exclusivity(unchecked) private var muted: Watch?
     /// When the thread will wake by itself; nil for never.
     private var sleepsUntil: Instant?
     /// A timer was set that is due before that.
@@ -88,10 +90,25 @@ final class ReactorLoop {
     func addToEndOfTurn(_ action: ReactorAction) { endOfTurn.append(action) }
     func addWakeUp(_ action: ReactorAction) { wakeUps.append(action) }
 
-    /// - Parameter work: what the turn begins with, if it is not to stand in line.
-    func runTurn(on reactor: Reactor, with work: (@Sendable () -> Void)? = nil) {
-        work?()
-        var count = work == nil ? 0 : 1
+    func runTurn(on reactor: Reactor) {
+        runJobs(on: reactor, after: 0)
+        endTurn()
+    }
+
+    /// The first turn of a caller, whose `work` need not stand in line. ``fetchAnswer(on:)`` must follow before it returns the turn.
+    func runBorrowedTurn(on reactor: Reactor, with work: () -> Void) {
+        work()
+        runJobs(on: reactor, after: 1)
+        if !callersStay, glancing.isWorthIt, isAnswerAwaited(on: reactor) {
+            muted = descriptors.loneReader
+            muted?.setMuted(true)
+        }
+        endTurn()
+    }
+
+    /// - Parameter done: how many this turn has run already.
+    private func runJobs(on reactor: Reactor, after done: Int) {
+        var count = done
         while count < Self.jobsPerTurn, let job = jobs.popFirst() {
             count += 1
             switch job {
@@ -104,6 +121,9 @@ final class ReactorLoop {
             }
         }
         if count > 0 { lastCrowd = count }
+    }
+
+    private func endTurn() {
         guard !endOfTurn.isEmpty else { return }
         var actions = ActionList()
         swap(&actions, &endOfTurn)
@@ -132,27 +152,36 @@ final class ReactorLoop {
     }
 
     /// In a borrowed turn, lets the caller take its answer by itself, if it can.
-    func fetchAnswer(until isDone: () -> Bool, on reactor: Reactor) {
-        guard !isDone() else { return }
-        if callersStay { stay(until: isDone, on: reactor) } else { glance(isDone, on: reactor) }
+    func fetchAnswer(on reactor: Reactor) {
+        if isAnswerAwaited(on: reactor) {
+            if callersStay { stay(on: reactor) } else { glance(on: reactor) }
+        }
+        muted.take()?.setMuted(false)
     }
+
+    /// Whether a request is under way, and no caller has been answered in this turn.
+    private func isAnswerAwaited(on reactor: Reactor) -> Bool { wakeUps.isEmpty && !reactor.isLendingTurns }
 
     /// Delivers what is there, and waits for nothing: see ``Glancing``.
-    private func glance(_ isDone: () -> Bool, on reactor: Reactor) {
+    private func glance(on reactor: Reactor) {
         guard glancing.isWorthIt else { return glancing.callerLeaves(isAnswered: false) }
-        _ = guest.look(at: descriptors, atMost: .zero)
-        deliver(what: guest)
+        if let muted {
+            muted.tryReading()
+        } else {
+            _ = guest.look(at: descriptors, atMost: .zero)
+            deliver(what: guest)
+        }
         runTurn(on: reactor)
-        glancing.callerLeaves(isAnswered: isDone())
+        glancing.callerLeaves(isAnswered: !isAnswerAwaited(on: reactor))
     }
 
-    /// Polls the sockets and delivers answers, until `isDone` or the patience ends.
+    /// Polls the sockets and delivers answers, until none is awaited or the patience ends.
     ///
     /// Only while the reactor's thread naps (see ``Staying``): else it would wake up for the same answers.
-    private func stay(until isDone: () -> Bool, on reactor: Reactor) {
+    private func stay(on reactor: Reactor) {
         guard staying.isThreadNapping else { return }
         let end = Instant.now + staying.patience
-        while !isDone() {
+        while isAnswerAwaited(on: reactor) {
             let rest = end - .now
             guard rest > .zero else { return }
             let isWanted = guest.look(at: descriptors, atMost: rest)

@@ -68,6 +68,33 @@ struct FuzzTests {
         }
     }
 
+    @Test("the end of an array that comes by itself is no reply of its own")
+    func restOfArray() async throws {
+        try await FakePeer.with { peer in
+            try peer.shakeHands()
+            for _ in 1...2 { _ = try peer.readCommand() }
+            try peer.send("+OK\r\n*2\r\n:1\r\n")
+            // Sent when the first reply has been read, and so all of the above.
+            _ = try peer.readCommand()
+            try peer.send(":2\r\n:3\r\n")
+            _ = try peer.readCommand()
+            try peer.send(":4\r\n")
+            try peer.hang()
+        } _: { peer in
+            try await withClient(peer.url) { client in
+                let replies = Record<RedisValue?>()
+                for answered in [0, 0, 1, 3] {
+                    _ = await replies.wait { $0.count >= answered }
+                    await client.ask(into: replies)
+                }
+                let expected: [RedisValue] = [
+                    .status("OK"), .array([.integer(1), .integer(2)]), .integer(3), .integer(4),
+                ]
+                #expect(await replies.wait { $0.count == 4 } == expected)
+            }
+        }
+    }
+
     @Test("mutated and truncated streams end in replies or errors, never worse", arguments: 0..<8)
     func mutations(_ part: UInt64) async throws {
         let rounds = 150
@@ -108,5 +135,12 @@ struct FuzzTests {
             }
         }
         return bytes
+    }
+}
+
+extension RedisClient {
+    /// Sends a command, and does not wait for its reply.
+    fileprivate func ask(into replies: Record<RedisValue?>) {
+        connection.submit(RedisCommand("X"), deadline: .now + .seconds(100)) { replies.append(try? $0.get()) }
     }
 }

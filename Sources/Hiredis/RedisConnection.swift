@@ -368,7 +368,7 @@ package final class RedisConnection {
         timer = nil
         let drained = drainCompletion
         drainCompletion = nil
-        isWanted = { false }
+        (isWanted, onHealthChange) = ({ false }, nil)
         fail(queue.takeSent(), with: closedError(sent: true))
         fail(queue.takeUnsent(), with: closedError(sent: false))
         settle()

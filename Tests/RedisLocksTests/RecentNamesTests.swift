@@ -34,6 +34,18 @@ struct RecentNamesTests {
         }
     }
 
+    @Test("Names that are numbered spread over a table, and differently over each")
+    func spread() throws {
+        let names = try (0..<1_024).map { try LockName("seat:\($0)") }
+        // A table's seed is its address.
+        let places = [0x7F00_0000_1000, 0x7F00_0000_5000].map { seed in
+            names.map { $0._rawHashValue(seed: seed) & 1_023 }
+        }
+        // By chance it would be 647, give or take 10, and one.
+        #expect(places.allSatisfy { Set($0).count > 500 })
+        #expect(zip(places[0], places[1]).count(where: ==) < 50)
+    }
+
     @Test("A bad name is refused each time", arguments: ["", "a{b", "redis-locks:x", "a\n"])
     func bad(string: String) {
         for _ in 1...2 { #expect(throws: LockError.self) { try name(string) } }

@@ -17,7 +17,7 @@ final class RecentNames: Sendable {
     /// - Throws: as ``LockName/init(_:)``.
     func name(_ string: String) throws(LockError) -> [LockName] {
         var string = string
-        let digest = string.withUTF8 { LockName.digest(of: UnsafeRawBufferPointer($0)) }
+        let digest = string.withUTF8 { Self.digest(of: UnsafeRawBufferPointer($0)) }
         if let known = find(&string, digest) { return known }
         let name = [try LockName(string)]
         if name[0].bytes.count <= Self.longest { keep(name, digest) }
@@ -30,7 +30,7 @@ final class RecentNames: Sendable {
                 guard !places.isEmpty else { return nil }
                 for choice in 0..<Self.choices {
                     let known = places[Self.place(of: digest, choice)]
-                    if let name = known.first, name.has(digest, bytes) { return known }
+                    if let name = known.first, name.consists(of: bytes) { return known }
                 }
                 return nil
             }
@@ -44,6 +44,21 @@ final class RecentNames: Sendable {
             // Whose place it takes is chance, but for the same name always the same.
             places[Self.place(of: digest, free ?? (digest >> 32) & (Self.choices - 1))] = name
         }
+    }
+
+    /// Quick, and no secret: names that were chosen to collide are only checked anew each time.
+    private static func digest(of bytes: UnsafeRawBufferPointer) -> Int {
+        var (digest, offset) = (UInt64(bytes.count), 0)
+        func mix(_ word: UInt64) {
+            digest = (digest ^ word) &* 0x9E37_79B9_7F4A_7C15
+            digest ^= digest >> 32
+        }
+        while offset + 8 <= bytes.count {
+            mix(bytes.loadUnaligned(fromByteOffset: offset, as: UInt64.self))
+            offset += 8
+        }
+        mix(bytes[offset...].reduce(0) { $0 << 8 | UInt64($1) })
+        return Int(truncatingIfNeeded: digest)
     }
 
     private static func place(of digest: Int, _ choice: Int) -> Int { (digest &+ choice) & (room - 1) }

@@ -1,3 +1,11 @@
+#if canImport(Darwin)
+    import Darwin
+#elseif canImport(Glibc)
+    import Glibc
+#elseif canImport(Musl)
+    import Musl
+#endif
+
 /// A name that can be locked, checked. Compared by its bytes: `String` would merge names that Redis keeps apart.
 package struct LockName: Hashable, Sendable {
     package let bytes: [UInt8]
@@ -36,19 +44,15 @@ package struct LockName: Hashable, Sendable {
     /// What a node calls a key: to look a name up by it. A key that is no name's is equal to none.
     package init(key: [UInt8]) {
         bytes = key
-        digest = key.withUnsafeBytes { Self.digest(of: $0) }
+        var hasher = Hasher()
+        key.withUnsafeBytes { hasher.combine(bytes: $0) }
+        digest = hasher.finalize()
         lane = Self.lane(of: key)
     }
 
-    static func digest(of bytes: UnsafeRawBufferPointer) -> Int {
-        var hasher = Hasher()
-        hasher.combine(bytes: bytes)
-        return hasher.finalize()
-    }
-
-    /// Whether it consists of these bytes, whose digest this is.
-    func has(_ digest: Int, _ bytes: UnsafeBufferPointer<UInt8>) -> Bool {
-        digest == self.digest && self.bytes.elementsEqual(bytes)
+    func consists(of other: UnsafeBufferPointer<UInt8>) -> Bool {
+        guard bytes.count == other.count, let start = other.baseAddress else { return false }
+        return memcmp(bytes, start, other.count) == 0
     }
 
     package static func == (one: LockName, other: LockName) -> Bool {
@@ -56,6 +60,13 @@ package struct LockName: Hashable, Sendable {
     }
 
     package func hash(into hasher: inout Hasher) { hasher.combine(digest) }
+
+    /// What sets and dictionaries ask for, where a type has it. Otherwise they would hash the digest once more, at each look. Tables
+    /// with different seeds must order their keys differently, or to copy one into another takes quadratic time.
+    package func _rawHashValue(seed: Int) -> Int {
+        let (high, low) = UInt(bitPattern: digest ^ seed).multipliedFullWidth(by: 0x9E37_79B9)
+        return Int(bitPattern: high ^ low ^ low >> 29)
+    }
 
     package var string: String { String(decoding: bytes, as: UTF8.self) }
 

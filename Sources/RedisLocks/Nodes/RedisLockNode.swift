@@ -2,12 +2,14 @@ import Hiredis
 import Reactor
 
 /// A lock node that is a Redis server, over one connection.
+///
+/// Must be closed; its connection keeps it alive until then. (A weak reference would slow each strong one down.)
 final class RedisLockNode: LockNode {
     let label: String
     var onEvent: ((NodeEvent) -> Void)?
 
     let isDurable: Bool
-    private(set) var lastReading: ClockReading?
+    @exclusivity(unchecked) private(set) var lastReading: ClockReading?
 
     let connection: RedisConnection
     let reactor: Reactor
@@ -16,7 +18,7 @@ final class RedisLockNode: LockNode {
     static let sequenceExpiry: Int64 = 7 * 86_400_000
     /// See ``ServerFacts/takesPlainCommands``.
     private var takesPlainCommands = false
-    private var plainTrials = PlainTrials()
+    @exclusivity(unchecked) private var plainTrials = PlainTrials()
     private let isAlone: Bool
     private var roleChecked: Instant
     @exclusivity(unchecked) var routine = AcquireRoutine()
@@ -80,7 +82,7 @@ final class RedisLockNode: LockNode {
         releasePatience = max(connectionConfiguration.stallBound, configuration.nodeTimeout ?? .zero)
         connection = try RedisConnection(
             url: identity.url, configuration: connectionConfiguration, reactor: reactor, preamble: preamble)
-        connection.onHealthChange = { [weak self] health in self?.healthChanged(health) }
+        connection.onHealthChange = { health in self.healthChanged(health) }
     }
 
     /// Names share fencing tokens there, which a cluster would want to have in one slot with each of them.
@@ -238,8 +240,8 @@ final class RedisLockNode: LockNode {
             onEvent?(.watchFailed(error.message))
             return
         }
-        watch.onChange = { [weak self] change in self?.onChange?(change) }
-        watch.onEvent = { [weak self] event in self?.onEvent?(event) }
+        watch.onChange = { change in self.onChange?(change) }
+        watch.onEvent = { event in self.onEvent?(event) }
         self.watch = watch
         if connection.health == .ready { watch.commandsAreReady() }
     }
@@ -293,14 +295,12 @@ final class RedisLockNode: LockNode {
         roleChecked = reactor.now
         // Short, for while the oldest request has time, a connection that has gone silent is not replaced.
         let deadline = reactor.now + connectionConfiguration.stallBound / 4
-        connection.submit(RedisCommand("ROLE"), deadline: deadline) { [weak self] result in
+        connection.submit(RedisCommand("ROLE"), deadline: deadline) { result in
             guard case .success(.array(let elements)) = result, let role = elements.first?.string, role != "master"
             else {
                 return
             }
-            self.map {
-                $0.connection.replaceConnection(because: RedisError(.connectionLost, "\($0.label) is a \(role) now."))
-            }
+            self.connection.replaceConnection(because: RedisError(.connectionLost, "\(self.label) is a \(role) now."))
         }
     }
 

@@ -39,7 +39,7 @@ static void make_token(raw_lock *lock) {
     snprintf(lock->token, sizeof(lock->token), "%016" PRId64, next);
 }
 
-void raw_make_owner(raw_lock *lock, uint64_t *state) {
+static void make_owner(raw_lock *lock, uint64_t *state) {
     static const char digits[] = "0123456789abcdef";
     int index;
     uint64_t word = 0;
@@ -48,7 +48,18 @@ void raw_make_owner(raw_lock *lock, uint64_t *state) {
         lock->owner[index] = digits[word & 15];
         word >>= 4;
     }
+}
+
+void raw_make_owner(raw_lock *lock, uint64_t *state) {
+    make_owner(lock, state);
     make_token(lock);
+}
+
+static int proposes_token(const raw_command *command) {
+    int index;
+    for (index = 0; index < command->count; index++)
+        if (command->arguments[index].hole == RAW_HOLE_TOKEN) return 1;
+    return 0;
 }
 
 int raw_answers(const raw_command *command) {
@@ -62,7 +73,35 @@ static size_t middle_of(const raw_lock *lock, int hole, const char **middle) {
     return hole == RAW_HOLE_NAME ? lock->name_length : hole == RAW_HOLE_OWNER ? OWNER_LENGTH : TOKEN_LENGTH;
 }
 
-static int append_one(redisContext *context, const raw_argument *parts, int count, const raw_lock *lock) {
+static char *spell_line(char *out, char mark, size_t number) {
+    size_t power = 1;
+    *out++ = mark;
+    while (number / power >= 10) power *= 10;
+    for (; power > 0; power /= 10) *out++ = (char)('0' + number / power % 10);
+    *out++ = '\r';
+    *out++ = '\n';
+    return out;
+}
+
+// Like redisAppendCommandArgv(), without its allocation and its format strings.
+static int append_spelt(redisContext *context, int count, const char **arguments, const size_t *lengths) {
+    // A mark, 20 digits, and two line ends.
+    enum { FRAME = 25 };
+    char command[4 * ARGUMENT_LENGTH];
+    char *out = spell_line(command, '*', (size_t)count);
+    int index;
+    for (index = 0; index < count; index++) {
+        if (lengths[index] + FRAME > (size_t)(command + sizeof(command) - out)) return REDIS_ERR;
+        out = spell_line(out, '$', lengths[index]);
+        memcpy(out, arguments[index], lengths[index]);
+        out += lengths[index];
+        *out++ = '\r';
+        *out++ = '\n';
+    }
+    return redisAppendFormattedCommand(context, command, (size_t)(out - command));
+}
+
+static int append_one(redisContext *context, const raw_argument *parts, int count, const raw_lock *lock, int spells) {
     static _Thread_local char filled[MAXIMUM_ARGUMENTS][ARGUMENT_LENGTH];
     const char *arguments[MAXIMUM_ARGUMENTS];
     size_t lengths[MAXIMUM_ARGUMENTS];
@@ -85,19 +124,21 @@ static int append_one(redisContext *context, const raw_argument *parts, int coun
         memcpy(out + argument->prefix_length + middle_length, argument->suffix, argument->suffix_length);
         arguments[index] = out;
     }
-    return redisAppendCommandArgv(context, count, arguments, lengths);
+    return spells ? append_spelt(context, count, arguments, lengths) : redisAppendCommandArgv(context, count, arguments, lengths);
 }
 
-// Appends a template, filled in, to the connection's output.
-int raw_append(redisContext *context, const raw_command *command, const raw_lock *lock) {
+static int append(redisContext *context, const raw_command *command, const raw_lock *lock, int spells) {
     int first = 0, index;
     for (index = 0; index <= command->count; index++) {
         if (index < command->count && command->arguments[index].hole != RAW_HOLE_NEXT) continue;
-        if (append_one(context, command->arguments + first, index - first, lock) != REDIS_OK) return REDIS_ERR;
+        if (append_one(context, command->arguments + first, index - first, lock, spells) != REDIS_OK) return REDIS_ERR;
         first = index + 1;
     }
     return REDIS_OK;
 }
+
+// Appends a template, filled in, to the connection's output.
+int raw_append(redisContext *context, const raw_command *command, const raw_lock *lock) { return append(context, command, lock, 0); }
 
 // Our script answers {1, token, ...}, or 2 when a rival's token came first. SET NX answers OK, XADD an id, PEXPIRETIME a time. ZADD
 // answers how many lanes it has raised: none when a rival's token came first.
@@ -202,7 +243,7 @@ static int append_all(const raw_plan *plan, const raw_command *commands, const r
     int node, index;
     for (node = 0; node < plan->nodes; node++)
         for (index = 0; index < plan->depth; index++)
-            if (raw_append(plan->connections[node]->context, &commands[node], &locks[index]) != REDIS_OK)
+            if (append(plan->connections[node]->context, &commands[node], &locks[index], plan->spells_commands) != REDIS_OK)
                 return fail(result, "command", plan->connections[node]->context);
     return 0;
 }
@@ -219,14 +260,18 @@ static int run_batches(const raw_plan *plan, raw_lock *locks, raw_result *result
     expectation expected[MAXIMUM_NODES] = {{0, 0}};
     uint64_t random = plan->seed, start = raw_now_ns(), before = start;
     int64_t name = plan->first_name;
+    int needs_token = proposes_token(plan->acquires);
     while (before - start < plan->duration_ns && (plan->maximum_pairs == 0 || result->pairs < plan->maximum_pairs)) {
         uint64_t now;
         int index;
         for (index = 0; index < plan->depth; index++) {
             uint64_t by_name = plan->seed ^ ((uint64_t)name * 0x9E3779B97F4A7C15u);
-            locks[index].name_length =
-                (size_t)snprintf(locks[index].name, NAME_LENGTH, "%s%" PRId64, plan->name_prefix, name);
-            raw_make_owner(&locks[index], plan->owners_by_name ? &by_name : &random);
+            // A worker that keeps its name spells it once, as the library's do.
+            if (locks[index].name_length == 0 || plan->names > plan->depth)
+                locks[index].name_length =
+                    (size_t)snprintf(locks[index].name, NAME_LENGTH, "%s%" PRId64, plan->name_prefix, name);
+            make_owner(&locks[index], plan->owners_by_name ? &by_name : &random);
+            if (needs_token) make_token(&locks[index]);
             name = name + 1 == plan->names ? 0 : name + 1;
         }
         if (!plan->skip_acquire && half(plan, plan->acquires, locks, expected, 1, result) != 0) return -1;

@@ -70,6 +70,36 @@ import Testing
         }
     }
 
+    @Test(arguments: [1, 3]) func `a loop that spells its commands sends as many bytes, to the same effect`(nodes: Int)
+        async throws
+    {
+        let servers = try await Servers.start(nodes)
+        defer { servers.cleanUp() }
+        try await OpenedLibrary.with(servers) { library in
+            let connection = try RawConnection(servers.endpoints[0])
+            let received = {
+                let lines = try connection.query(["INFO", "stats"]).split(whereSeparator: \.isNewline)
+                return try #require(
+                    lines.first { $0.hasPrefix("total_net_input_bytes:") }.flatMap { Int($0.dropFirst(22)) })
+            }
+            var bytes: [Int] = []
+            for isSpelt in [false, true] {
+                // A name whose length has three digits.
+                let loop = try RawContender(
+                    "raw", nodes: servers.endpoints, commands: library.commands,
+                    settings: .init(
+                        prefix: String(repeating: "x", count: 99), names: 1, spellsCommands: isSpelt,
+                        maximumPairs: 1_000))
+                let before = try received()
+                let sample = try await loop.run(seconds: 100)
+                #expect(sample.operations == 1_000 && sample.errors == 0)
+                bytes.append(try received() - before)
+            }
+            // Less than a byte for each pair: other connections may have said something.
+            #expect(abs(bytes[0] - bytes[1]) < 1_000 && bytes[0] > 300_000)
+        }
+    }
+
     @Test func `with several nodes every node is asked, in batches too`() async throws {
         let servers = try await Servers.start(3)
         defer { servers.cleanUp() }

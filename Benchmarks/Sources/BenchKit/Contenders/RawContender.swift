@@ -18,6 +18,8 @@ final class RawContender: Contender {
         var hasPipelinedRelease = false
         /// Goes on as soon as most nodes have answered; otherwise all are awaited.
         var awaitsMajority = false
+        /// Hands hiredis the commands as they cross the wire, as the library does; otherwise hiredis formats them.
+        var spellsCommands = false
         var half = Half.both
         var maximumPairs = 0
         /// For how long each batch is held.
@@ -98,6 +100,7 @@ final class RawContender: Contender {
                         plan.skip_release = settings.half == .acquire ? 1 : 0
                         plan.pipelined_release = settings.hasPipelinedRelease ? 1 : 0
                         plan.awaits_majority = settings.awaitsMajority ? 1 : 0
+                        plan.spells_commands = settings.spellsCommands ? 1 : 0
                         plan.hold_ns = UInt64(settings.holdMicroseconds) * 1000
                         return body(&plan)
                     }

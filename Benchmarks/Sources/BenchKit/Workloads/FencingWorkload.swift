@@ -1,5 +1,8 @@
 /// Workload g: our scripts beside `SET NX PX` and a compare-and-delete, both in the same raw loop. What is between them is
 /// what a fencing token costs.
+///
+/// The target is for the loop that is the baseline of all other workloads, in which hiredis formats the commands. Two more rows show what
+/// remains where they are spelt out, as the library does it.
 struct FencingWorkload {
     static let name = "g"
 
@@ -21,23 +24,26 @@ struct FencingWorkload {
     ) async throws -> [ResultRow] {
         let nodes = servers.endpoints
         let variants = variants(ours: library.commands, plain: try LockWorkload.plainCommands(on: nodes))
-        let contenders = try variants.enumerated().map { index, variant in
+        let (fenced, plain) = (0, variants.count - 1)
+        let spelt = [variants[fenced], variants[plain]].map { (name: "\($0.name), spelt", commands: $0.commands) }
+        let contenders = try (variants + spelt).enumerated().map { index, variant in
             try RawContender(
                 variant.name, nodes: nodes, commands: variant.commands,
-                settings: .init(depth: 1, prefix: "\(context.mark):g:\(index):", names: 1))
+                settings: .init(
+                    depth: 1, prefix: "\(context.mark):g:\(index):", names: 1, spellsCommands: index > plain))
         }
         var rounds = try Rounds(context, on: servers)
         if servers.isPrivate { rounds = rounds.inShortTurns() }
         let samples = try await rounds.run(contenders) { context.progress.step(name, $0) }
         let halves = await HalfTimes.both(context, library, on: nodes, depth: 1, in: name)
-        let (fenced, plain) = (0, contenders.count - 1)
         var rows = contenders.indices.map { index in
             var row = ResultRow.of(
                 contenders[index], in: name, nodes: nodes.count, workers: 1, samples: samples[index],
                 raw: samples[fenced], plain: samples[plain])
             row.impl += nodes.count == 1 ? ", 1 node" : ", \(nodes.count) nodes"
-            guard index != plain else { return row }
-            row.set(cost, to: Spread.ratio(of: samples[plain].map(\.perSecond), to: samples[index].map(\.perSecond)))
+            let base = index > plain ? contenders.count - 1 : plain
+            guard index != base else { return row }
+            row.set(cost, to: Spread.ratio(of: samples[base].map(\.perSecond), to: samples[index].map(\.perSecond)))
             return row
         }
         rows[fenced].targets = [Target(kind: .atMost, value: 1.10, of: cost)]

@@ -106,17 +106,21 @@ extension LockWorkload {
         let mark = "\(context.mark):\(name)"
         var result: [any Contender] = []
         let ours = { (name: String, library: OpenedLibrary, pair: @escaping LibraryPairs.Pair, baseline: String) in
-            LibraryContender(
+            let names = (0..<workers).map { "\(mark):\(name):\($0)" }
+            return LibraryContender(
                 name, library, workers: workers, ttl: Context.ttl, pair: pair, baseline: baseline,
-                nameOf: { worker, _ in "\(mark):\(name):\(worker)" })
+                nameOf: { worker, _ in names[worker] })
         }
         result.append(ours("library", library, LibraryPairs.awaited, "raw"))
         result.append(ours("library, withLock", library, LibraryPairs.body, "raw"))
         if let blocking { result.append(ours("library, maximumBlocking", blocking, LibraryPairs.awaited, "raw")) }
-        result.append(
-            try RawContender(
-                "raw", nodes: servers.endpoints, commands: library.commands,
-                settings: .init(depth: workers, prefix: "\(mark):raw:", names: workers)))
+        for (name, key, isSpelt) in [("raw", "raw", false), ("raw, spelt", "spelt", true)] {
+            result.append(
+                try RawContender(
+                    name, nodes: servers.endpoints, commands: library.commands,
+                    settings: .init(depth: workers, prefix: "\(mark):\(key):", names: workers, spellsCommands: isSpelt))
+            )
+        }
         if servers.endpoints.count > 1 {
             result.append(
                 try RawContender(

@@ -81,6 +81,8 @@ typedef struct raw_plan {
     int pipelined_release;
     // Go on as soon as most nodes have answered; what the others answer is read and counted later. Otherwise all are awaited.
     int awaits_majority;
+    // Hand hiredis the commands as they cross the wire, as the library does. Otherwise hiredis formats them.
+    int spells_commands;
     // Owners by number instead of at random, so that a run of releases fits a run of acquires.
     int owners_by_name;
     // For how long each batch is held.

@@ -49,15 +49,20 @@ struct QuorumVoteTests {
         }
     }
 
-    @Test("Row 2: with one of five nodes stopped the lock is acquired and released while that one has not answered")
-    func minorityStopped() async throws {
+    @Test(
+        "Row 2: with one of five nodes stopped the lock is acquired and released while that one has not answered",
+        arguments: [false, true])
+    func minorityStopped(isTokenBehind: Bool) async throws {
         try await withNodes(.init(count: 5, isProxied: true)) { quorum, locks in
+            // Then the same owner asks again for a later one, as it may also have to on a slow machine.
+            if isTokenBehind { try quorum.setTokens(of: "x", to: Array(repeating: farAhead, count: 5)) }
             try quorum.servers[1].pause()
             for _ in 0..<3 { try await locks.acquire("x").release() }
             // The others may have decided before the requests to this one are on their way.
-            try await quorum.proxies[1].waitForRequests(.acquire, count: 3)
+            try await quorum.proxies[1].waitForRequests(.release, count: 3)
             let stopped = quorum.proxies[1].seen
-            #expect(stopped.requests(.acquire).count == 3 && stopped.replies(.acquire).isEmpty)
+            #expect(Set(stopped.requests(.acquire).map(\.owner)).count == 3 && stopped.replies(.acquire).isEmpty)
+            #expect(stopped.requests(.acquire).count > 3 || !isTokenBehind)
             try quorum.servers[1].resume()
             try await quorum.proxies[1].waitForReplies(.release, count: 3)
             try await quorum.waitUntilFree("x")

@@ -25,22 +25,12 @@ package struct AcquireMachine: ~Copyable {
         case late
     }
 
-    private enum Vote: Equatable {
-        case pending
-        case won(top: Int64)
-        /// The names are ours there, but the token is not.
-        case passed
-        case lost
-    }
-
-    private struct Node {
-        var vote = Vote.pending
-        var outcome: NodeReport.Outcome?
+    /// An answer that is no vote for us.
+    private struct Loss {
+        var outcome: NodeReport.Outcome
         var failure: NodeFailure.Effect?
-        /// Our owner value may stand there: it needs a RELEASE when the attempt fails.
-        var mayHold = true
-        /// An earlier request of the attempt may have put it there.
-        var wasAmbiguous = false
+
+        var isHeldByOther: Bool { if case .heldByOther = outcome { true } else { false } }
     }
 
     /// How many times an attempt asks for later tokens.
@@ -51,7 +41,18 @@ package struct AcquireMachine: ~Copyable {
     /// Whether a refusal ends the wait.
     private let isLast: Bool
     private var start: Instant
-    private var nodes: PerNode<Node>
+    /// Each node is in one of these three sets, or has a loss.
+    private var pending: NodeSet
+    private var won = NodeSet()
+    /// The names are ours there, but the token is not.
+    private var passed = NodeSet()
+    private var losses: PerNode<Loss>
+    /// The greatest token that was won.
+    private var top: Int64 = 0
+    /// Our owner value may stand there: they need a RELEASE when the attempt fails.
+    private var mayHold: NodeSet
+    /// An earlier request of the attempt may have put it there.
+    private var mayHoldEarlier = NodeSet()
     /// How many times several nodes were asked again because others had been given the token, or a later one.
     package private(set) var rounds = 0
     /// Nodes were asked by plain commands, which do not tell all.
@@ -67,27 +68,30 @@ package struct AcquireMachine: ~Copyable {
         self.isLast = isLast
         majority = nodes / 2 + 1
         self.start = start
-        self.nodes = PerNode(nodes, Node())
+        pending = NodeSet(all: nodes)
+        mayHold = pending
+        losses = PerNode(nodes)
     }
 
-    /// What came of each node; `nil` of one that has not answered.
-    package var outcomes: [NodeReport.Outcome?] { nodes.map(\.outcome) }
+    private var nodes: Range<Int> { losses.indices }
 
-    package func outcome(of node: Int) -> NodeReport.Outcome? { nodes[node].outcome }
+    /// What came of each node; `nil` of one that has not answered.
+    package var outcomes: [NodeReport.Outcome?] { nodes.map { outcome(of: $0) } }
+
+    package func outcome(of node: Int) -> NodeReport.Outcome? { isOurs(node) ? .won : losses[node]?.outcome }
+
+    private func isOurs(_ node: Int) -> Bool { won.contains(node) || passed.contains(node) }
 
     /// Whether the node's answer was no vote for us.
-    func hasLost(_ node: Int) -> Bool { nodes[node].vote == .lost }
+    func hasLost(_ node: Int) -> Bool { !isOurs(node) && !pending.contains(node) }
 
     /// The nodes that get a RELEASE after a refusal. One that answered a plain no to the only request it ever got needs none.
-    package var nodesToRelease: [Int] { nodes.indices.filter { nodes[$0].mayHold } }
+    package var nodesToRelease: [Int] { nodes.filter(mayHold.contains) }
 
     /// Whether a node that has not answered may have carried the request out; `nil` if it has answered.
     package func effect(at node: Int) -> NodeFailure.Effect? {
-        switch nodes[node].vote {
-        case .won, .passed: nil
-        case .pending: .ambiguous
-        case .lost: nodes[node].mayHold ? .ambiguous : nodes[node].failure
-        }
+        if isOurs(node) { return nil }
+        return mayHold.contains(node) ? .ambiguous : losses[node]?.failure
     }
 
     /// All nodes are asked once more, with the same owner value: validity counts from this request, should they answer it.
@@ -96,34 +100,27 @@ package struct AcquireMachine: ~Copyable {
     package mutating func restart(at now: Instant) {
         start = now
         isVague = false
-        for index in nodes.indices {
-            var node = Node()
-            node.wasAmbiguous = nodes[index].mayHold
-            nodes[index] = node
-        }
+        mayHoldEarlier = mayHold
+        pending = NodeSet(all: nodes.count)
+        mayHold = pending
+        (won, passed, top) = (NodeSet(), NodeSet(), 0)
+        losses = PerNode(nodes.count)
     }
 
     package mutating func acquireAnswered(
         by node: Int, with response: NodeResponse, at now: Instant
     ) -> Action {
-        guard !isDecided, nodes[node].vote == .pending else { return .wait }
-        let outcome = response.acquireOutcome
-        let wasAmbiguous = nodes[node].wasAmbiguous
+        guard !isDecided, pending.contains(node) else { return .wait }
+        pending.remove(node)
         switch response {
-        case .reply(.granted(let top)):
-            nodes[node].vote = .won(top: top)
-            nodes[node].outcome = outcome
-        case .reply(.passed), .reply(.undecided(mayHold: true)):
-            nodes[node].vote = .passed
-            nodes[node].outcome = outcome
+        case .reply(.granted(let token)):
+            won.insert(node)
+            top = max(top, token)
+        case .reply(.passed), .reply(.undecided(mayHold: true)): passed.insert(node)
         case .reply(.held), .reply(.quarantined), .reply(.undecided(mayHold: false)):
-            lose(node, outcome, mayHold: wasAmbiguous)
-        case .reply:
-            lose(node, outcome, mayHold: true)
-            nodes[node].failure = .ambiguous
-        case .failure(let failure):
-            lose(node, outcome, mayHold: wasAmbiguous || failure.effect == .ambiguous)
-            nodes[node].failure = failure.effect
+            lose(node, response.acquireOutcome, failure: nil)
+        case .reply: lose(node, response.acquireOutcome, failure: .ambiguous)
+        case .failure(let failure): lose(node, failure.outcome, failure: failure.effect)
         }
         if case .reply(.undecided) = response { isVague = true }
         return decide(at: now)
@@ -135,41 +132,26 @@ package struct AcquireMachine: ~Copyable {
     /// - Parameter absences: why a node did not answer the last time it was asked; `nil` when it did.
     package mutating func doWithout(_ absences: [NodeReport.Outcome?]) -> Action {
         guard !isDecided else { return .wait }
-        var (ours, others) = (0, 0)
-        for (node, absence) in absences.enumerated() {
-            switch nodes[node].vote {
-            case .pending: if absence == nil { return .wait }
-            case .won, .passed: ours += 1
-            case .lost: if case .heldByOther = nodes[node].outcome { others += 1 }
-            }
-        }
+        for node in nodes where pending.contains(node) && absences[node] == nil { return .wait }
+        let (ours, others) = (won.count + passed.count, losses.count { $0?.isHeldByOther == true })
         if ours >= majority { return askForLater() }
         guard others > 0, ours + others >= majority else { return .wait }
-        for (index, absence) in absences.enumerated() where nodes[index].vote == .pending {
-            if let absence { lose(index, absence, mayHold: true) }
+        for node in nodes where pending.contains(node) {
+            if let absence = absences[node] { lose(node, absence, failure: .ambiguous) }
         }
+        pending = NodeSet()
         return refuse(reasonForTooFewVotes())
     }
 
-    private mutating func lose(_ node: Int, _ outcome: NodeReport.Outcome, mayHold: Bool) {
-        nodes[node].vote = .lost
-        nodes[node].outcome = outcome
-        nodes[node].mayHold = mayHold
+    private mutating func lose(_ node: Int, _ outcome: NodeReport.Outcome, failure: NodeFailure.Effect?) {
+        losses[node] = Loss(outcome: outcome, failure: failure)
+        if failure != .ambiguous, !mayHoldEarlier.contains(node) { mayHold.remove(node) }
     }
 
     private mutating func decide(at now: Instant) -> Action {
-        var (won, passed, pending) = (0, 0, 0)
-        var top: Int64 = 0
-        for node in nodes.indices {
-            switch nodes[node].vote {
-            case .won(let token): (won, top) = (won + 1, max(top, token))
-            case .passed: passed += 1
-            case .pending: pending += 1
-            case .lost: break
-            }
-        }
-        if won >= majority { return grant(top, at: now) }
-        if Mutant.isOn(.tokenOfMinority), won > 0, won + passed >= majority { return grant(top, at: now) }
+        let (won, passed, pending) = (won.count, passed.count, pending.count)
+        if won >= majority { return grant(at: now) }
+        if Mutant.isOn(.tokenOfMinority), won > 0, won + passed >= majority { return grant(at: now) }
         guard won + passed + pending >= majority else {
             let reason = reasonForTooFewVotes()
             if case .contended = reason {
@@ -189,7 +171,7 @@ package struct AcquireMachine: ~Copyable {
         return rounds > Self.maximumRounds ? refuse(.fencingUnavailable) : .askAgain
     }
 
-    private mutating func grant(_ top: Int64, at now: Instant) -> Action {
+    private mutating func grant(at now: Instant) -> Action {
         let deadline = times.deadline(from: Mutant.isOn(.validityFromLastReply) ? now : start)
         let leastLeft = Mutant.isOn(.minimumValidityIgnored) ? .nanoseconds(1) : times.minimumValidity
         guard deadline - now >= leastLeft else { return refuse(.late) }
@@ -204,12 +186,8 @@ package struct AcquireMachine: ~Copyable {
 
     private func reasonForTooFewVotes() -> Refusal {
         let tolerable = nodes.count - majority
-        if nodes.count(where: { $0.failure == .permanent }) > tolerable { return .misconfigured }
-        let silent = nodes.count { node in
-            if node.vote != .lost { return false }
-            if case .heldByOther = node.outcome { return false }
-            return true
-        }
+        if losses.count(where: { $0?.failure == .permanent }) > tolerable { return .misconfigured }
+        let silent = losses.count { $0?.isHeldByOther == false }
         if silent > tolerable { return .unreachable }
         return .contended(hint: shortestUsefulWait(tolerable: tolerable))
     }
@@ -218,18 +196,18 @@ package struct AcquireMachine: ~Copyable {
     private func shortestUsefulWait(tolerable: Int) -> Duration? {
         var waits: [Duration] = []
         for node in nodes {
-            guard case .heldByOther(let remaining) = node.outcome else { continue }
+            guard case .heldByOther(let remaining) = losses[node]?.outcome else { continue }
             waits.append(remaining ?? .seconds(1 << 40))
         }
         waits.sort()
-        let mustFree = nodes.count { $0.vote == .lost } - tolerable
+        let mustFree = losses.count { $0 != nil } - tolerable
         guard mustFree >= 1, mustFree <= waits.count, waits[mustFree - 1] < .seconds(1 << 40) else { return nil }
         return waits[mustFree - 1]
     }
 
     /// What each node did, for a log or a metric.
     package func reports(labels: [String]) -> [NodeReport] {
-        zip(labels, nodes).map { NodeReport(node: $0, outcome: $1.outcome ?? .notNeeded) }
+        zip(labels, outcomes).map { NodeReport(node: $0, outcome: $1 ?? .notNeeded) }
     }
 }
 

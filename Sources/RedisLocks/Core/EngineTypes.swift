@@ -81,7 +81,10 @@ final class Attempt: NodeCaller {
     private(set) var took = Duration.zero
     /// The last token that others were given instead of ours.
     var passed: Int64 = 0
-    @exclusivity(unchecked) var latencies: PerNode<Duration?>
+    /// The nodes that have answered in this round, while its waiter was asking.
+    @exclusivity(unchecked) var heardFrom = NodeSet()
+    /// How long they took, if anybody wants to know (``LockRuntime/timesNodes``).
+    @exclusivity(unchecked) var latencies: PerNode<Duration>
     var retries = 0
     /// The waiter gave up: replies mean nothing any more.
     var isAbandoned = false
@@ -101,7 +104,7 @@ final class Attempt: NodeCaller {
         self.machine = machine
         firstSend = now
         sent = now
-        latencies = PerNode(nodes, nil)
+        latencies = PerNode(nodes)
     }
 
     /// Tells the answers to the present round from those to earlier ones.
@@ -122,6 +125,7 @@ final class Attempt: NodeCaller {
         took = now - sent
         sent = now
         round += 1
+        heardFrom = NodeSet()
         for index in latencies.indices {
             latencies[index] = nil
             outlook?.asked(index)

@@ -13,19 +13,19 @@ package struct ExtendMachine {
         case failed
     }
 
-    private enum Vote {
-        case pending, yes, no, silent
-        /// Said yes, but its clock jumped.
-        case unsteady
-    }
-
     private let terms: LockTerms
     private let start: Instant
     private let oldDeadline: Instant
     /// The latest deadline that ``RedisLocks/Configuration/maximumHold`` allows.
     private let latestDeadline: Instant?
     private let majority: Int
-    private var votes: [Vote]
+    private let nodes: Int
+    /// A node that is in none of these four was silent.
+    private var pending: NodeSet
+    private var yes = NodeSet()
+    private var no = NodeSet()
+    /// Said yes, but their clocks jumped.
+    private var unsteady = NodeSet()
     private var isDecided = false
 
     package init(
@@ -37,32 +37,32 @@ package struct ExtendMachine {
         self.oldDeadline = oldDeadline
         self.latestDeadline = latestDeadline
         majority = nodes / 2 + 1
-        votes = Array(repeating: .pending, count: nodes)
+        self.nodes = nodes
+        pending = NodeSet(all: nodes)
     }
 
     /// Whether a majority has said yes in time.
     package private(set) var hasSucceeded = false
     /// Nodes that have said that the name is not ours there: the lease may be planted there anew once it is extended.
-    package var missing: [Int] { votes.indices.filter { votes[$0] == .no } }
+    package var missing: [Int] { (0..<nodes).filter(no.contains) }
 
     /// - Parameter isSteady: whether the node's clock has run with ours since the extension before.
     package mutating func answered(
         by node: Int, with response: NodeResponse, isSteady: Bool = true, at now: Instant
     ) -> Action {
-        guard votes[node] == .pending else { return .wait }
+        guard pending.contains(node) else { return .wait }
+        pending.remove(node)
         switch response {
-        case .reply(.extended): votes[node] = isSteady ? .yes : .unsteady
-        case .reply(.notOurs): votes[node] = .no
-        default: votes[node] = .silent
+        case .reply(.extended): if isSteady { yes.insert(node) } else { unsteady.insert(node) }
+        case .reply(.notOurs): no.insert(node)
+        default: break
         }
         return isDecided ? .wait : decide(at: now)
     }
 
     private mutating func decide(at now: Instant) -> Action {
-        let yes = votes.count { $0 == .yes }
-        let no = votes.count { $0 == .no }
-        let tolerable = votes.count - majority
-        if yes >= majority {
+        let tolerable = nodes - majority
+        if yes.count >= majority {
             isDecided = true
             let renewed = terms.times.deadline(from: Mutant.isOn(.extensionFromLastReply) ? now : start)
             let deadline = min(renewed, latestDeadline ?? renewed)
@@ -71,16 +71,15 @@ package struct ExtendMachine {
             hasSucceeded = isInTime && deadline > now
             return hasSucceeded ? .extended(deadline: deadline) : .failed
         }
-        if no > tolerable {
+        if no.count > tolerable {
             isDecided = true
             return Mutant.isOn(.denialIgnored) ? .failed : .taken
         }
-        let unsteady = votes.count { $0 == .unsteady }
-        if unsteady > tolerable {
+        if unsteady.count > tolerable {
             isDecided = true
             return .clockStepped
         }
-        if no + unsteady + votes.count(where: { $0 == .silent }) > tolerable {
+        if yes.count + pending.count < majority {
             isDecided = true
             return .failed
         }

@@ -6,29 +6,24 @@ extension LockEngine {
         lease.isExtending = true
         // This renewal also finds the nodes that lack the lease.
         lease.nextPlanting = nil
-        let renewal = Renewal(lease, nodes: nodes.count, start: now)
+        let renewal = Renewal(lease, nodes: nodes.count, start: now, in: self)
         let request = NodeRequest.extend(
             names: lease.terms.names, owner: lease.owner, ttl: lease.terms.times.ttl.milliseconds)
         var limit = min(now + lease.terms.times.nodeTimeout, lease.state.deadline)
         if Mutant.isOn(.lateExtendAccepted) || Mutant.isOn(.lostLeaseResurrected) {
             limit = now + lease.terms.times.nodeTimeout
         }
-        for (index, node) in nodes.enumerated() {
-            node.send(request, deadline: limit) { response in
-                self.heard(response, from: index)
-                self.extendAnswered(renewal, by: index, with: response)
-            }
-        }
+        for (index, node) in nodes.enumerated() { node.send(request, deadline: limit, to: renewal, tag: index) }
     }
 
-    private func extendAnswered(_ renewal: Renewal, by index: Int, with response: NodeResponse) {
+    fileprivate func extendAnswered(_ renewal: Renewal, by index: Int, with response: NodeResponse) {
         let lease = renewal.lease
         if let relay = lease.relayLine?.relay { recall(relay) }
         guard isLive(lease) else { return }
         if Mutant.isOn(.replantsCountInExtend), response == .reply(.notOurs) {
             return plant(lease, at: index) { self.extendAnswered(renewal, by: index, with: .reply(.extended)) }
         }
-        renewal.responses[index] = response
+        renewal.note(response, of: index)
         let action = renewal.machine.answered(
             by: index, with: response, isSteady: isSteady(index, for: lease), at: now)
         switch action {
@@ -122,30 +117,44 @@ extension LockEngine {
 }
 
 /// One try at extending a lease. Belongs to the engine.
-private final class Renewal {
+private final class Renewal: NodeCaller {
+    private let engine: LockEngine
     let lease: LeaseRecord
     let start: Instant
     var machine: ExtendMachine
-    var responses: [NodeResponse?]
+    private var extended = NodeSet()
+    /// What the other nodes that have answered said.
+    private var refusals: PerNode<NodeReport.Outcome>
 
-    init(_ lease: LeaseRecord, nodes: Int, start: Instant) {
+    init(_ lease: LeaseRecord, nodes: Int, start: Instant, in engine: LockEngine) {
+        self.engine = engine
         self.lease = lease
         self.start = start
         machine = ExtendMachine(
             nodes: nodes, terms: lease.terms, start: start, oldDeadline: lease.state.deadline,
             latestDeadline: lease.latestDeadline)
-        responses = Array(repeating: nil, count: nodes)
+        refusals = PerNode(nodes)
+    }
+
+    func answered(_ response: NodeResponse, tag: Int) {
+        engine.assumeIsolated(with: self, response, tag: tag) { engine, renewal, response, index in
+            engine.heard(response, from: index)
+            engine.extendAnswered(renewal, by: index, with: response)
+        }
+    }
+
+    func note(_ response: NodeResponse, of index: Int) {
+        switch response {
+        case .reply(.extended): extended.insert(index)
+        case .reply: refusals[index] = .heldByOther(remaining: nil)
+        case .failure(let failure): refusals[index] = failure.outcome
+        }
     }
 
     /// What the nodes that failed said.
     func failures(labels: [String]) -> [NodeReport] {
-        zip(labels, responses).map { label, response in
-            switch response {
-            case .failure(let failure): NodeReport(node: label, outcome: failure.outcome)
-            case .reply(.extended): NodeReport(node: label, outcome: .won)
-            case .reply: NodeReport(node: label, outcome: .heldByOther(remaining: nil))
-            case nil: NodeReport(node: label, outcome: .notNeeded)
-            }
+        zip(labels, refusals.indices).map { label, index in
+            NodeReport(node: label, outcome: extended.contains(index) ? .won : refusals[index] ?? .notNeeded)
         }
     }
 }

@@ -215,7 +215,8 @@ extension LockEngine {
         // Granted without this node.
         guard waiter.attempt === attempt else { return answeredAfterGrant(attempt, waiter.terms, by: index, response) }
         let now = now
-        attempt.latencies[index] = now - attempt.sent
+        attempt.heardFrom.insert(index)
+        if runtime.timesNodes { attempt.latencies[index] = now - attempt.sent }
         if retriesAlone(attempt, of: waiter, after: response) { return }
         var action = attempt.machine.acquireAnswered(by: index, with: vote, at: now)
         if action == .wait { action = attempt.machine.doWithout(absences) }
@@ -305,7 +306,7 @@ extension LockEngine {
         attempt.isAbandoned = true
         for index in attempt.machine.nodesToRelease where !isReleasedLater(attempt, at: index) {
             // If the ACQUIRE is still unanswered, its answer decides later: see `releaseLateGrant`.
-            let mayGrantLater = attempt.latencies[index] != nil && attempt.machine.effect(at: index) == .ambiguous
+            let mayGrantLater = attempt.heardFrom.contains(index) && attempt.machine.effect(at: index) == .ambiguous
             releaseQuietly(waiter.terms, owner: attempt.owner, at: index, mayGrantLater: mayGrantLater)
         }
     }
@@ -316,7 +317,7 @@ extension LockEngine {
     /// Only if a minority is away: then the other nodes can grant the names to others meanwhile. And not while the client closes, as
     /// nothing is sent afterwards.
     private func isReleasedLater(_ attempt: Attempt, at index: Int) -> Bool {
-        guard absences[index] != nil, attempt.latencies[index] == nil, !isClosing else { return false }
+        guard absences[index] != nil, !attempt.heardFrom.contains(index), !isClosing else { return false }
         return absences.count { $0 != nil } <= (nodes.count - 1) / 2
     }
 

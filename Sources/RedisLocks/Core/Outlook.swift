@@ -18,13 +18,12 @@ final class Outlook {
     }
 
     private enum View: Equatable {
-        /// No answer yet.
-        case pending
         case open
         case held(until: Instant?)
         case away
     }
 
+    /// `nil` of a node that has not answered yet.
     @exclusivity(unchecked) private var views: PerNode<View>
     /// The nodes that still announce changes of the names.
     @exclusivity(unchecked) private var watched: NodeSet
@@ -33,7 +32,7 @@ final class Outlook {
 
     /// - Parameter watched: the nodes that will tell of changes after they have answered.
     init(nodes: Int, watched: NodeSet) {
-        views = PerNode(nodes, .pending)
+        views = PerNode(nodes)
         self.watched = watched
         majority = nodes / 2 + 1
     }
@@ -71,7 +70,7 @@ final class Outlook {
 
     /// The node is asked again in the same attempt: what it said before counts no more.
     func asked(_ node: Int) {
-        views[node] = .pending
+        views[node] = nil
     }
 
     func changed(at node: Int) {

@@ -5,23 +5,22 @@ import Reactor
 /// Belongs to the engine.
 final class Release: NodeCaller {
     private enum Answer {
-        case pending, released, notOurs, silent
-    }
-
-    private struct Node {
-        var answer = Answer.pending
-        /// A request whose answer was lost may have deleted the key: "nothing to delete" then means released.
-        var wasAmbiguous = false
-        var failure: NodeReport.Outcome?
-        /// Not asked, since it never got the ACQUIRE and did not answer the last time.
-        var isSpared = false
+        case released, notOurs, silent
     }
 
     private let engine: LockEngine
     private let lease: LeaseRecord
     private let completion: (ReleaseResult) -> Void
     private let majority: Int
-    @exclusivity(unchecked) private var nodes: PerNode<Node>
+    /// A node that is in none of these three was silent.
+    @exclusivity(unchecked) private var pending: NodeSet
+    @exclusivity(unchecked) private var released = NodeSet()
+    @exclusivity(unchecked) private var denied = NodeSet()
+    /// A request whose answer was lost may have deleted the key: "nothing to delete" then means released.
+    @exclusivity(unchecked) private var ambiguous = NodeSet()
+    /// Not asked, since they never got the ACQUIRE and did not answer the last time.
+    @exclusivity(unchecked) private var spared = NodeSet()
+    @exclusivity(unchecked) private var failures: PerNode<NodeReport.Outcome>
     private var isDone = false
 
     /// How often a node is asked again.
@@ -34,13 +33,16 @@ final class Release: NodeCaller {
         self.lease = lease
         self.completion = completion
         majority = nodes / 2 + 1
-        self.nodes = PerNode(nodes, Node())
+        pending = NodeSet(all: nodes)
+        failures = PerNode(nodes)
     }
 
+    private var nodes: Range<Int> { failures.indices }
+
     func start(at now: Instant, in engine: isolated LockEngine) {
-        for index in nodes.indices {
+        for index in nodes {
             if Mutant.isOn(.releaseAtMajorityOnly), index >= majority {
-                nodes[index].answer = .silent
+                pending.remove(index)
                 continue
             }
             guard lease.hasMissed(index) else {
@@ -49,7 +51,9 @@ final class Release: NodeCaller {
             }
             // There is nothing to release. A node that is away must not get a RELEASE for each such lock when it is back.
             if let absence = engine.absences[index] {
-                (nodes[index].answer, nodes[index].failure, nodes[index].isSpared) = (.silent, absence, true)
+                pending.remove(index)
+                spared.insert(index)
+                failures[index] = absence
             } else {
                 settle(index, .notOurs, in: engine)
             }
@@ -76,13 +80,13 @@ final class Release: NodeCaller {
         switch response {
         case .reply(.released(let count)):
             // The node has answered now, so an earlier failure is no longer reported.
-            nodes[index].failure = nil
+            failures[index] = nil
             lease.released.insert(index)
-            let isOurs = count == lease.terms.names.count || nodes[index].wasAmbiguous
+            let isOurs = count == lease.terms.names.count || ambiguous.contains(index)
             settle(index, isOurs ? .released : .notOurs, in: engine)
         case .failure(let failure):
-            nodes[index].failure = failure.outcome
-            if failure.effect == .ambiguous { nodes[index].wasAmbiguous = true }
+            failures[index] = failure.outcome
+            if failure.effect == .ambiguous { ambiguous.insert(index) }
             if failure.effect == .ambiguous && retriesLeft > 0 && !isDone {
                 send(to: index, at: engine.now, retriesLeft: retriesLeft - 1, in: engine)
             } else {
@@ -93,28 +97,32 @@ final class Release: NodeCaller {
     }
 
     private func settle(_ index: Int, _ answer: Answer, in engine: isolated LockEngine) {
-        nodes[index].answer = answer
+        pending.remove(index)
+        switch answer {
+        case .released: released.insert(index)
+        case .notOurs: denied.insert(index)
         // Sends one more, which waits for the connection to come back: so waiters need not wait for the expiry.
-        if answer == .silent { engine.releaseQuietly(lease, at: index) }
+        case .silent: engine.releaseQuietly(lease, at: index)
+        }
         let tolerable = nodes.count - majority
-        if nodes.count(where: { $0.answer == .released }) >= majority { return finish(.released, in: engine) }
-        let deniers = nodes.count { $0.answer == .notOurs }
-        if deniers > tolerable { return finish(.lost(.taken), in: engine) }
-        let isOver = !nodes.contains { $0.answer == .pending }
+        if released.count >= majority { return finish(.released, in: engine) }
+        if denied.count > tolerable { return finish(.lost(.taken), in: engine) }
+        let isOver = pending.isEmpty
         // At once if they may decide it: another node may be silent until the end.
-        if isOver || deniers + nodes.count(where: \.isSpared) > tolerable, asksSparedNodes(in: engine) { return }
+        if isOver || denied.count + spared.count > tolerable, asksSparedNodes(in: engine) { return }
         if isOver {
-            let reports = zip(engine.labels, nodes).map { NodeReport(node: $0, outcome: $1.failure ?? .notNeeded) }
+            let reports = zip(engine.labels, failures).map { NodeReport(node: $0, outcome: $1 ?? .notNeeded) }
             finish(.unknown(reports), in: engine)
         }
     }
 
     /// Asks the spared nodes after all if the lease may be lost: together with one that says so, they may be a majority.
     private func asksSparedNodes(in engine: isolated LockEngine) -> Bool {
-        let spared = nodes.indices.filter { nodes[$0].isSpared }
-        guard !isDone, !spared.isEmpty, nodes.contains(where: { $0.answer == .notOurs }) else { return false }
-        for index in spared { (nodes[index].answer, nodes[index].isSpared) = (.pending, false) }
-        for index in spared { send(to: index, at: engine.now, retriesLeft: 0, in: engine) }
+        guard !isDone, !spared.isEmpty, !denied.isEmpty else { return false }
+        let asked = nodes.filter(spared.contains)
+        spared = NodeSet()
+        for index in asked { pending.insert(index) }
+        for index in asked { send(to: index, at: engine.now, retriesLeft: 0, in: engine) }
         return true
     }
 

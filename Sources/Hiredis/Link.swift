@@ -31,6 +31,8 @@ final class Link: ReadinessHandler {
     private let guardian: UnsafeMutablePointer<redis_locks_guard>
     /// Takes what one read brings, of which nothing stays here.
     private let input = UnsafeMutableRawBufferPointer.allocate(byteCount: 16 * 1_024, alignment: 1)
+    /// Calls nobody while it changes, so accesses do not overlap.
+    @exclusivity(unchecked) private var room: ReplyRoom
     /// Whether hiredis has been given the beginning of a reply, and not its end.
     private var isWithinReply = false
     private let limits: RedisLimits
@@ -63,6 +65,7 @@ final class Link: ReadinessHandler {
     ) {
         limits = configuration.limits
         earlyWriteSize = configuration.earlyWriteSize
+        room = ReplyRoom(isUsed: configuration.reusesReplies)
         self.peer = peer
         self.location = location
         self.reactor = reactor
@@ -206,7 +209,7 @@ final class Link: ReadinessHandler {
         lastRead = .now
         var replies = ShortReplies(bytes)
         if !isWithinReply, limits.allowsShortReplies {
-            while !isClosed, let value = replies.next() { delegate?.link(self, didReceive: value) }
+            while !isClosed, let value = replies.next(in: &room) { delegate?.link(self, didReceive: value) }
         }
         if !replies.rest.isEmpty { parseByHiredis(replies.rest) }
     }
@@ -221,7 +224,7 @@ final class Link: ReadinessHandler {
             guard redisReaderGetReply(reader, &reply) == REDIS_OK else { return fail(misreading(by: reader)) }
             guard let reply else { break }
             isWithinReply = unparsedBytes > 0
-            let value = RedisValue(reply.assumingMemoryBound(to: redisReply.self).pointee)
+            let value = room.value(of: reply.assumingMemoryBound(to: redisReply.self).pointee)
             redis_locks_free_tree(reply)
             delegate?.link(self, didReceive: value)
         }

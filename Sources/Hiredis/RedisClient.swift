@@ -1,5 +1,4 @@
 import Reactor
-import Synchronization
 
 /// A ``RedisConnection`` for tasks: any number of them share it.
 ///
@@ -81,12 +80,11 @@ package actor RedisClient {
         guard !Task.isCancelled else {
             return commands.map { .failure(RedisError(.cancelled, "\($0.name) was cancelled.")) }
         }
-        let ticket = Ticket()
+        let ticket = Ticket<[Result<RedisValue, RedisError>]>()
         return await withTaskCancellationHandler {
-            await withCheckedContinuation { continuation in
-                ticket.ids = connection.submit(commands, deadline: .now + timeout) {
-                    continuation.resume(returning: $0)
-                }
+            await withUnsafeContinuation { task in
+                ticket.task = task
+                ticket.several = connection.submit(commands, deadline: .now + timeout) { ticket.answer($0) }
             }
         } onCancel: {
             cancel(ticket)
@@ -97,10 +95,11 @@ package actor RedisClient {
         _ start: (RedisConnection, @escaping (Result<RedisValue, RedisError>) -> Void) -> RequestID
     ) async throws(RedisError) -> RedisValue {
         guard !Task.isCancelled else { throw RedisError(.cancelled, "The task was cancelled before it sent anything.") }
-        let ticket = Ticket()
+        let ticket = Ticket<Result<RedisValue, RedisError>>()
         let result = await withTaskCancellationHandler {
-            await withCheckedContinuation { continuation in
-                ticket.ids = [start(connection) { continuation.resume(returning: $0) }]
+            await withUnsafeContinuation { task in
+                ticket.task = task
+                ticket.only = start(connection) { ticket.answer($0) }
             }
         } onCancel: {
             cancel(ticket)
@@ -110,22 +109,25 @@ package actor RedisClient {
 
     /// No tombstone is needed: the ticket is filled in the same turn in which the handler was installed, and this comes
     /// to the Reactor in a later one.
-    private nonisolated func cancel(_ ticket: Ticket) {
+    private nonisolated func cancel(_ ticket: Ticket<some Sendable>) {
         reactor.execute {
             self.assumeIsolated { client in
-                for id in ticket.ids { client.connection.cancel(id) }
+                if let id = ticket.only { client.connection.cancel(id) }
+                for id in ticket.several { client.connection.cancel(id) }
             }
         }
     }
 
-    /// What one call has submitted.
-    private final class Ticket: Sendable {
-        private let state = Mutex<[RequestID]>([])
+    /// A task that waits, and what it has submitted. Closures that capture nothing else take no memory.
+    ///
+    /// Guard: read and written on the Reactor only.
+    private final class Ticket<Answer: Sendable>: @unchecked Sendable {
+        var task: UnsafeContinuation<Answer, Never>?
+        /// A single command needs no array.
+        var only: RequestID?
+        var several: [RequestID] = []
 
-        var ids: [RequestID] {
-            get { state.withLock { $0 } }
-            set { state.withLock { $0 = newValue } }
-        }
+        func answer(_ answer: Answer) { task.take()?.resume(returning: answer) }
     }
 
     // MARK: Health

@@ -33,7 +33,7 @@ struct GroupAnswer {
     private var first: RedisValue?
     private var isInVain = false
 
-    /// - Parameter count: of the commands: 1 ... 3.
+    /// - Parameter count: of the commands: at most 3.
     init(count: Int) {
         self.count = count
     }
@@ -45,6 +45,7 @@ struct GroupAnswer {
         isInVain = isInVain || value.isNothing || (answered == 2 && count == 3 && value == .integer(0))
         if answered == 1 { first = value }
         guard answered == count else { return nil }
+        let first = first.take()
         return isInVain ? first : value
     }
 }

@@ -19,6 +19,9 @@ package struct RedisConfiguration: Sendable {
     /// The commands of a turn leave together; but once so many bytes wait, they leave before its end: the server works on the first while
     /// the next are written. Each write costs as much as some commands.
     package var earlyWriteSize = 6_000
+    /// Whether a short reply is put into the memory of the one before, if nobody has kept that. For replies that are read on the Reactor:
+    /// the thread sanitizer does not see that another thread has let go of one.
+    package var reusesReplies = false
     /// When the system starts to probe a silent connection, in whole seconds.
     package var keepalive: Duration = .seconds(15)
     /// Lets a password cross a network unencrypted. Anyone on the path can read it, and use it.

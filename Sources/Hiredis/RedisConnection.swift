@@ -95,28 +95,6 @@ package final class RedisConnection {
         submit(.command(command), deadline: deadline, completion: completion)
     }
 
-    /// Runs a script by its digest, or by its source when the server does not have it.
-    ///
-    /// In that case it is sent twice, the second time behind whatever was submitted meanwhile. Where order matters,
-    /// load the script in the preamble.
-    ///
-    /// - Parameters:
-    ///   - patience: how long it may stay unanswered once it is sent. For a request that may wait long for a
-    ///     connection, but must not keep a silent one.
-    ///   - trackedKeys: are read right before it, after `CLIENT CACHING YES`, so that a server with `CLIENT TRACKING` registers them:
-    ///     by the script itself Redis 7.0 would register all keys that it is given.
-    @discardableResult
-    package func evaluate(
-        _ call: consuming RedisScriptCall,
-        deadline: Instant,
-        patience: Duration? = nil,
-        trackedKeys: [[UInt8]] = [],
-        completion: @escaping (Result<RedisValue, RedisError>) -> Void
-    ) -> RequestID {
-        submit(
-            .script(call), deadline: deadline, patience: patience, trackedKeys: trackedKeys, completion: completion)
-    }
-
     /// Hands what was submitted in this turn to the socket now, not at the end of the turn.
     package func hurry() {
         reactor.checkIsolated()
@@ -141,9 +119,8 @@ package final class RedisConnection {
         completion: @escaping (Result<RedisValue, RedisError>) -> Void
     ) -> RequestID {
         reactor.checkIsolated()
-        let request = Request(
-            id: queue.makeID(), work: work, deadline: deadline, patience: patience, trackedKeys: trackedKeys,
-            completion: completion)
+        let request = queue.makeRequest(
+            work, deadline: deadline, patience: patience, trackedKeys: trackedKeys, completion: completion)
         let now = reactor.now
         lastSubmission = now
         do throws(RedisError) {
@@ -189,24 +166,28 @@ package final class RedisConnection {
     }
 
     /// Reads a key so that it is registered. A refusal comes before the reply to what follows.
-    private func register(_ key: [UInt8], for request: Request, over connector: Connector) {
-        var look = RedisCommand(verb: "PTTL")
-        look.append(bytes: key)
-        for command in [.registerNext, look] {
-            encoder.encode(command)
-            guard connector.send(encoder.bytes) else { return }
-            let ahead = Request(id: queue.makeID(), work: .command(command), deadline: request.deadline) {
-                if case .success(.error(let refusal)) = $0 { self.onTrackingRefused?(refusal) }
-            }
-            queue.addAhead()
-            queue.noteSent(ahead, at: reactor.now)
+    private func register(_ key: [UInt8], for request: Request) {
+        encoder.encode(.registerNext)
+        guard sendEncoded(.command(.registerNext), aheadOf: request) else { return }
+        encoder.encode("PTTL", arguments: 1) { $0.append(key) }
+        sendEncoded(.registration, aheadOf: request)
+    }
+
+    @discardableResult
+    private func sendEncoded(_ work: consuming Request.Work, aheadOf request: Request) -> Bool {
+        guard connector.send(encoder.bytes) else { return false }
+        let ahead = queue.makeRequest(work, deadline: request.deadline) {
+            if case .success(.error(let refusal)) = $0 { self.onTrackingRefused?(refusal) }
         }
+        queue.addAhead()
+        queue.noteSent(ahead, at: reactor.now)
+        return true
     }
 
     /// Returns whether it was sent; if not, it waits for the next connection.
     @discardableResult
     private func send(_ request: Request, over connector: Connector, at now: Instant) -> Bool {
-        for key in request.trackedKeys { register(key, for: request, over: connector) }
+        for key in request.trackedKeys { register(key, for: request) }
         if let regainedScripts, let script = request.script, !regainedScripts.contains(script) {
             request.isBySource = true
         }
@@ -257,6 +238,7 @@ package final class RedisConnection {
             regainedScripts = regainedScripts?.union([script])
         }
         if let complete = queue.retire(request) { complete(.success(value)) }
+        queue.recycle(request)
         settle()
     }
 

@@ -1,3 +1,5 @@
+import Reactor
+
 /// A Lua script and the name that the server knows it by.
 ///
 /// The digest is computed here rather than taken from `SCRIPT LOAD`'s reply: it must be known before the first
@@ -48,5 +50,29 @@ package struct RedisScriptCall {
             for key in keys { encoder.append(key) }
             for argument in arguments { encoder.append(argument) }
         }
+    }
+}
+
+extension RedisConnection {
+    /// Runs a script by its digest, or by its source when the server does not have it.
+    ///
+    /// In that case it is sent twice, the second time behind whatever was submitted meanwhile. Where order matters,
+    /// load the script in the preamble.
+    ///
+    /// - Parameters:
+    ///   - patience: how long it may stay unanswered once it is sent. For a request that may wait long for a
+    ///     connection, but must not keep a silent one.
+    ///   - trackedKeys: are read right before it, after `CLIENT CACHING YES`, so that a server with `CLIENT TRACKING` registers them:
+    ///     by the script itself Redis 7.0 would register all keys that it is given.
+    @discardableResult
+    package func evaluate(
+        _ call: consuming RedisScriptCall,
+        deadline: Instant,
+        patience: Duration? = nil,
+        trackedKeys: [[UInt8]] = [],
+        completion: @escaping (Result<RedisValue, RedisError>) -> Void
+    ) -> RequestID {
+        submit(
+            .script(call), deadline: deadline, patience: patience, trackedKeys: trackedKeys, completion: completion)
     }
 }

@@ -6,7 +6,7 @@ package struct RequestID: Hashable, Sendable {
     let rawValue: UInt64
 }
 
-/// One command on its way. Belongs to the Reactor.
+/// One command on its way. Belongs to the Reactor, and is made by ``RequestQueue/makeRequest(_:deadline:patience:trackedKeys:completion:)``.
 final class Request {
     typealias Completion = (Result<RedisValue, RedisError>) -> Void
 
@@ -15,21 +15,27 @@ final class Request {
         case command(RedisCommand)
         case script(RedisScriptCall)
         case group(any RedisCommandGroup)
+        /// The `PTTL` by which a key is registered for tracking. Whoever makes it writes it; it is never sent again.
+        case registration
+        /// That of a spare request.
+        case nothing
 
         var commandCount: Int {
             switch self {
             case .command: 1
             case .script: 1
             case .group(let group): group.count
+            case .registration: 1
+            case .nothing: 0
             }
         }
     }
 
-    let id: RequestID
-    private let work: Work
+    private(set) var id = RequestID(rawValue: 0)
+    @exclusivity(unchecked) private var work = Work.nothing
     private(set) var deadline: Instant
     /// How long it may stay unanswered once it is sent, if that is less; `nil`: until its deadline.
-    let patience: Duration?
+    private(set) var patience: Duration?
     /// `nil` once called: what is left is a slot in the pipeline, whose reply will be dropped.
     private var completion: Completion?
     /// When it was handed to the socket, `nil` while it waits.
@@ -39,11 +45,14 @@ final class Request {
     /// Whether it went out as `EVAL`.
     var isBySource = false
     /// Keys that are to be registered for client tracking right before it.
-    let trackedKeys: [[UInt8]]
-    @exclusivity(unchecked) private var answer: GroupAnswer
+    @exclusivity(unchecked) private(set) var trackedKeys: [[UInt8]] = []
+    @exclusivity(unchecked) private var answer = GroupAnswer(count: 0)
 
-    init(
-        id: RequestID, work: consuming Work, deadline: Instant, patience: Duration? = nil, trackedKeys: [[UInt8]] = [],
+    fileprivate init(deadline: Instant) { self.deadline = deadline }
+
+    /// Sets every property: the object may have served another command.
+    fileprivate func begin(
+        _ work: consuming Work, as id: RequestID, deadline: Instant, patience: Duration?, trackedKeys: [[UInt8]],
         completion: @escaping Completion
     ) {
         self.id = id
@@ -53,6 +62,13 @@ final class Request {
         self.patience = patience
         self.trackedKeys = trackedKeys
         self.completion = completion
+        (sentAt, timer, isBySource) = (nil, nil, false)
+    }
+
+    /// Lets go of what it was given, which may be large, or wanted for the next command.
+    fileprivate func end() {
+        work = .nothing
+        trackedKeys = []
     }
 
     /// The request is sent: from now on, ``patience`` limits its wait.
@@ -67,14 +83,15 @@ final class Request {
         case .command(let command): command.name
         case .script: isBySource ? "EVAL" : "EVALSHA"
         case .group: "a group of commands"
+        case .registration: "PTTL"
+        case .nothing: "nothing"
         }
     }
 
     var script: RedisScript? {
         switch work {
-        case .command: nil
         case .script(let call): call.script
-        case .group: nil
+        default: nil
         }
     }
 
@@ -82,8 +99,7 @@ final class Request {
     var changesReplies: Bool {
         switch work {
         case .command(let command): command.changesReplies
-        case .script: false
-        case .group: false
+        default: false
         }
     }
 
@@ -93,6 +109,7 @@ final class Request {
         case .command(let command): encoder.encode(command)
         case .script(let call): encoder.encode(call, bySource: isBySource)
         case .group(let group): return group.encoded(with: &encoder)
+        default: preconditionFailure("A request is sent that has no command.")
         }
         return encoder.bytes
     }
@@ -115,6 +132,7 @@ final class RequestQueue {
     @exclusivity(unchecked) private var inFlight = Deque<Request>()
     private var inFlightCount = 0
     private var lastID: UInt64 = 0
+    @exclusivity(unchecked) private var spares = Spares<Request>()
     /// How many requests somebody waits for.
     private(set) var liveCount = 0
 
@@ -128,9 +146,23 @@ final class RequestQueue {
     /// Whether somebody waits for a command that has not been sent.
     var hasUnsent: Bool { waiting.contains { !$0.isAbandoned } }
 
-    func makeID() -> RequestID {
+    /// The request is in neither line yet.
+    func makeRequest(
+        _ work: consuming Request.Work, deadline: Instant, patience: Duration? = nil, trackedKeys: [[UInt8]] = [],
+        completion: @escaping Request.Completion
+    ) -> Request {
         lastID += 1
-        return RequestID(rawValue: lastID)
+        let request = spares.take() ?? Request(deadline: deadline)
+        request.begin(
+            work, as: RequestID(rawValue: lastID), deadline: deadline, patience: patience, trackedKeys: trackedKeys,
+            completion: completion)
+        return request
+    }
+
+    /// The request is answered and retired: its object may serve another.
+    func recycle(_ request: Request) {
+        request.end()
+        spares.keep(request)
     }
 
     func add(_ request: Request) {

@@ -13,7 +13,7 @@ struct ShortReplies {
     init(_ bytes: UnsafeRawBufferPointer) { rest = bytes }
 
     /// `nil` if what comes next is no such reply, or not all of it. Then ``rest`` stays as it is.
-    mutating func next() -> RedisValue? {
+    mutating func next(in room: inout ReplyRoom) -> RedisValue? {
         guard rest.count >= 4 else { return nil }
         switch rest[0] {
         case UInt8(ascii: "+"):
@@ -27,7 +27,7 @@ struct ShortReplies {
             if rest[1] == UInt8(ascii: "-"), rest[2] == UInt8(ascii: "1"), endsLine(at: 3) { return take(5, as: .null) }
             guard let (length, start) = number(ofAtMost: 2), endsLine(at: start + Int(length)) else { return nil }
             let end = start + Int(length)
-            return take(end + 2, as: .bulk(Array(UnsafeRawBufferPointer(rebasing: rest[start..<end]))))
+            return take(end + 2, as: room.bulk(UnsafeRawBufferPointer(rebasing: rest[start..<end])))
         default: return nil
         }
     }

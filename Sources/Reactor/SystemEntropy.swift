@@ -10,22 +10,22 @@
 ///
 /// As unpredictable as the kernel's. A number is handed out once; a process that is forked without `exec` must make a new one.
 package struct SystemEntropy: RandomNumberGenerator {
-    private var words: [UInt64] = []
     /// `getentropy` gives at most 256 bytes at once.
-    private static let pageSize = 32
+    private var words = [UInt64](repeating: 0, count: 32)
+    /// How many of them have not been handed out.
+    private var left = 0
 
     package init() {}
 
     package mutating func next() -> UInt64 {
-        if words.isEmpty { words = Self.page() }
-        return words.popLast() ?? UInt64.random(in: .min ... .max)
+        if left == 0, words.withUnsafeMutableBytes(Self.fill) { left = words.count }
+        // The system has none to give in this way.
+        guard left > 0 else { return UInt64.random(in: .min ... .max) }
+        left -= 1
+        return words[left]
     }
 
-    /// Empty when the system has none to give in this way.
-    private static func page() -> [UInt64] {
-        [UInt64](unsafeUninitializedCapacity: pageSize) { buffer, count in
-            guard let base = buffer.baseAddress else { return }
-            count = getentropy(base, buffer.count * MemoryLayout<UInt64>.stride) == 0 ? pageSize : 0
-        }
+    private static func fill(_ page: UnsafeMutableRawBufferPointer) -> Bool {
+        page.baseAddress.map { getentropy($0, page.count) == 0 } ?? false
     }
 }

@@ -23,8 +23,8 @@ struct ShortRepliesTests {
     /// All that can be read from the front, and how many bytes are left.
     private func read(_ bytes: [UInt8]) -> (values: [RedisValue], rest: Int) {
         bytes.withUnsafeBytes { bytes in
-            var (replies, values) = (ShortReplies(bytes), [RedisValue]())
-            while let value = replies.next() { values.append(value) }
+            var (replies, room, values) = (ShortReplies(bytes), ReplyRoom(isUsed: true), [RedisValue]())
+            while let value = replies.next(in: &room) { values.append(value) }
             return (values, replies.rest.count)
         }
     }

@@ -80,6 +80,7 @@ extension Part {
         // Both last as long as the process.
         let reader = redisReaderCreate()
         redis_locks_install_guard(reader, RedisLimits().makeGuard())
+        var room = ReplyRoom(isUsed: true)
         return { count in
             for _ in 0..<count {
                 var reply: UnsafeMutableRawPointer?
@@ -89,7 +90,7 @@ extension Part {
                 guard isFed == REDIS_OK, redisReaderGetReply(reader, &reply) == REDIS_OK, let reply else {
                     preconditionFailure("hiredis does not understand what is written here.")
                 }
-                use(RedisValue(reply.assumingMemoryBound(to: redisReply.self).pointee))
+                use(room.value(of: reply.assumingMemoryBound(to: redisReply.self).pointee))
                 redis_locks_free_tree(reply)
             }
         }

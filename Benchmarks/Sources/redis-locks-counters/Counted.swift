@@ -2,6 +2,7 @@ import BenchKit
 import CCounters
 import LockParts
 import RedisLocks
+import TestSupport
 
 /// Counts for each operation.
 enum Counted {
@@ -61,6 +62,34 @@ enum Counted {
         let before = counters_now()
         try await run(count / workers, names: names, locks: locks, hold)
         return figures(from: before, to: counters_now(), count: count / workers * workers)
+    }
+
+    /// Leases that are held, and nothing else. The renewals of one more tell when to begin and to end.
+    static func renewals(by locks: RedisLocks, at server: RedisTestServer) async throws -> [String: Double] {
+        var leases: [Lease] = []
+        for number in 0..<1000 { leases.append(try await locks.acquire("bench-counted:\(number)", ttl: .seconds(9))) }
+        let last = try await locks.acquire("bench-counted:last", ttl: .seconds(9))
+        var events = last.events.makeAsyncIterator()
+        func awaitRenewal() async throws {
+            while let event = await events.next() {
+                if case .renewed = event { return }
+            }
+            throw BenchmarkError("A lease was lost while its renewals were counted.")
+        }
+        try await awaitRenewal()
+        // After a standstill, more requests are under way than ever before, and these take memory. So the least of three periods counts.
+        var least = Double.infinity
+        for _ in 0..<3 {
+            // To ask the server takes memory, too.
+            let earlier = try server.commandCounts()["evalsha", default: 0]
+            let before = counters_now()
+            try await awaitRenewal()
+            let after = counters_now()
+            let count = try server.commandCounts()["evalsha", default: 0] - earlier
+            least = min(least, figures(from: before, to: after, count: count)["allocations", default: .infinity])
+        }
+        for lease in leases + [last] { try await lease.release() }
+        return ["allocations": least]
     }
 
     private static func run(_ count: Int, names: [String], locks: RedisLocks, _ hold: @escaping Hold) async throws {

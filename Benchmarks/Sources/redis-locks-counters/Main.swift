@@ -53,6 +53,13 @@ struct CountersCommand: AsyncParsableCommand {
                 nodes: nodes, workers: workers
             ) { try await $0.acquire($1).release() }
         }
+        // Several names are taken by the script.
+        for nodes in [1, 5] {
+            measured["two names, \(nodes) node(s)"] = try await Self.holds(nodes: nodes) {
+                try await $0.acquire([$1, "bench-counted:second"]).release()
+            }
+        }
+        measured["renewal, 5 node(s)"] = try await Self.client(nodes: 5) { try await Counted.renewals(by: $0, at: $1) }
         measured["body"] = try await Self.holds { try await $0.withLock($1) { _ in } }
         measured["body, release pipelined"] = try await Self.holds {
             try await $0.withLock($1, release: .pipelined) { _ in }
@@ -75,12 +82,21 @@ struct CountersCommand: AsyncParsableCommand {
     private static func holds(
         nodes: Int = 1, workers: Int = 1, _ hold: @escaping Counted.Hold
     ) async throws -> [String: Double] {
+        try await client(nodes: nodes) { locks, _ in
+            try await Counted.holds(6400, workers: workers, locks: locks, hold)
+        }
+    }
+
+    /// - Parameter count: gets a client, and the first of its servers.
+    private static func client(
+        nodes: Int, _ count: (RedisLocks, RedisTestServer) async throws -> [String: Double]
+    ) async throws -> [String: Double] {
         let servers = try (0..<nodes).map { _ in try RedisTestServer() }
         defer { for server in servers { server.cleanUp() } }
         let urls = servers.map(\.url)
         let locks = try RedisLocks(nodes == 1 ? .node(urls[0]) : .redlock(urls))
         _ = try await locks.initializeNodes(force: true)
-        let result = try await Counted.holds(6400, workers: workers, locks: locks, hold)
+        let result = try await count(locks, servers[0])
         await locks.shutdown()
         return result
     }

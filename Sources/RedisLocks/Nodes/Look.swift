@@ -3,21 +3,24 @@ import Reactor
 
 /// Reads for how long a name is held, and has the server announce its next change.
 ///
-/// Each renewal of a name causes one in every process that waits for it. An object, for the same reason as ``ScriptRun``.
+/// Each renewal of a name causes one in every process that waits for it. An object that is used again, like ``ScriptRun``.
 final class Look: RedisCommandGroup {
-    private let name: LockName
+    private var name: LockName
     private let node: RedisLockNode
     /// `nil` once called, for the same reason as there.
     private var completion: ((NodeResponse) -> Void)?
 
-    init(at name: LockName, on node: RedisLockNode, completion: @escaping (NodeResponse) -> Void) {
+    private init(at name: LockName, on node: RedisLockNode) {
         self.name = name
         self.node = node
-        self.completion = completion
     }
 
-    func start(deadline: Instant) {
-        node.connection.submit(self, deadline: deadline) { self.answered($0) }
+    static func start(
+        at name: LockName, on node: RedisLockNode, deadline: Instant, completion: @escaping (NodeResponse) -> Void
+    ) {
+        let look = node.spareLooks.take() ?? Look(at: name, on: node)
+        (look.name, look.completion) = (name, completion)
+        node.connection.submit(look, deadline: deadline) { look.answered($0) }
     }
 
     var count: Int { 2 }
@@ -38,5 +41,6 @@ final class Look: RedisCommandGroup {
         let response = node.response(to: result) { ScriptReply.look($0) }
         if case .reply(.held) = response { node.checkRole() }
         completion.take()?(response)
+        if case .success = result { node.spareLooks.keep(self) }
     }
 }

@@ -17,23 +17,30 @@ extension AcquireRequest {
 /// They are no transaction, and need not be. Whoever gets the name later, whatever became of it, gets a later token, for sequences and
 /// lanes only grow.
 ///
-/// An object, for the same reason as ``ScriptRun``.
+/// An object that is used again, like ``ScriptRun``.
 final class PlainAcquire: RedisCommandGroup {
     private let node: RedisLockNode
-    private let request: AcquireRequest
+    @exclusivity(unchecked) private var request: AcquireRequest
     /// Set before there can be an answer.
     @exclusivity(unchecked) private var sent: Instant
     /// `nil` once called, for the same reason as there.
     @exclusivity(unchecked) private var completion: NodeCompletion?
 
-    init(_ request: AcquireRequest, at node: RedisLockNode, completion: NodeCompletion) {
+    private init(_ request: AcquireRequest, at node: RedisLockNode) {
         self.node = node
         self.request = request
-        self.completion = completion
         sent = node.connection.lastSubmission
     }
 
-    func start(deadline: Instant) {
+    static func start(_ request: AcquireRequest, at node: RedisLockNode, deadline: Instant, completion: NodeCompletion)
+    {
+        let acquire = node.spareAcquires.take() ?? PlainAcquire(request, at: node)
+        acquire.request = request
+        acquire.completion = completion
+        acquire.send(deadline: deadline)
+    }
+
+    private func send(deadline: Instant) {
         if request.top > 0 {
             node.connection.submit(self, deadline: deadline) { self.answeredWithExpiry($0) }
         } else {
@@ -101,6 +108,7 @@ final class PlainAcquire: RedisCommandGroup {
         let complete = completion
         completion = nil
         complete?(response)
+        if case .reply = response { node.spareAcquires.keep(self) }
     }
 }
 
@@ -138,7 +146,8 @@ final class PlainProposal {
             end = encoder.length
         }
         encoder.encode("PEXPIRETIME", arguments: 1, isNext: true) { $0.append(request.names) }
-        bytes = Array(encoder.bytes)
+        bytes.removeAll(keepingCapacity: true)
+        bytes.append(contentsOf: encoder.bytes)
         (owner, top) = (request.owner, request.top)
         // Before the lane's number, and the line's end.
         let start = end - 2 - "\(request.names[0].lane)".utf8.count - prefix.count

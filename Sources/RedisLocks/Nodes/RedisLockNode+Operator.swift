@@ -82,7 +82,7 @@ extension RedisLockNode {
             guard case .success(.bulk(let owner)) = result else {
                 return completion(self.response(to: result) { $0.isNull ? .released(0) : nil })
             }
-            let release = RedisScriptCall(ReleaseRun.script, keys: 1, arguments: 1) { encoder in
+            let release = RedisScriptCall(ScriptRun.release, keys: 1, arguments: 1) { encoder in
                 encoder.append(name.bytes)
                 encoder.append(owner)
             }

@@ -23,6 +23,9 @@ final class RedisLockNode: LockNode {
     private var roleChecked: Instant
     @exclusivity(unchecked) var routine = AcquireRoutine()
     let proposal: PlainProposal
+    @exclusivity(unchecked) var spareRuns = Spares<ScriptRun>()
+    @exclusivity(unchecked) var spareAcquires = Spares<PlainAcquire>()
+    @exclusivity(unchecked) var spareLooks = Spares<Look>()
     private var wasReady = false
     private var toldCaveat: String?
     /// The last refusal that was logged: later requests try the node again, and are refused for the same reason.
@@ -144,6 +147,7 @@ final class RedisLockNode: LockNode {
         var result = RedisConfiguration()
         result.connectTimeout = configuration.connectTimeout
         result.clientName = configuration.clientName
+        result.reusesReplies = true
         result.unsafeAllowPlaintextPasswords = configuration.unsafeAllowPlaintextPasswords
         // One command for each waiter and each lease, and some to spare: the waiters' limit is the one that users meet.
         result.maximumPending = configuration.maximumWaiters * 2 + 65_536
@@ -158,10 +162,11 @@ final class RedisLockNode: LockNode {
         switch request {
         case .acquire, .extend, .release: run(request, deadline: deadline, .closure(completion))
         case .propose(let request, let names):
-            AcquireRun(request, lanesOf: names, at: self, completion: .closure(completion)).start(deadline: deadline)
+            ScriptRun.start(
+                .acquire(request, lanesOf: names), at: self, deadline: deadline, completion: .closure(completion))
         case .raise(let name, let top): raiseSequence(of: name, to: top, deadline: deadline, completion)
         case .inspect(let name, let tokens): inspect(name, tokens: tokens, deadline: deadline, completion)
-        case .look(let name): Look(at: name, on: self, completion: completion).start(deadline: deadline)
+        case .look(let name): Look.start(at: name, on: self, deadline: deadline, completion: completion)
         case .findTokens:
             lookForTokens(from: "0", of: facts.runID, deadline: deadline, completion) { completion(.reply(.pong)) }
         case .initialize(let isForced): initialize(isForced: isForced, deadline: deadline, completion)
@@ -178,16 +183,15 @@ final class RedisLockNode: LockNode {
     private func run(_ request: NodeRequest, deadline: Instant, _ completion: NodeCompletion) {
         switch request {
         case .acquire(let request) where request.isPlain && takesPlainCommands && (isAlone || plainTrials.mayTry()):
-            PlainAcquire(request, at: self, completion: completion).start(deadline: deadline)
+            PlainAcquire.start(request, at: self, deadline: deadline, completion: completion)
         case .acquire(let request) where request.names.count > 1 && facts.isCluster:
             reactor.atEndOfTurn { completion(.failure(NodeFailure(.permanent, .refused(Self.crossSlot)))) }
         case .acquire(let request):
-            AcquireRun(request, at: self, completion: completion).start(deadline: deadline)
+            ScriptRun.start(.acquire(request), at: self, deadline: deadline, completion: completion)
         case .extend(let names, let owner, let ttl):
-            ExtendRun(names, owner: owner, ttl: ttl, at: self, completion: completion).start(deadline: deadline)
+            ScriptRun.start(.extend(names, owner, ttl: ttl), at: self, deadline: deadline, completion: completion)
         case .release(let names, let owner):
-            ReleaseRun(names, owner: owner, at: self, completion: completion)
-                .start(deadline: deadline, patience: releasePatience)
+            ScriptRun.start(.release(names, owner), at: self, deadline: deadline, completion: completion)
         default: send(request, deadline: deadline) { completion($0) }
         }
     }
@@ -249,6 +253,9 @@ final class RedisLockNode: LockNode {
     func close(deadline: Instant, completion: @escaping () -> Void) {
         watch?.closeNow()
         watch = nil
+        spareRuns.close()
+        spareAcquires.close()
+        spareLooks.close()
         connection.close(deadline: deadline, completion: completion)
     }
 

@@ -1,80 +1,91 @@
 import Hiredis
 import Reactor
 
-/// One run of a script on its way. Subclasses know the arguments, and how to read the reply.
+/// One run of a script on its way.
 ///
-/// An object, for closures that capture nothing else take no memory of their own, and each run needs several.
-class ScriptRun {
-    let node: RedisLockNode
+/// An object, for closures that capture nothing else take no memory of their own, and each run needs several. When the server has answered,
+/// it serves the node's next run.
+final class ScriptRun {
+    enum Call {
+        /// `lanesOf`: whose tokens are proposed, if not those of the names that are taken.
+        case acquire(AcquireRequest, lanesOf: [LockName]? = nil)
+        case extend([LockName], OwnerID, ttl: Int64)
+        case release([LockName], OwnerID)
+    }
+
+    static let acquire = RedisScript(source: LockScripts.acquire)
+    static let extend = RedisScript(source: LockScripts.extend)
+    static let release = RedisScript(source: LockScripts.release)
+    static let scripts = [acquire, extend, release]
+
+    private let node: RedisLockNode
+    @exclusivity(unchecked) private var call: Call
     /// Set before there can be an answer.
     @exclusivity(unchecked) private var sent: Instant
     /// `nil` once called. A request whose time is up keeps its slot, and this run with it, but not whoever waited for it.
     @exclusivity(unchecked) private var completion: NodeCompletion?
+    /// The names that were tracked last. Kept for its memory.
+    private var keys: [[UInt8]] = []
 
-    static let scripts = [AcquireRun.script, ExtendRun.script, ReleaseRun.script]
-
-    init(at node: RedisLockNode, completion: NodeCompletion) {
+    private init(_ call: Call, at node: RedisLockNode) {
         self.node = node
-        self.completion = completion
+        self.call = call
         sent = node.connection.lastSubmission
+    }
+
+    static func start(_ call: Call, at node: RedisLockNode, deadline: Instant, completion: NodeCompletion) {
+        let run = node.spareRuns.take() ?? ScriptRun(call, at: node)
+        run.call = call
+        run.completion = completion
+        switch call {
+        case .acquire(let request, let others):
+            run.send(
+                acquire, keys: request.names.count + 2,
+                arguments: 7 + (request.top > 0 ? max((others ?? request.names).count, 1) : 1),
+                deadline: deadline, tracking: request.isTracked ? run.keys(of: request.names) : [])
+        case .extend(let names, _, _): run.send(extend, keys: names.count, arguments: 2, deadline: deadline)
+        case .release(let names, _):
+            run.send(release, keys: names.count, arguments: 1, deadline: deadline, patience: node.releasePatience)
+        }
+    }
+
+    private func keys(of names: [LockName]) -> [[UInt8]] {
+        keys.removeAll(keepingCapacity: true)
+        for name in names { keys.append(name.bytes) }
+        return keys
     }
 
     /// - Parameters:
     ///   - patience: how long it may stay unanswered once it is sent.
-    ///   - names: are registered, so that the server tells when they change.
-    final func start(
+    ///   - tracked: are registered, so that the server tells when they change.
+    private func send(
         _ script: RedisScript, keys: Int, arguments: Int, deadline: Instant, patience: Duration? = nil,
-        tracking names: [LockName] = []
+        tracking tracked: [[UInt8]] = []
     ) {
         node.connection.evaluate(
             RedisScriptCall(script, keys: keys, arguments: arguments) { self.write(to: &$0) },
-            deadline: deadline, patience: patience, trackedKeys: names.isEmpty ? [] : names.map(\.bytes)
+            deadline: deadline, patience: patience, trackedKeys: tracked
         ) { self.answered($0) }
         sent = node.connection.lastSubmission
     }
 
+    // MARK: Arguments
+
     /// Writes the keys, then the arguments; exactly as many as were announced.
-    func write(to encoder: inout RESPEncoder) { preconditionFailure("Each script has its own arguments.") }
-
-    /// `nil` for what the script does not say.
-    func reply(in value: RedisValue) -> NodeReply? { nil }
-
-    private func answered(_ result: Result<RedisValue, RedisError>) {
-        if case .success(let value) = result, let time = ScriptReply.serverTime(value) {
-            node.noteReading(ClockReading(server: time, sent: sent, received: node.connection.lastArrival))
+    private func write(to encoder: inout RESPEncoder) {
+        switch call {
+        case .acquire(let request, let others): write(request, lanesOf: others ?? request.names, to: &encoder)
+        case .extend(let names, let owner, let ttl):
+            encoder.append(names)
+            encoder.append(owner)
+            encoder.append(ttl)
+        case .release(let names, let owner):
+            encoder.append(names)
+            encoder.append(owner)
         }
-        let response = node.response(to: result) { reply(in: $0) }
-        if case .reply(.held) = response { node.checkRole() }
-        if case .success(.error(let error)) = result, error.code == "MOVED" { node.checkRole() }
-        let complete = completion
-        completion = nil
-        complete?(response)
-    }
-}
-
-final class AcquireRun: ScriptRun {
-    static let script = RedisScript(source: LockScripts.acquire)
-
-    private let request: AcquireRequest
-    /// Whose tokens are proposed: those of the names that are taken, or of some that are not.
-    private let others: [LockName]?
-
-    init(
-        _ request: AcquireRequest, lanesOf others: [LockName]? = nil, at node: RedisLockNode, completion: NodeCompletion
-    ) {
-        self.request = request
-        self.others = others
-        super.init(at: node, completion: completion)
     }
 
-    func start(deadline: Instant) {
-        start(
-            Self.script, keys: request.names.count + 2,
-            arguments: 7 + (request.top > 0 ? max((others ?? request.names).count, 1) : 1),
-            deadline: deadline, tracking: request.isTracked ? request.names : [])
-    }
-
-    override func write(to encoder: inout RESPEncoder) {
+    private func write(_ request: AcquireRequest, lanesOf names: [LockName], to encoder: inout RESPEncoder) {
         encoder.append(request.names)
         // In a Redis Cluster, the one name has a sequence of its own: a script may not use keys of different slots.
         let hasOwnSequence = request.top == 0 && node.facts.isCluster
@@ -85,7 +96,6 @@ final class AcquireRun: ScriptRun {
         }
         // Without the guard, the script does not read the boot record. But a Redis Cluster refuses keys of
         // different slots, so a key of the same slot is sent instead.
-        let names = others ?? request.names
         if request.guardTime > 0 { encoder.append(LockName.bootKey) } else { encoder.append(fenceOf: names[0]) }
         encoder.append(request.owner)
         encoder.append(request.top)
@@ -98,7 +108,29 @@ final class AcquireRun: ScriptRun {
         }
     }
 
-    override func reply(in value: RedisValue) -> NodeReply? { ScriptReply.acquire(value) }
+    // MARK: The answer
+
+    /// `nil` for what the script does not say.
+    private func reply(in value: RedisValue) -> NodeReply? {
+        switch call {
+        case .acquire: ScriptReply.acquire(value)
+        case .extend: ScriptReply.extend(value)
+        case .release: ScriptReply.release(value)
+        }
+    }
+
+    private func answered(_ result: Result<RedisValue, RedisError>) {
+        if case .success(let value) = result, let time = ScriptReply.serverTime(value) {
+            node.noteReading(ClockReading(server: time, sent: sent, received: node.connection.lastArrival))
+        }
+        let response = node.response(to: result) { reply(in: $0) }
+        if case .reply(.held) = response { node.checkRole() }
+        if case .success(.error(let error)) = result, error.code == "MOVED" { node.checkRole() }
+        let complete = completion
+        completion = nil
+        complete?(response)
+        if case .success = result { node.spareRuns.keep(self) }
+    }
 }
 
 /// The arguments of ACQUIRE that are mostly those of the last one: kept as they cross the wire.
@@ -128,62 +160,6 @@ struct AcquireRoutine {
         }
         arguments = wanted
     }
-}
-
-final class ExtendRun: ScriptRun {
-    static let script = RedisScript(source: LockScripts.extend)
-
-    private let names: [LockName]
-    private let owner: OwnerID
-    private let ttl: Int64
-
-    init(
-        _ names: [LockName], owner: OwnerID, ttl: Int64, at node: RedisLockNode,
-        completion: NodeCompletion
-    ) {
-        self.names = names
-        self.owner = owner
-        self.ttl = ttl
-        super.init(at: node, completion: completion)
-    }
-
-    func start(deadline: Instant) {
-        start(Self.script, keys: names.count, arguments: 2, deadline: deadline)
-    }
-
-    override func write(to encoder: inout RESPEncoder) {
-        encoder.append(names)
-        encoder.append(owner)
-        encoder.append(ttl)
-    }
-
-    override func reply(in value: RedisValue) -> NodeReply? { ScriptReply.extend(value) }
-}
-
-final class ReleaseRun: ScriptRun {
-    static let script = RedisScript(source: LockScripts.release)
-
-    private let names: [LockName]
-    private let owner: OwnerID
-
-    init(
-        _ names: [LockName], owner: OwnerID, at node: RedisLockNode, completion: NodeCompletion
-    ) {
-        self.names = names
-        self.owner = owner
-        super.init(at: node, completion: completion)
-    }
-
-    func start(deadline: Instant, patience: Duration) {
-        start(Self.script, keys: names.count, arguments: 1, deadline: deadline, patience: patience)
-    }
-
-    override func write(to encoder: inout RESPEncoder) {
-        encoder.append(names)
-        encoder.append(owner)
-    }
-
-    override func reply(in value: RedisValue) -> NodeReply? { ScriptReply.release(value) }
 }
 
 extension RESPEncoder {

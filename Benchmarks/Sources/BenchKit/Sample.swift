@@ -14,8 +14,10 @@ struct Sample: Sendable {
     var byWorker: [Int] = []
     /// Of this process, user and system.
     var clientMicroseconds = 0.0
-    /// What the servers did meanwhile, all nodes together; `nil` where others use them, too.
+    /// What the servers did, all nodes together; `nil` where others use them, too.
     var server: ServerDelta?
+    /// For how many pairs they did that: these need not be the ones that were timed.
+    var countedOperations = 0
 
     static var emptyHistogram: Histogram<UInt64> {
         // A minute is longer than any lock here may take.
@@ -32,6 +34,11 @@ struct Sample: Sendable {
         return Double(most) / Double(max(fewest, 1))
     }
 
+    /// Without what tells of speed.
+    var untimed: Sample {
+        Sample(errors: errors, firstError: firstError, server: server, countedOperations: countedOperations)
+    }
+
     /// All rounds of one contender as one.
     static func merged(_ samples: [Sample]) -> Sample {
         var result = Sample()
@@ -43,10 +50,11 @@ struct Sample: Sendable {
             result.firstError = result.firstError ?? sample.firstError
             if result.byWorker.isEmpty {
                 result.byWorker = sample.byWorker
-            } else {
+            } else if !sample.byWorker.isEmpty {
                 result.byWorker = zip(result.byWorker, sample.byWorker).map(+)
             }
             result.clientMicroseconds += sample.clientMicroseconds
+            result.countedOperations += sample.countedOperations
             if let server = sample.server { result.server = (result.server ?? ServerDelta()).adding(server) }
         }
         return result

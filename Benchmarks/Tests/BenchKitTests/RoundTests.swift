@@ -1,4 +1,5 @@
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import BenchKit
@@ -39,6 +40,43 @@ import Testing
         for turn in log.turns.withLock({ $0 }).dropFirst(runners.count) where turn.name != "slow" {
             lead += turn.name == "a" ? 1 : -1
             #expect(abs(lead) <= 1)
+        }
+    }
+
+    /// Sends one command for each pair, and notes how often the server has been asked for its counters.
+    private final class Echoer: Contender {
+        let name = "echoer"
+        let verbs: Set<String> = ["echo"]
+        let looks = Mutex<[Int]>([])
+        private let server: RedisTestServer
+
+        init(_ server: RedisTestServer) { self.server = server }
+
+        func run(seconds: Double) async throws -> Sample {
+            let count = try server.commandCounts()["info", default: 0]
+            // Its own do not count.
+            looks.withLock { $0.append(count - $0.count) }
+            try server.command("ECHO", "pair")
+            return Sample(operations: 1, seconds: seconds, byWorker: [1])
+        }
+    }
+
+    @Test func `short turns are timed without a look at the server, which counts one more that is not timed`()
+        async throws
+    {
+        try await RedisTestServer.with { server in
+            let echoer = Echoer(server)
+            let watcher = try RawConnection(Endpoint(server.url))
+            let rounds = Rounds(rounds: 1, seconds: 1, watchers: [watcher], countsReads: true).inShortTurns()
+            let samples = try await rounds.run([echoer]) { _ in }[0]
+            // The warming up, 20 turns, and the one that is counted.
+            let looks = echoer.looks.withLock { $0 }
+            #expect(looks.map { $0 - looks[0] } == Array(repeating: 0, count: 21) + [1])
+            #expect(samples.map(\.operations) == [20])
+            #expect(samples.map(\.byWorker) == [[20]])
+            #expect(abs(samples[0].seconds - 1) < 1e-9)
+            let row = ResultRow.of(echoer, in: "a", nodes: 1, workers: 1, samples: samples, raw: nil, plain: nil)
+            #expect(row.commandsPerOp == 1)
         }
     }
 

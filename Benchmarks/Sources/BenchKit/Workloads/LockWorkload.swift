@@ -71,7 +71,7 @@ extension LockWorkload {
                 majority: isPipelined ? nil : majority, plain: isPipelined ? nil : plain)
             if isPipelined, !context.areServersShared {
                 // Nobody has waited for them: whether every lock was deleted is what the servers have counted.
-                let pairs = samples.reduce(0) { $0 + $1.operations } * servers.endpoints.count
+                let pairs = samples.reduce(0) { $0 + $1.countedOperations } * servers.endpoints.count
                 let deleted = samples.reduce(0) { $0 + ($1.server?.calls["del"] ?? 0) }
                 row.extra["deletions_per_pair"] = Double(deleted) / Double(max(pairs, 1))
             }

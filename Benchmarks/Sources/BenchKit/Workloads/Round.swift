@@ -45,26 +45,38 @@ extension Rounds {
 
     private func round(of contenders: [any Contender], progress: (String) -> Void) async throws -> [Sample] {
         let turns = max(Int((seconds / longestTurn).rounded()), 1)
+        let isDivided = { (contender: any Contender) in turns > 1 && contender.takesShortTurns }
         var samples = contenders.map { _ in Sample() }
         for turn in 0..<turns {
             // Nobody always comes behind the same other, and finds the cores as that one has left them.
             for index in turn == 0 ? Array(contenders.indices) : contenders.indices.shuffled() {
                 let contender = contenders[index]
                 // Otherwise it has the whole round's time at once, in the middle of the others' turns.
-                guard contender.takesShortTurns || turn == turns / 2 else { continue }
+                guard isDivided(contender) || turn == turns / 2 else { continue }
                 progress(contender.name)
-                let sample = try await measure(contender, for: seconds / Double(contender.takesShortTurns ? turns : 1))
+                let sample =
+                    isDivided(contender)
+                    ? try await contender.run(seconds: seconds / Double(turns))
+                    : try await count(contender, for: seconds)
                 samples[index] = Sample.merged([samples[index], sample])
             }
+        }
+        // To ask the servers for their counters changes what a short turn behind it measures: the cost of fencing on five nodes came
+        // out 0.06 higher. So they count a turn of their own, which is not timed.
+        for (index, contender) in contenders.enumerated() where isDivided(contender) && !watchers.isEmpty {
+            progress(contender.name)
+            samples[index] = Sample.merged([samples[index], try await count(contender, for: seconds / 5).untimed])
         }
         return samples
     }
 
-    private func measure(_ contender: any Contender, for seconds: Double) async throws -> Sample {
+    /// A turn, with what the servers have done in it.
+    private func count(_ contender: any Contender, for seconds: Double) async throws -> Sample {
         let before = try watchers.map { try ServerStats($0) }
         var sample = try await contender.run(seconds: seconds)
         let after = try watchers.map { try ServerStats($0) }
         sample.server = watchers.isEmpty ? nil : ServerDelta(from: before, to: after)
+        sample.countedOperations = sample.operations
         if !countsReads { sample.server?.forgetWhatOthersShare() }
         return sample
     }
@@ -84,7 +96,7 @@ extension ResultRow {
     ) -> ResultRow {
         let all = Sample.merged(samples)
         let speeds = samples.map(\.perSecond)
-        let operations = Double(max(all.operations, 1))
+        let (operations, counted) = (Double(max(all.operations, 1)), Double(max(all.countedOperations, 1)))
         var row = ResultRow(workload: workload, impl: contender.name, nodes: nodes, workers: workers)
         row.rounds = samples.count
         row.opsPerSecond = Spread(speeds)
@@ -92,11 +104,11 @@ extension ResultRow {
         row.ratioToRaw = raw.flatMap { Spread.ratio(of: speeds, to: $0.map(\.perSecond)) }
         row.ratioToMajority = majority.flatMap { Spread.ratio(of: speeds, to: $0.map(\.perSecond)) }
         row.ratioToPlain = plain.flatMap { Spread.ratio(of: speeds, to: $0.map(\.perSecond)) }
-        row.commandsPerOp = all.server.map { Double($0.sent(contender.verbs)) / operations }
-        row.readsPerOp = all.server?.reads.map { Double($0) / operations }
+        row.commandsPerOp = all.server.map { Double($0.sent(contender.verbs)) / counted }
+        row.readsPerOp = all.server?.reads.map { Double($0) / counted }
         row.clientMicrosecondsPerOp = all.clientMicroseconds / operations
-        row.serverMicrosecondsPerOp = all.server.map { Double($0.microseconds(contender.verbs)) / operations }
-        row.serverProcessorMicrosecondsPerOp = all.server?.processorSeconds.map { $0 * 1e6 / operations }
+        row.serverMicrosecondsPerOp = all.server.map { Double($0.microseconds(contender.verbs)) / counted }
+        row.serverProcessorMicrosecondsPerOp = all.server?.processorSeconds.map { $0 * 1e6 / counted }
         row.fairness = all.byWorker.count > 1 ? all.fairness : nil
         row.errors = all.errors
         row.firstError = all.firstError

@@ -59,9 +59,24 @@ enum Counted {
     {
         let names = (0..<workers).map { "bench-counted:\($0)" }
         try await run(64, names: names, locks: locks, hold)
-        let before = counters_now()
-        try await run(count / workers, names: names, locks: locks, hold)
-        return figures(from: before, to: counters_now(), count: count / workers * workers)
+        var periods: [[String: Double]] = []
+        for _ in 0..<Self.periods {
+            let before = counters_now()
+            try await run(count / workers, names: names, locks: locks, hold)
+            periods.append(figures(from: before, to: counters_now(), count: count / workers * workers))
+        }
+        return try calmest(periods)
+    }
+
+    /// While a server stands still, more requests are under way than there are spare objects for. So of several periods, that with the fewest
+    /// allocations counts.
+    private static let periods = 3
+
+    private static func calmest(_ periods: [[String: Double]]) throws -> [String: Double] {
+        guard let calmest = periods.min(by: { $0["allocations", default: 0] < $1["allocations", default: 0] }) else {
+            throw BenchmarkError("Nothing was counted; the machine is too busy.")
+        }
+        return calmest
     }
 
     /// Leases that are held, and nothing else. The renewals of one more tell when to begin and to end.
@@ -77,19 +92,19 @@ enum Counted {
             throw BenchmarkError("A lease was lost while its renewals were counted.")
         }
         try await awaitRenewal()
-        // After a standstill, more requests are under way than ever before, and these take memory. So the least of three periods counts.
-        var least = Double.infinity
-        for _ in 0..<3 {
+        var periods: [[String: Double]] = []
+        for _ in 0..<Self.periods {
             // To ask the server takes memory, too.
             let earlier = try server.commandCounts()["evalsha", default: 0]
             let before = counters_now()
             try await awaitRenewal()
             let after = counters_now()
             let count = try server.commandCounts()["evalsha", default: 0] - earlier
-            least = min(least, figures(from: before, to: after, count: count)["allocations", default: .infinity])
+            // Otherwise this task was late, and has found an event that was there already.
+            if count >= leases.count / 4 { periods.append(figures(from: before, to: after, count: count)) }
         }
         for lease in leases + [last] { try await lease.release() }
-        return ["allocations": least]
+        return try calmest(periods).filter { $0.key == "allocations" }
     }
 
     private static func run(_ count: Int, names: [String], locks: RedisLocks, _ hold: @escaping Hold) async throws {

@@ -83,7 +83,7 @@ struct CountersCommand: AsyncParsableCommand {
         nodes: Int = 1, workers: Int = 1, _ hold: @escaping Counted.Hold
     ) async throws -> [String: Double] {
         try await client(nodes: nodes) { locks, _ in
-            try await Counted.holds(6400, workers: workers, locks: locks, hold)
+            try await Counted.holds(3200, workers: workers, locks: locks, hold)
         }
     }
 

@@ -47,10 +47,15 @@ import Testing
     private final class Echoer: Contender {
         let name = "echoer"
         let verbs: Set<String> = ["echo"]
-        let looks = Mutex<[Int]>([])
+        private let looks = Mutex<[Int]>([])
         private let server: RedisTestServer
 
         init(_ server: RedisTestServer) { self.server = server }
+
+        var looksSinceItsFirstTurn: [Int] {
+            let all = looks.withLock { $0 }
+            return all.map { $0 - all[0] }
+        }
 
         func run(seconds: Double) async throws -> Sample {
             let count = try server.commandCounts()["info", default: 0]
@@ -61,24 +66,26 @@ import Testing
         }
     }
 
-    @Test func `short turns are timed without a look at the server, which counts one more that is not timed`()
+    @Test func `short turns are timed without a look at the server, which counts further ones afterwards`()
         async throws
     {
-        try await RedisTestServer.with { server in
-            let echoer = Echoer(server)
-            let watcher = try RawConnection(Endpoint(server.url))
-            let rounds = Rounds(rounds: 1, seconds: 1, watchers: [watcher], countsReads: true).inShortTurns()
-            let samples = try await rounds.run([echoer]) { _ in }[0]
-            // The warming up, 20 turns, and the one that is counted.
-            let looks = echoer.looks.withLock { $0 }
-            #expect(looks.map { $0 - looks[0] } == Array(repeating: 0, count: 21) + [1])
-            #expect(samples.map(\.operations) == [20])
-            #expect(samples.map(\.byWorker) == [[20]])
-            #expect(abs(samples[0].seconds - 1) < 1e-9)
-            let row = ResultRow.of(echoer, in: "a", nodes: 1, workers: 1, samples: samples, raw: nil, plain: nil)
-            #expect(row.commandsPerOp == 1)
-        }
+        let server = try RedisTestServer()
+        defer { server.cleanUp() }
+        let echoer = Echoer(server)
+        let watcher = try RawConnection(Endpoint(server.url))
+        let rounds = Rounds(rounds: 2, seconds: 1, watchers: [watcher], countsReads: true).inShortTurns()
+        let samples = try await rounds.run([echoer]) { _ in }[0]
+        #expect(echoer.looksSinceItsFirstTurn == Self.expectedLooks)
+        #expect(samples.map(\.operations) == [20, 20])
+        #expect(samples.map(\.byWorker) == [[20], [20]])
+        #expect(abs(samples[0].seconds - 1) < 1e-9)
+        let row = ResultRow.of(echoer, in: "a", nodes: 1, workers: 1, samples: samples, raw: nil, plain: nil)
+        #expect(row.commandsPerOp == 1)
     }
+
+    /// The warming up and 40 turns; then a look before and behind each that is counted.
+    private static let expectedLooks: [Int] =
+        Array(repeating: 0, count: 41) + Array(stride(from: 1, to: 2 * Rounds.countedTurns, by: 2))
 
     @Test func `otherwise a round is one turn of each`() async throws {
         let log = Log()

@@ -70,7 +70,7 @@ extension LockWorkload {
                 // These loops wait for their releases: beside them, whoever does not wait would look better than it is.
                 majority: isPipelined ? nil : majority, plain: isPipelined ? nil : plain)
             if isPipelined, !context.areServersShared {
-                // Nobody has waited for them: whether every lock was deleted is what the servers have counted.
+                // Nobody has waited for them: the servers tell whether each pair that they counted had its deletion.
                 let pairs = samples.reduce(0) { $0 + $1.countedOperations } * servers.endpoints.count
                 let deleted = samples.reduce(0) { $0 + ($1.server?.calls["del"] ?? 0) }
                 row.extra["deletions_per_pair"] = Double(deleted) / Double(max(pairs, 1))

@@ -40,12 +40,26 @@ extension Rounds {
             let all = try await self.round(of: contenders) { progress("round \(round) of \(rounds), \($0)") }
             for (index, sample) in all.enumerated() { samples[index].append(sample) }
         }
+        // To ask the servers for their counters changes what a short turn behind it measures: the cost of fencing on five nodes came
+        // out 0.06 higher. So they count further turns, which are not timed.
+        for turn in 0..<(watchers.isEmpty ? 0 : Self.countedTurns) {
+            for index in contenders.indices.shuffled() where isDivided(contenders[index]) {
+                progress("counting, \(contenders[index].name)")
+                let counted = try await count(contenders[index], for: seconds / Double(turns)).untimed
+                samples[index][turn % rounds] = Sample.merged([samples[index][turn % rounds], counted])
+            }
+        }
         return samples
     }
 
+    static let countedTurns = 10
+
+    /// Of each round.
+    private var turns: Int { max(Int((seconds / longestTurn).rounded()), 1) }
+
+    private func isDivided(_ contender: any Contender) -> Bool { turns > 1 && contender.takesShortTurns }
+
     private func round(of contenders: [any Contender], progress: (String) -> Void) async throws -> [Sample] {
-        let turns = max(Int((seconds / longestTurn).rounded()), 1)
-        let isDivided = { (contender: any Contender) in turns > 1 && contender.takesShortTurns }
         var samples = contenders.map { _ in Sample() }
         for turn in 0..<turns {
             // Nobody always comes behind the same other, and finds the cores as that one has left them.
@@ -60,12 +74,6 @@ extension Rounds {
                     : try await count(contender, for: seconds)
                 samples[index] = Sample.merged([samples[index], sample])
             }
-        }
-        // To ask the servers for their counters changes what a short turn behind it measures: the cost of fencing on five nodes came
-        // out 0.06 higher. So they count a turn of their own, which is not timed.
-        for (index, contender) in contenders.enumerated() where isDivided(contender) && !watchers.isEmpty {
-            progress(contender.name)
-            samples[index] = Sample.merged([samples[index], try await count(contender, for: seconds / 5).untimed])
         }
         return samples
     }

@@ -14,11 +14,15 @@
 ///
 /// One word, not the 128 bits of a `Duration`: objects that hold those are aligned to 16 bytes, for which Linux takes the
 /// slow way to memory.
+///
+/// Inlinable, as other modules would compare it through tables, too: the compiler does not look into `package` code by itself.
+@usableFromInline
 package struct Instant: Hashable, Comparable, Sendable {
     /// Nanoseconds since the machine started, the same for all its processes (but not across time namespaces).
-    package let nanoseconds: Int64
+    @usableFromInline package let nanoseconds: Int64
 
-    private init(nanoseconds: Int64) { self.nanoseconds = nanoseconds }
+    @inlinable
+    init(nanoseconds: Int64) { self.nanoseconds = nanoseconds }
 
     package static var now: Instant {
         var time = timespec()
@@ -32,31 +36,41 @@ package struct Instant: Hashable, Comparable, Sendable {
         return Instant(nanoseconds: Int64(time.tv_sec) * 1_000_000_000 + Int64(time.tv_nsec))
     }
 
+    @inlinable
+    package static func == (left: Instant, right: Instant) -> Bool { left.nanoseconds == right.nanoseconds }
+
+    @inlinable
     package static func < (left: Instant, right: Instant) -> Bool { left.nanoseconds < right.nanoseconds }
 
     /// What is further away than this clock counts becomes the last instant, or the first one.
+    @inlinable
     package static func + (instant: Instant, duration: Duration) -> Instant {
         Instant(nanoseconds: clamped(instant.nanoseconds.addingReportingOverflow(duration.nanoseconds)))
     }
 
+    @inlinable
     package static func - (instant: Instant, duration: Duration) -> Instant {
         Instant(nanoseconds: clamped(instant.nanoseconds.subtractingReportingOverflow(duration.nanoseconds)))
     }
 
+    @inlinable
     package static func - (left: Instant, right: Instant) -> Duration {
         Duration(nanoseconds: left.nanoseconds(since: right))
     }
 
+    @inlinable
     package func nanoseconds(since other: Instant) -> Int64 {
         Self.clamped(nanoseconds.subtractingReportingOverflow(other.nanoseconds))
     }
 
     /// After an overflow, the sign is the wrong one.
-    private static func clamped(_ result: (partialValue: Int64, overflow: Bool)) -> Int64 {
+    @inlinable
+    static func clamped(_ result: (partialValue: Int64, overflow: Bool)) -> Int64 {
         guard result.overflow else { return result.partialValue }
         return result.partialValue < 0 ? .max : .min
     }
 
+    @inlinable
     package static func += (instant: inout Instant, duration: Duration) { instant = instant + duration }
 
     private var age: Duration { Duration(nanoseconds: nanoseconds) }
@@ -64,9 +78,11 @@ package struct Instant: Hashable, Comparable, Sendable {
 
 extension Duration {
     /// `.nanoseconds(_:)` does the same, through generic code.
+    @inlinable
     package init(nanoseconds: Int64) { self.init(attoseconds: Int128(nanoseconds) &* 1_000_000_000) }
 
     /// Without what is less than one; the nearest number there is for more than 292 years.
+    @inlinable
     package var nanoseconds: Int64 {
         // A division of 128 bits is dear. But 10^9 = 2^9 x 1,953,125, and after the shift, 78 minutes fit 64 bits.
         let units = attoseconds >> 9

@@ -7,20 +7,21 @@
 #endif
 
 /// What a descriptor is ready for, or what is wrong with it.
+///
+/// Inlinable, for the same reason as ``Instant``.
+@usableFromInline
 package struct Readiness: OptionSet, Sendable {
-    package let rawValue: UInt8
+    @usableFromInline package let rawValue: UInt8
 
+    @inlinable
     package init(rawValue: UInt8) {
         self.rawValue = rawValue
     }
 
-    package static let readable = Readiness(rawValue: 1)
-    package static let writable = Readiness(rawValue: 2)
+    @inlinable package static var readable: Readiness { Readiness(rawValue: 1) }
+    @inlinable package static var writable: Readiness { Readiness(rawValue: 2) }
     /// The descriptor was closed by someone else while it was watched. It is no longer watched.
-    package static let invalid = Readiness(rawValue: 4)
-
-    /// That of `OptionSet` is generic, which other modules call through tables: a dozen times for each lock.
-    package func contains(_ member: Readiness) -> Bool { rawValue & member.rawValue == member.rawValue }
+    @inlinable package static var invalid: Readiness { Readiness(rawValue: 4) }
 }
 
 /// Receives a descriptor's readiness, on the Reactor.

@@ -106,6 +106,9 @@ package enum Platform {
         #endif
     }()
 
+    /// Lets a thread run that waits for this core, if there is one.
+    static func giveWay() { sched_yield() }
+
     /// For debuggers. Glibc hides its own function from Swift, and no user misses it.
     static func nameCurrentThread(_ name: String) {
         #if canImport(Darwin)

@@ -34,6 +34,31 @@ struct GlancingTests {
         #expect(glances.indices.filter { !glances[$0] } == [16, 33, 50])
     }
 
+    @Test("callers give way only while answers have lately been there at once")
+    func givingWay() {
+        var glancing = Glancing()
+        let givesWay = (0..<20).map { caller in
+            defer { glancing.callerLeaves(isAnswered: caller == 2) }
+            return glancing.givesWay(at: .now)
+        }
+        #expect(givesWay.indices.filter { givesWay[$0] } == Array(3..<11))
+    }
+
+    @Test(
+        "when the core has gone to other work, nobody gives way for a hundred times as long, within a limit",
+        arguments: [
+            (Duration.microseconds(500), Duration.zero), (.milliseconds(3), .milliseconds(300)),
+            (.seconds(60), .seconds(2)),
+        ])
+    func busyMachine(took: Duration, pause: Duration) {
+        var glancing = Glancing()
+        glancing.callerLeaves(isAnswered: true)
+        let end = Instant.now
+        glancing.gaveWay(from: end - took, until: end)
+        #expect(glancing.givesWay(at: end + pause))
+        #expect(glancing.givesWay(at: end + pause - .nanoseconds(1)) == (pause == .zero))
+    }
+
     @Test("an answer that is there at once is told once, on the caller's thread, before its call returns")
     func answeredHere() async throws {
         try await withReactor { reactor in

@@ -3,7 +3,7 @@ import TestSupport
 
 @testable import RedisLocks
 
-/// Where a lone server's fencing tokens come from: an empty stream, whose ids only grow.
+/// Where a lone server's fencing tokens come from: a stream, whose ids only grow.
 @Suite("Tokens of a lone server", .timeLimit(.minutes(5)))
 struct SequenceTests {
     private static func token(_ locks: RedisLocks, _ names: [String] = ["x"]) async throws -> Int64 {
@@ -22,6 +22,22 @@ struct SequenceTests {
                 if round % 3 == 1 { try server.command("DEL", LockName.sequenceKey) }
             }
             #expect(zip(tokens, tokens.dropFirst()).allSatisfy { $0 < $1 })
+        }
+    }
+
+    @Test("The stream is emptied now and then, which does not set it back")
+    func trimmed() async throws {
+        try await withLocks(configuration: .patient) { server, locks in
+            var (tokens, lengths): ([Int64], [Int]) = ([], [])
+            for _ in 0..<1000 {
+                tokens.append(try await Self.token(locks))
+                lengths.append(try #require(Int(server.send(["XLEN", LockName.sequenceKey]).description)))
+            }
+            #expect(zip(tokens, tokens.dropFirst()).allSatisfy { $0 < $1 })
+            // By chance, less than once in 10^11 runs.
+            #expect(lengths.allSatisfy { $0 < 500 })
+            #expect(lengths.count { $0 == 0 } < 250)
+            #expect(try server.lastToken() == tokens.last)
         }
     }
 

@@ -101,28 +101,36 @@ static int append_spelt(redisContext *context, int count, const char **arguments
     return redisAppendFormattedCommand(context, command, (size_t)(out - command));
 }
 
-static int append_one(redisContext *context, const raw_argument *parts, int count, const raw_lock *lock, int spells) {
+static int append_one(redisContext *context, const raw_argument *parts, int part_count, const raw_lock *lock, int spells) {
     static _Thread_local char filled[MAXIMUM_ARGUMENTS][ARGUMENT_LENGTH];
-    const char *arguments[MAXIMUM_ARGUMENTS];
-    size_t lengths[MAXIMUM_ARGUMENTS];
-    int index;
-    if (count > MAXIMUM_ARGUMENTS) return REDIS_ERR;
-    for (index = 0; index < count; index++) {
+    const char *arguments[2 * MAXIMUM_ARGUMENTS];
+    size_t lengths[2 * MAXIMUM_ARGUMENTS];
+    int index, count = 0;
+    if (part_count > MAXIMUM_ARGUMENTS) return REDIS_ERR;
+    for (index = 0; index < part_count; index++) {
         const raw_argument *argument = &parts[index];
         const char *middle;
         size_t middle_length = middle_of(lock, argument->hole, &middle);
         char *out = filled[index];
         if (argument->hole == RAW_HOLE_NONE) {
-            arguments[index] = argument->prefix;
-            lengths[index] = argument->prefix_length;
+            arguments[count] = argument->prefix;
+            lengths[count++] = argument->prefix_length;
             continue;
         }
-        lengths[index] = argument->prefix_length + middle_length + argument->suffix_length;
-        if (lengths[index] > ARGUMENT_LENGTH) return REDIS_ERR;
+        if (argument->hole == RAW_HOLE_TRIM) {
+            if (lock->owner[0] != '0') continue;
+            arguments[count] = "MAXLEN";
+            lengths[count++] = 6;
+            arguments[count] = "0";
+            lengths[count++] = 1;
+            continue;
+        }
+        lengths[count] = argument->prefix_length + middle_length + argument->suffix_length;
+        if (lengths[count] > ARGUMENT_LENGTH) return REDIS_ERR;
         memcpy(out, argument->prefix, argument->prefix_length);
         memcpy(out + argument->prefix_length, middle, middle_length);
         memcpy(out + argument->prefix_length + middle_length, argument->suffix, argument->suffix_length);
-        arguments[index] = out;
+        arguments[count++] = out;
     }
     return spells ? append_spelt(context, count, arguments, lengths) : redisAppendCommandArgv(context, count, arguments, lengths);
 }

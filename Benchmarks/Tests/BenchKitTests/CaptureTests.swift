@@ -41,7 +41,7 @@ import Testing
 
     @Test func `a token that is asked for behind the name belongs to the same half`() throws {
         let sent = [
-            ["SET", "seat", Self.owner, "NX", "PX", "10000"], ["XADD", "tokens", "*", "", ""],
+            ["SET", "seat", Self.owner, "NX", "PX", "10000"], ["XADD", "tokens", "MAXLEN", "0", "*", "", ""],
             ["EVALSHA", String(repeating: "b", count: 40), "1", "seat", Self.owner],
         ]
         let others = "1700000000.1 [0 127.0.0.1:6] \"XADD\" \"tokens\" \"*\" \"\" \"\""

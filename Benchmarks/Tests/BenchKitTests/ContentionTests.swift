@@ -100,7 +100,7 @@ import Testing
     @Test func `a command's parts survive a line each`() {
         let parts: [CommandTemplate.Part] = [
             .literal("EVALSHA"), .literal(""), .name(before: "{", after: "}:fence"), .name(before: "", after: ""),
-            .owner, .token, .next,
+            .owner, .token, .trim, .next,
         ]
         #expect(parts.map { TaughtCommands.part(TaughtCommands.line($0)) } == parts)
     }

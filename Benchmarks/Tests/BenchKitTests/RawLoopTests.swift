@@ -70,6 +70,27 @@ import Testing
         }
     }
 
+    @Test func `the raw loop trims the stream for the same owners as the library`() async throws {
+        let servers = try await Servers.start(1)
+        defer { servers.cleanUp() }
+        try await OpenedLibrary.with(servers) { library in
+            let monitor = try RawConnection(servers.endpoints[0])
+            try monitor.query(["MONITOR"])
+            for _ in 0..<500 { try await library.locks.acquire("seat:0", ttl: Context.ttl).release() }
+            _ = try await Self.contender(servers, library.commands, names: 1, pairs: 500).run(seconds: 100)
+            try RawConnection(servers.endpoints[0]).query(["ECHO", "seat:0:end"])
+            let seen = CommandCapture.seen(of: "seat:0") { monitor.nextLine(milliseconds: 100_000) }
+            let acquires = zip(seen, seen.dropFirst()).filter { $0.0.first == "SET" }
+            #expect(acquires.count >= 1000)
+            for (set, add) in acquires {
+                #expect([set, add] == library.commands[0].acquire.filled(name: "seat:0", owner: set[2]))
+            }
+            for half in [acquires.prefix(500), acquires.suffix(500)] {
+                #expect(Set(half.map { $0.1.contains("MAXLEN") }) == [true, false])
+            }
+        }
+    }
+
     @Test(arguments: [1, 3]) func `a loop that spells its commands sends as many bytes, to the same effect`(nodes: Int)
         async throws
     {
@@ -89,7 +110,7 @@ import Testing
                     "raw", nodes: servers.endpoints, commands: library.commands,
                     settings: .init(
                         prefix: String(repeating: "x", count: 99), names: 1, spellsCommands: isSpelt,
-                        maximumPairs: 1_000))
+                        maximumPairs: 1_000, seed: 1))
                 let before = try received()
                 let sample = try await loop.run(seconds: 100)
                 #expect(sample.operations == 1_000 && sample.errors == 0)

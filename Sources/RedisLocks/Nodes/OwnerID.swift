@@ -31,6 +31,9 @@ package struct OwnerID: Hashable, Sendable {
         return digits + 0x3030_3030_3030_3030 + letters * UInt64(UInt8(ascii: "a") - UInt8(ascii: "0") - 10)
     }
 
+    /// Whether it begins with the digit 0.
+    var isOneInSixteen: Bool { withBytes { $0[0] == UInt8(ascii: "0") } }
+
     /// For the wire only.
     package func withBytes<Result>(_ body: (UnsafeBufferPointer<UInt8>) -> Result) -> Result {
         withUnsafeBytes(of: digits) { $0.withMemoryRebound(to: UInt8.self, body) }

@@ -54,7 +54,7 @@ final class PlainAcquire: RedisCommandGroup {
     func encoded(with encoder: inout RESPEncoder) -> ArraySlice<UInt8> {
         guard request.top > 0 else {
             encoder.encodeSet(request)
-            encoder.append(encoded: Self.nextToken, arguments: 0)
+            encoder.append(encoded: request.owner.isOneInSixteen ? Self.trimmingToken : Self.nextToken, arguments: 0)
             return encoder.bytes
         }
         let lanes = node.facts.lanePrefix(isGuarded: request.guardTime > 0)
@@ -62,7 +62,12 @@ final class PlainAcquire: RedisCommandGroup {
     }
 
     /// Nothing comes of it where there is no sequence: the script begins one.
-    private static let nextToken = Array(
+    private static let nextToken = Array(RedisCommand("XADD", LockName.sequenceKey, "NOMKSTREAM", "*", "", "").encoded)
+
+    /// Removes the entries, too, of which only the last id is needed. Each time, that would be a third of what a token costs. By chance,
+    /// and not by a count, so that it does not matter how many clients there are, or how soon they end: the stream has 15 entries on
+    /// average, and more than 500 once in 10^14 looks.
+    private static let trimmingToken = Array(
         RedisCommand("XADD", LockName.sequenceKey, "NOMKSTREAM", "MAXLEN", "0", "*", "", "").encoded)
 
     private func answered(_ result: Result<RedisValue, RedisError>) {

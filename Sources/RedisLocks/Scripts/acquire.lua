@@ -76,7 +76,7 @@ if T > 0 then
     status, T = 2, last
   end
 else
-  -- The sequence is an empty stream, whose ids only grow, whatever the clock does: id ms-i is token ms * 1000 + i. One that was
+  -- The sequence is a stream, whose ids only grow, whatever the clock does: id ms-i is token ms * 1000 + i. One that was
   -- forgotten begins 5 ms ahead of the clock, since many blocks in one ms may have brought it ahead; no server restarts sooner.
   local id = nil
   if redis.call('EXISTS', tokens) == 1 then

@@ -1,6 +1,6 @@
 import RedisLocks
 
-/// The last id of a stream without entries. Only lone nodes have one: their fencing tokens are its ids.
+/// The last id of a stream, whose entries nobody reads. Only lone nodes have one: their fencing tokens are its ids.
 package struct StreamID: Sendable, Equatable {
     package var milliseconds: Int64
     package var index: Int64
@@ -56,7 +56,7 @@ extension InMemoryRedis {
         return top
     }
 
-    /// `XADD key NOMKSTREAM MAXLEN 0 * ...`: the clock, or the next id where the clock is behind.
+    /// `XADD key NOMKSTREAM * ...`: the clock, or the next id where the clock is behind.
     private mutating func addNext(to key: [UInt8], at now: WallTime) throws(ScriptError) -> StreamID? {
         guard let last = try stream(key, at: now) else { return nil }
         let next =

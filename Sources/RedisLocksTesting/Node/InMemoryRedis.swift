@@ -1,6 +1,6 @@
 import RedisLocks
 
-/// The part of a Redis server that the lock scripts can see, as a value: strings, hashes, empty streams and lanes, and a run_id.
+/// The part of a Redis server that the lock scripts can see, as a value: strings, hashes, ids of streams and lanes, and a run_id.
 ///
 /// Every call is told the time of the server's own wall clock, so that whoever drives it - the test bed, or a simulator
 /// with clocks that drift - decides what time it is. Expiry is lazy, which no client can tell from Redis' own.

@@ -8,6 +8,8 @@ struct CommandTemplate: Sendable, Equatable {
         case name(before: String, after: String)
         case owner
         case token
+        /// `MAXLEN 0` where the owner value begins with 0, otherwise nothing: the library empties its stream only now and then.
+        case trim
         /// Another command begins.
         case next
     }
@@ -29,7 +31,14 @@ struct CommandTemplate: Sendable, Equatable {
                     before: String(argument[..<range.lowerBound]), after: String(argument[range.upperBound...]))
             }
         }
-        self.parts = Array(parts.joined(separator: [.next]))
+        self.parts = Array(parts.map(Self.withTrim).joined(separator: [.next]))
+    }
+
+    /// The same, whether the `XADD` that was seen has trimmed or not.
+    private static func withTrim(_ command: [Part]) -> [Part] {
+        guard command.first == .literal("XADD"), let id = command.firstIndex(of: .literal("*")) else { return command }
+        let hasTrimmed = command[..<id].suffix(2) == [.literal("MAXLEN"), .literal("0")]
+        return command[..<id].dropLast(hasTrimmed ? 2 : 0) + [.trim] + command[id...]
     }
 
     /// The time in microseconds, in this century.
@@ -56,13 +65,14 @@ struct CommandTemplate: Sendable, Equatable {
 
     func filled(name: String, owner: String, token: String = "") -> [[String]] {
         parts.split(separator: .next).map { parts in
-            parts.map { part in
+            parts.flatMap { part -> [String] in
                 switch part {
-                case .literal(let text): text
-                case .name(let before, let after): before + name + after
-                case .owner: owner
-                case .token: token
-                case .next: ""
+                case .literal(let text): [text]
+                case .name(let before, let after): [before + name + after]
+                case .owner: [owner]
+                case .token: [token]
+                case .trim: owner.hasPrefix("0") ? ["MAXLEN", "0"] : []
+                case .next: []
                 }
             }
         }
@@ -129,6 +139,7 @@ final class RawTemplates: @unchecked Sendable {  // Guard: never changed after i
         case .name(let before, let after): make(before, RAW_HOLE_NAME, after)
         case .owner: make("", RAW_HOLE_OWNER, "")
         case .token: make("", RAW_HOLE_TOKEN, "")
+        case .trim: make("", RAW_HOLE_TRIM, "")
         case .next: make("", RAW_HOLE_NEXT, "")
         }
     }

@@ -24,6 +24,8 @@ final class RawContender: Contender {
         var maximumPairs = 0
         /// For how long each batch is held.
         var holdMicroseconds = 0
+        /// Of the owner values; `nil`: another one for each run.
+        var seed: UInt64?
         var patience = RawConnection.patience
     }
 
@@ -92,7 +94,7 @@ final class RawContender: Contender {
                         plan.name_prefix = prefix
                         plan.names = Int64(settings.names)
                         // With halves, what the one takes the other must release.
-                        plan.seed = settings.half == .both ? UInt64.random(in: 1 ... .max) : 1
+                        plan.seed = settings.seed ?? (settings.half == .both ? UInt64.random(in: 1 ... .max) : 1)
                         plan.owners_by_name = settings.half == .both ? 0 : 1
                         plan.duration_ns = UInt64(seconds * 1e9)
                         plan.maximum_pairs = UInt64(settings.maximumPairs)

@@ -29,6 +29,7 @@ struct TaughtCommands {
         case .name(let before, let after): "@\(before)\t\(after)"
         case .owner: "!"
         case .token: "#"
+        case .trim: "-"
         case .next: ";"
         }
     }
@@ -40,6 +41,7 @@ struct TaughtCommands {
             let halves = line.dropFirst().split(separator: "\t", omittingEmptySubsequences: false).map(String.init)
             return .name(before: halves.first ?? "", after: halves.count > 1 ? halves[1] : "")
         case "#": return .token
+        case "-": return .trim
         case ";": return .next
         default: return .owner
         }

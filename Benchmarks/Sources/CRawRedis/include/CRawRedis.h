@@ -11,7 +11,8 @@
 
 // What stands in the middle of an argument. The token is the time in microseconds, and always greater than the one before.
 // RAW_HOLE_NEXT is no argument: behind it begins another command, which leaves with the one before.
-enum raw_hole { RAW_HOLE_NONE = 0, RAW_HOLE_NAME = 1, RAW_HOLE_OWNER = 2, RAW_HOLE_TOKEN = 3, RAW_HOLE_NEXT = 4 };
+// RAW_HOLE_TRIM is two arguments, `MAXLEN 0`, where the owner value begins with 0; otherwise none.
+enum raw_hole { RAW_HOLE_NONE, RAW_HOLE_NAME, RAW_HOLE_OWNER, RAW_HOLE_TOKEN, RAW_HOLE_NEXT, RAW_HOLE_TRIM };
 
 typedef struct raw_argument {
     const char *prefix;

@@ -111,7 +111,6 @@ final class Link: ReadinessHandler {
     /// - Parameter command: as ``RESPEncoder`` leaves it.
     func send(_ command: ArraySlice<UInt8>) -> Bool {
         guard let context, !isClosed, !isBroken else { return false }
-        isIdle = false
         let isTaken = command.withUnsafeBytes { bytes in
             redisAppendFormattedCommand(
                 context, bytes.baseAddress?.assumingMemoryBound(to: CChar.self), bytes.count) == REDIS_OK
@@ -131,12 +130,6 @@ final class Link: ReadinessHandler {
             write(context)
         }
         return true
-    }
-
-    /// Whether all that was sent is answered, and the server sends nothing unasked. Its owner says so; the next command ends it.
-    var isIdle: Bool {
-        get { watch?.isIdle ?? false }
-        set { watch?.isIdle = newValue }
     }
 
     /// Writes what was sent in this turn before the turn ends: for a command that others race for.

@@ -226,7 +226,6 @@ package final class RedisConnection {
         guard let value = request.answer(with: value) else { return }
         connector.confirmHealthy()
         queue.removeOldestSent()
-        if queue.count == 0 { connector.readyLink?.isIdle = true }
         if case .error(let error) = value, error.code == "NOSCRIPT", request.script != nil, !request.isBySource,
             !request.isAbandoned
         {

@@ -5,11 +5,12 @@
 /// call, so few callers glance where servers are further away.
 ///
 /// Linux lets the server go first only while it has not had more than its share of the core: every eighth time or so, it must wait. A
-/// caller that then finds nothing *gives way* (`sched_yield`), and looks once more.
+/// caller that then finds nothing *gives way* (`sched_yield`), and looks once more. It keeps the turn meanwhile, as when the system
+/// takes the core from it.
 ///
 /// The reactor's thread polls the socket all the while, and would wake up for an answer that is gone when it gets to run. So a lone TCP
-/// socket is muted before the write: a system call is cheaper than two switches of threads. It stays so as long as callers take all
-/// that it is expected to bring, and the thread sleeps.
+/// socket is muted from before the write until after the glance: two system calls are cheaper than two switches of threads. No longer, or
+/// a reply that nobody has asked for would lie unnoticed, and be taken for the next answer.
 ///
 /// Whatever else has come in is handled as well, on the caller's thread: one read for each socket, or a step of a connection's set-up.
 struct Glancing {

@@ -106,8 +106,12 @@ package enum Platform {
         #endif
     }()
 
-    /// Lets a thread run that waits for this core, if there is one.
-    static func giveWay() { sched_yield() }
+    /// Lets a thread run that waits for this core, if there is one. Only on Linux: Darwin would lower the caller's priority for a while.
+    static func giveWay() {
+        #if os(Linux)
+            sched_yield()
+        #endif
+    }
 
     /// For debuggers. Glibc hides its own function from Swift, and no user misses it.
     static func nameCurrentThread(_ name: String) {

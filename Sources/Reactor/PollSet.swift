@@ -43,8 +43,6 @@ package final class Watch {
     fileprivate var wanted: Readiness = []
     /// Only such a socket can be muted: see ``Glancing``.
     package var isTCP = false
-    /// Whether its handler expects nothing but, perhaps, the end of the connection. Then it may stay muted.
-    package var isIdle = false
 
     fileprivate init(descriptor: CInt, handler: any ReadinessHandler, index: Int) {
         self.descriptor = descriptor

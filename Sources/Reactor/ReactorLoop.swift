@@ -52,7 +52,7 @@ final class ReactorLoop {
     private let callersStay: Bool
     private var staying: Staying
     @exclusivity(unchecked) private var glancing = Glancing()
-    /// The socket at which callers glance. Whenever nobody has the turn, it is idle.
+    /// The socket at which the caller who has the turn is going to glance.
     @exclusivity(unchecked) private var muted: Watch?
     /// When the thread will wake by itself; nil for never.
     private var sleepsUntil: Instant?
@@ -99,7 +99,7 @@ final class ReactorLoop {
     func runBorrowedTurn(on reactor: Reactor, with work: () -> Void) {
         work()
         runJobs(on: reactor, after: 1)
-        if !callersStay, muted == nil, glancing.isWorthIt, isAnswerAwaited(on: reactor) {
+        if !callersStay, glancing.isWorthIt, isAnswerAwaited(on: reactor) {
             muted = descriptors.loneReader
             muted?.setMuted(true)
         }
@@ -143,7 +143,6 @@ final class ReactorLoop {
     ///
     /// - Parameter isAwaited: somebody waits for what may come in.
     func fallAsleep(block: Bool, isAwaited: Bool) -> Int64 {
-        unmute()
         let nap = callersStay ? staying.thread(liesDown: block && !isAwaited, at: .now) : nil
         sleeper.lieDown(with: descriptors, isNapping: nap != nil)
         sleepsUntil = timers.nextDeadline()
@@ -157,10 +156,8 @@ final class ReactorLoop {
         if isAnswerAwaited(on: reactor) {
             if callersStay { stay(on: reactor) } else { glance(on: reactor) }
         }
-        if muted?.isIdle == false { unmute() }
+        muted.take()?.setMuted(false)
     }
-
-    private func unmute() { muted.take()?.setMuted(false) }
 
     /// Whether a request is under way, and no caller has been answered in this turn.
     private func isAnswerAwaited(on reactor: Reactor) -> Bool { wakeUps.isEmpty && !reactor.isLendingTurns }

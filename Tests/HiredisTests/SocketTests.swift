@@ -1,10 +1,7 @@
 import CHiredis
-import Reactor
 import Synchronization
 import TestSupport
 import Testing
-
-@testable import Hiredis
 
 #if canImport(Darwin)
     import Darwin
@@ -16,26 +13,6 @@ import Testing
 
 @Suite("Sockets", .timeLimit(.minutes(5)))
 struct SocketTests {
-    @Test("One counts as idle, and may stay muted, only while no answer is owed")
-    func idle() async throws {
-        try await RedisTestServer.with { server in
-            try await withClient(server.url) { client in
-                _ = try await client.command("PING")
-                let isIdle = Record<Bool?>()
-                await client.withConnection { connection in
-                    isIdle.append(connection.link?.isIdle)
-                    for _ in 0..<2 {
-                        connection.submit(RedisCommand("PING"), deadline: .now + .seconds(100)) { _ in
-                            isIdle.append(connection.link?.isIdle)
-                        }
-                    }
-                    isIdle.append(connection.link?.isIdle)
-                }
-                #expect(await isIdle.wait { $0.count == 4 } == [true, false, false, true])
-            }
-        }
-    }
-
     @Test("A child process never inherits one")
     func inheritance() throws {
         let socket = redis_locks_open_socket(AF_INET)

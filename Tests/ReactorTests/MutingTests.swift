@@ -1,5 +1,4 @@
 import Foundation
-import Synchronization
 import TestSupport
 import Testing
 
@@ -12,14 +11,11 @@ struct MutingTests {
     private final class Client: Sendable {
         let reactor: Reactor
         let ends: (client: CInt, server: CInt)
-        let heard = Record<UInt8>()
+        /// The threads on which answers were told.
+        let heard = Record<UInt>()
         /// The socket's `SO_RCVLOWAT` right after each glance.
         let marks = Record<CInt>()
-        let hasEnded = Atomic(false)
         private let watch = OnReactor<Watch?>(nil)
-
-        /// After any other, the client expects more.
-        static let lastAnswer: UInt8 = 0
 
         init(_ reactor: Reactor) async throws {
             self.reactor = reactor
@@ -35,15 +31,9 @@ struct MutingTests {
 
         private func receive() {
             var byte: UInt8 = 0
-            let count = recv(ends.client, &byte, 1, CInt(MSG_DONTWAIT))
-            if count == 0, let made = watch.value {
-                reactor.setInterest([], of: made)
-                hasEnded.store(true, ordering: .releasing)
-            }
-            guard count == 1 else { return }
-            watch.value?.isIdle = byte == Self.lastAnswer
+            guard recv(ends.client, &byte, 1, CInt(MSG_DONTWAIT)) == 1 else { return }
             reactor.isLendingTurns = true
-            reactor.afterTurn { [byte] in self.heard.append(byte) }
+            reactor.afterTurn { self.heard.append(Platform.currentThread) }
         }
 
         var mark: CInt {
@@ -59,37 +49,31 @@ struct MutingTests {
                 reactor.atEndOfTurn { [self] in
                     reactor.execute { [self] in
                         marks.append(mark)
-                        answer(1)
+                        answer()
                     }
                 }
             }
         }
 
-        func answer(_ byte: UInt8) {
-            var byte = byte
+        func askAndAnswerAtOnce() {
+            reactor.executeInline { [self] in
+                reactor.isLendingTurns = false
+                reactor.atEndOfTurn { self.answer() }
+            }
+        }
+
+        private func answer() {
+            var byte: UInt8 = 1
             send(ends.server, &byte, 1, 0)
         }
 
-        /// On the reactor: a request has left.
-        func expectAnswer() { watch.value?.isIdle = false }
-
-        /// Asks until the caller itself has taken an answer, at a glance. Returns how many were heard.
-        func hit(_ byte: UInt8) async throws -> Int {
-            while true {
-                try Task.checkCancellation()
-                let asked = heard.elements.count + 1
-                let caller = Platform.currentThread
-                let isHere = Mutex(false)
-                reactor.executeInline { [self] in
-                    isHere.withLock { $0 = Platform.currentThread == caller }
-                    reactor.isLendingTurns = false
-                    expectAnswer()
-                    reactor.atEndOfTurn { self.answer(byte) }
-                }
-                let isHit = isHere.withLock(\.self) && heard.elements.count == asked
-                if isHit, byte != Self.lastAnswer || !Platform.canMute || mark > 1 { return asked }
-                try await waitUntil("it is heard") { heard.elements.count == asked }
-            }
+        /// Whether the answer was told on this thread, before `ask` returned.
+        func isAnsweredHere(_ ask: () -> Void) async throws -> Bool {
+            let asked = heard.elements.count + 1
+            ask()
+            let isHere = heard.elements.dropFirst(asked - 1) == [Platform.currentThread]
+            try await waitUntil("it is heard") { heard.elements.count == asked }
+            return isHere
         }
 
         func stop() async {
@@ -118,44 +102,19 @@ struct MutingTests {
         }
     }
 
-    @Test("a socket that was left muted hears the answer to the next request", arguments: [true, false])
-    func nextRequest(isInline: Bool) async throws {
+    @Test(
+        "a caller looks a second time where answers have been there at once, and only there",
+        .enabled(if: Platform.canMute))
+    func secondLook() async throws {
         try await withReactor { reactor in
             let client = try await Client(reactor)
-            for _ in 0..<20 {
-                let heard = try await client.hit(Client.lastAnswer)
-                // Nobody waits for it, as for a renewal, or a release that is pipelined.
-                if isInline {
-                    reactor.executeInline { client.expectAnswer() }
-                } else {
-                    await reactor.perform { client.expectAnswer() }
-                }
-                client.answer(Client.lastAnswer)
-                try await waitUntil("it is heard") { client.heard.elements.count == heard + 1 }
-            }
-            await client.stop()
-        }
-    }
-
-    @Test("a socket that owes more than the caller's answer is not left muted")
-    func moreToCome() async throws {
-        try await withReactor { reactor in
-            let client = try await Client(reactor)
-            for _ in 0..<20 {
-                _ = try await client.hit(1)
-                #expect(client.mark == 1)
-            }
-            await client.stop()
-        }
-    }
-
-    @Test("a socket that was left muted hears the end of its connection")
-    func end() async throws {
-        try await withReactor { reactor in
-            let client = try await Client(reactor)
-            _ = try await client.hit(Client.lastAnswer)
-            shutdown(client.ends.server, CInt(SHUT_WR))
-            try await waitUntil("the end is heard") { client.hasEnded.load(ordering: .acquiring) }
+            for _ in 0..<5 { #expect(try await !client.isAnsweredHere(client.askAndAnswerLate)) }
+            // Not each time: the reactor's thread may be awake, or the machine too busy to give way.
+            repeat {
+                try Task.checkCancellation()
+                _ = try await client.isAnsweredHere(client.askAndAnswerAtOnce)
+            } while try await !client.isAnsweredHere(client.askAndAnswerLate)
+            #expect(client.mark == 1)
             await client.stop()
         }
     }

@@ -39,10 +39,13 @@ import Testing
         #expect(commands.acquire.filled(name: "x", owner: "y").first?.suffix(2) == ["x", "y"])
     }
 
-    @Test func `a token that is asked for behind the name belongs to the same half`() throws {
-        let sent = [
-            ["SET", "seat", Self.owner, "NX", "PX", "10000"], ["XADD", "tokens", "MAXLEN", "0", "*", "", ""],
-            ["EVALSHA", String(repeating: "b", count: 40), "1", "seat", Self.owner],
+    @Test(arguments: [true, false])
+    func `a token that is asked for behind the name belongs to the same half`(hasTrimmed: Bool) throws {
+        let owner = hasTrimmed ? Self.owner : String(repeating: "f0", count: 20)
+        let trim = hasTrimmed ? ["MAXLEN", "0"] : []
+        let sent: [[String]] = [
+            ["SET", "seat", owner, "NX", "PX", "10000"], ["XADD", "tokens"] + trim + ["*", "", ""],
+            ["EVALSHA", String(repeating: "b", count: 40), "1", "seat", owner],
         ]
         let others = "1700000000.1 [0 127.0.0.1:6] \"XADD\" \"tokens\" \"*\" \"\" \"\""
         var lines = (sent + [["ECHO", "seat:end"]]).map { command in
@@ -52,8 +55,8 @@ import Testing
         let seen = CommandCapture.seen(of: "seat") { lines.isEmpty ? nil : lines.removeFirst() }
         #expect(seen == sent, "and not that of another client")
         let commands = try CommandCapture.commands(in: seen, name: "seat")
-        #expect(commands.acquire.filled(name: "seat", owner: Self.owner) == Array(sent.prefix(2)))
-        #expect(commands.release.filled(name: "seat", owner: Self.owner) == [sent[2]])
+        #expect(commands.acquire.filled(name: "seat", owner: owner) == Array(sent.prefix(2)))
+        #expect(commands.release.filled(name: "seat", owner: owner) == [sent[2]])
         #expect(commands.verbs == ["set", "xadd", "evalsha"])
     }
 

@@ -47,4 +47,33 @@ struct ProposalsTests {
         #expect(proposals.next(1, for: other, at: 1000) == 1002)
         #expect(proposals.next(1, for: contended, at: 1000) == 3002)
     }
+
+    /// For a lane that is so far ahead, after a request of 32 ms.
+    private func room(
+        ahead: Duration, refusals: Int = 2, at time: Int64? = 1000, ttl: Duration = .seconds(30),
+        guarded: RedisLocks.Configuration.RestartGuard = .on
+    ) throws -> Int64 {
+        var configuration = RedisLocks.Configuration()
+        (configuration.ttl, configuration.maximumTTL, configuration.restartGuard) = (ttl, ttl, guarded)
+        let times = try configuration.terms(names: names, ttl: nil, nodes: 3).times
+        return Proposals.room(
+            after: 1000 + ahead.inMicroseconds, at: time, refusals: refusals, took: .milliseconds(32), times: times)
+    }
+
+    @Test("leave room for others in a lane that is ahead, from the second refusal on, and less than time passes")
+    func room() throws {
+        #expect(try (0...3).map { try room(ahead: .seconds(1), refusals: $0) } == [0, 0, 4000, 8000])
+        #expect(try room(ahead: .zero) == 0, "the lead over the time does that")
+        #expect(try room(ahead: .seconds(1), at: nil) == 0)
+    }
+
+    @Test("leave no room that would take a lane out of what the restart guard covers")
+    func roomWithinGuard() throws {
+        #expect(try room(ahead: .milliseconds(14_999)) == 1000)
+        #expect(try room(ahead: .seconds(32)) == 0)
+        #expect(try room(ahead: .seconds(33)) == 4000, "it was raised beyond")
+        #expect(try room(ahead: .milliseconds(499), ttl: .milliseconds(200)) == 1000)
+        #expect(try room(ahead: .seconds(20), guarded: .unsafeOff) == 0)
+        #expect(try room(ahead: .seconds(86_400), guarded: .unsafeOff) == 4000)
+    }
 }

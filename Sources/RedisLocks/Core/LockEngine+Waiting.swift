@@ -181,12 +181,9 @@ extension LockEngine {
     ///
     /// Each further one is further ahead: others may use the same lane all the time, and be nearer to the nodes.
     private func proposedTop(for attempt: Attempt, _ terms: LockTerms) -> Int64 {
-        let lead = min(attempt.took * (1 << min(attempt.round, 8)), Self.longestLead)
+        let lead = min(attempt.took * (1 << min(attempt.round, 8)), Proposals.longestLead)
         return proposals.next(attempt.request.block, for: terms.names, at: clocks.time(at: now), lead: lead)
     }
-
-    /// Well below the time for which a node abstains that has forgotten its tokens.
-    private static var longestLead: Duration { .milliseconds(500) }
 
     /// A node that took the name and no token may have been emptied. Then its quarantine begins now, and not with the next lock.
     private func startQuarantine(at index: Int, _ terms: LockTerms) {
@@ -266,8 +263,11 @@ extension LockEngine {
 
     private func resend(_ attempt: Attempt, of waiter: Waiter) {
         guard !attempt.isAbandoned else { return }
-        proposals.passed(attempt.passed, waiter.terms.names)
         attempt.restart(at: now)
+        let room = Proposals.room(
+            after: attempt.passed, at: clocks.time(at: now), refusals: attempt.machine.rounds, took: attempt.took,
+            times: waiter.terms.times)
+        proposals.passed(attempt.passed + room, waiter.terms.names)
         send(attempt, of: waiter)
     }
 

@@ -14,6 +14,9 @@ package struct Proposals {
     var travel: Duration { Duration(nanoseconds: nanoseconds) }
     private var nanoseconds: Int64 = 0
 
+    /// Well below the time for which a node abstains that has forgotten its tokens.
+    static var longestLead: Duration { .milliseconds(500) }
+
     package init() {}
 
     mutating func answered(after latency: Duration) {
@@ -39,6 +42,24 @@ package struct Proposals {
         }
         if top > last { passed(top, names) }
         return top
+    }
+
+    /// How many tokens to leave to others, who have had `token` and will go on from it until the next request arrives.
+    ///
+    /// In a lane that is ahead of the time they count one by one, and a lead over the time is none over them. Room is left only by who
+    /// was too late twice, and is less than the time that a request takes: so that the clocks can catch up with the lane.
+    ///
+    /// - Parameters:
+    ///   - refusals: how often in a row others had the token.
+    ///   - took: the time of the last request.
+    static func room(after token: Int64, at time: Int64?, refusals: Int, took: Duration, times: LockTimes) -> Int64 {
+        guard refusals > 1, let time, token > time else { return 0 }
+        let room = took.inMicroseconds * (1 << min(refusals, 4)) / 32
+        let ahead = token - time
+        // A lane that the restart guard covers must stay covered, however many leave room in it. One that was raised further is not.
+        if ahead > (times.guardTime ?? times.ttl + longestLead).inMicroseconds { return room }
+        let mostAhead = max(times.ttl / 2, longestLead).inMicroseconds
+        return min(room, max(mostAhead - ahead, 0))
     }
 
     /// A node has seen that token in one of the names' lanes.

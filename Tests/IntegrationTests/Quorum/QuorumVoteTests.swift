@@ -194,12 +194,17 @@ struct QuorumVoteTests {
         }
     }
 
-    @Test("A distant client gets a free name, although a nearer one uses tokens of the same lane all the time")
-    func distantClient() async throws {
+    @Test(
+        "A distant client gets a free name, although a nearer one uses tokens of the same lane all the time",
+        arguments: [Duration.zero, .seconds(5), .seconds(86_400)])
+    func distantClient(laneIsAhead: Duration) async throws {
         let lane = try LockName("busy").lane
         let free = try #require(
             try (1...100_000).lazy.map { "free-\($0)" }.first { try LockName($0).lane == lane })
         try await withNodes(.init(isProxied: true)) { quorum, locks in
+            let now = try #require(Int64(try quorum.servers[0].command("EVAL", "return redis.call('TIME')[1]", "0")))
+            let token = (now + laneIsAhead.components.seconds) * 1_000_000
+            try quorum.setTokens(of: "busy", to: [token, token, token])
             for proxy in quorum.proxies {
                 proxy.set(.requests, .delay(.milliseconds(10)))
                 proxy.set(.replies, .delay(.milliseconds(10)))

@@ -48,32 +48,44 @@ struct ProposalsTests {
         #expect(proposals.next(1, for: contended, at: 1000) == 3002)
     }
 
-    /// For a lane that is so far ahead, after a request of 32 ms.
-    private func room(
-        ahead: Duration, refusals: Int = 2, at time: Int64? = 1000, ttl: Duration = .seconds(30),
-        guarded: RedisLocks.Configuration.RestartGuard = .on
-    ) throws -> Int64 {
+    private func times(
+        maximumTTL: Duration = .seconds(30), guarded: RedisLocks.Configuration.RestartGuard = .on
+    ) throws -> LockTimes {
         var configuration = RedisLocks.Configuration()
-        (configuration.ttl, configuration.maximumTTL, configuration.restartGuard) = (ttl, ttl, guarded)
-        let times = try configuration.terms(names: names, ttl: nil, nodes: 3).times
-        return Proposals.room(
+        (configuration.ttl, configuration.maximumTTL) = (.milliseconds(200), maximumTTL)
+        (configuration.driftFactor, configuration.restartGuard) = (0.01, guarded)
+        return try configuration.terms(names: names, ttl: nil, nodes: 3).times
+    }
+
+    @Test("are further ahead with each round, by half a second at most, and no more than the restart guard covers")
+    func leadByRound() throws {
+        func leads(_ times: LockTimes) -> [Int64] {
+            (0...4).map { Proposals.lead(inRound: $0, took: .milliseconds(40), times: times).milliseconds }
+        }
+        #expect(leads(try times()) == [0, 80, 160, 320, 500])
+        #expect(leads(try times(guarded: .unsafeOff)) == [0, 80, 160, 320, 500])
+        #expect(leads(try times(maximumTTL: .milliseconds(250))) == [0, 80, 160, 252, 252])
+    }
+
+    /// For a lane that is so far ahead, after a request of 32 ms.
+    private func room(ahead: Duration, refusals: Int = 2, at time: Int64? = 1000, _ times: LockTimes) -> Int64 {
+        Proposals.room(
             after: 1000 + ahead.inMicroseconds, at: time, refusals: refusals, took: .milliseconds(32), times: times)
     }
 
     @Test("leave room for others in a lane that is ahead, from the second refusal on, and less than time passes")
     func room() throws {
-        #expect(try (0...3).map { try room(ahead: .seconds(1), refusals: $0) } == [0, 0, 4000, 8000])
-        #expect(try room(ahead: .zero) == 0, "the lead over the time does that")
-        #expect(try room(ahead: .seconds(1), at: nil) == 0)
+        let times = try times()
+        #expect((0...3).map { room(ahead: .seconds(1), refusals: $0, times) } == [0, 0, 8000, 16_000])
+        #expect(room(ahead: .zero, times) == 0, "the lead over the time does that")
+        #expect(room(ahead: .seconds(1), at: nil, times) == 0)
     }
 
     @Test("leave no room that would take a lane out of what the restart guard covers")
     func roomWithinGuard() throws {
-        #expect(try room(ahead: .milliseconds(14_999)) == 1000)
-        #expect(try room(ahead: .seconds(32)) == 0)
-        #expect(try room(ahead: .seconds(33)) == 4000, "it was raised beyond")
-        #expect(try room(ahead: .milliseconds(499), ttl: .milliseconds(200)) == 1000)
-        #expect(try room(ahead: .seconds(20), guarded: .unsafeOff) == 0)
-        #expect(try room(ahead: .seconds(86_400), guarded: .unsafeOff) == 4000)
+        #expect((999...1000).contains(room(ahead: .milliseconds(30_299), try times())))
+        #expect(room(ahead: .seconds(32), try times()) == 0)
+        #expect(room(ahead: .seconds(33), try times()) == 8000, "it was raised beyond")
+        #expect(room(ahead: .seconds(32), try times(guarded: .unsafeOff)) == 8000)
     }
 }

@@ -44,11 +44,12 @@ extension RedisLocks.Configuration {
     package func guardTime(nodes: Int) -> Duration? {
         switch restartGuard {
         case .automatic where nodes == 1, .unsafeOff: nil
-        case .automatic, .on: maximumTTL * (1 + driftFactor) + .seconds(1) + Self.guardMargin
+        case .automatic, .on: maximumTTL * (1 + driftFactor) + Self.guardBeyondLeases
         }
     }
 
     private static let guardMargin: Duration = .seconds(1)
+    static let guardBeyondLeases: Duration = .seconds(1) + guardMargin
 
     /// The settings of one lock, checked.
     package func terms(names: [LockName], ttl requested: Duration?, nodes: Int) throws(LockError) -> LockTerms {

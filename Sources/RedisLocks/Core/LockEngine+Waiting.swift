@@ -178,10 +178,8 @@ extension LockEngine {
     }
 
     /// The last fencing token of a block, for several nodes.
-    ///
-    /// Each further one is further ahead: others may use the same lane all the time, and be nearer to the nodes.
     private func proposedTop(for attempt: Attempt, _ terms: LockTerms) -> Int64 {
-        let lead = min(attempt.took * (1 << min(attempt.round, 8)), Proposals.longestLead)
+        let lead = Proposals.lead(inRound: attempt.round, took: attempt.took, times: terms.times)
         return proposals.next(attempt.request.block, for: terms.names, at: clocks.time(at: now), lead: lead)
     }
 

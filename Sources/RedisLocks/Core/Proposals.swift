@@ -14,9 +14,6 @@ package struct Proposals {
     var travel: Duration { Duration(nanoseconds: nanoseconds) }
     private var nanoseconds: Int64 = 0
 
-    /// Well below the time for which a node abstains that has forgotten its tokens.
-    static var longestLead: Duration { .milliseconds(500) }
-
     package init() {}
 
     mutating func answered(after latency: Duration) {
@@ -44,6 +41,14 @@ package struct Proposals {
         return top
     }
 
+    /// By how much a request is to be ahead of the time: more with each round, as others may use the lane all the time, and be nearer.
+    ///
+    /// - Parameter took: the time of the request before.
+    static func lead(inRound round: Int, took: Duration, times: LockTimes) -> Duration {
+        guard round > 0 else { return .zero }
+        return min(took * (1 << min(round, 8)), .milliseconds(500), times.coveredLead ?? .milliseconds(500))
+    }
+
     /// How many tokens to leave to others, who have had `token` and will go on from it until the next request arrives.
     ///
     /// In a lane that is ahead of the time they count one by one, and a lead over the time is none over them. Room is left only by who
@@ -54,17 +59,24 @@ package struct Proposals {
     ///   - took: the time of the last request.
     static func room(after token: Int64, at time: Int64?, refusals: Int, took: Duration, times: LockTimes) -> Int64 {
         guard refusals > 1, let time, token > time else { return 0 }
-        let room = took.inMicroseconds * (1 << min(refusals, 4)) / 32
-        let ahead = token - time
+        let (room, ahead) = (took.inMicroseconds / (refusals == 2 ? 4 : 2), token - time)
         // A lane that the restart guard covers must stay covered, however many leave room in it. One that was raised further is not.
-        if ahead > (times.guardTime ?? times.ttl + longestLead).inMicroseconds { return room }
-        let mostAhead = max(times.ttl / 2, longestLead).inMicroseconds
-        return min(room, max(mostAhead - ahead, 0))
+        guard let guardTime = times.guardTime, let covered = times.coveredLead, ahead <= guardTime.inMicroseconds else {
+            return room
+        }
+        return min(room, max(covered.inMicroseconds - ahead, 0))
     }
 
     /// A node has seen that token in one of the names' lanes.
     package mutating func passed(_ token: Int64, _ names: [LockName]) {
         guard token >= last else { return }
         for name in names { ahead[name.lane] = max(ahead[name.lane] ?? 0, token) }
+    }
+}
+
+extension LockTimes {
+    /// How far a lane may be ahead of the clocks, for a node that forgets it to be past it when it votes again; `nil` without the guard.
+    fileprivate var coveredLead: Duration? {
+        guardTime.map { max($0 - RedisLocks.Configuration.guardBeyondLeases, .zero) }
     }
 }

@@ -196,7 +196,7 @@ struct QuorumVoteTests {
 
     @Test(
         "A distant client gets a free name, although a nearer one uses tokens of the same lane all the time",
-        arguments: [Duration.zero, .seconds(5), .seconds(86_400)])
+        arguments: [Duration.zero, .seconds(45), .seconds(86_400)])
     func distantClient(laneIsAhead: Duration) async throws {
         let lane = try LockName("busy").lane
         let free = try #require(

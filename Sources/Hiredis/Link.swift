@@ -99,7 +99,6 @@ final class Link: ReadinessHandler {
         redis_locks_install_guard(created.pointee.reader, guardian)
         context = created
         let watch = reactor.watch(created.pointee.fd, handler: self)
-        if case .tcp = address { watch.isTCP = true }
         self.watch = watch
         // That is how the end of the attempt shows.
         reactor.setInterest(.writable, of: watch)

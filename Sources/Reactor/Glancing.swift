@@ -8,9 +8,7 @@
 /// caller that then finds nothing *gives way* (`sched_yield`), and looks once more. It keeps the turn meanwhile, as when the system
 /// takes the core from it.
 ///
-/// The reactor's thread polls the socket all the while, and would wake up for an answer that is gone when it gets to run. So a lone TCP
-/// socket is muted from before the write until after the glance: two system calls are cheaper than two switches of threads. No longer, or
-/// a reply that nobody has asked for would lie unnoticed, and be taken for the next answer.
+/// While most callers get their answers so, the reactor's thread leaves the sockets to them (``Napping``).
 ///
 /// Whatever else has come in is handled as well, on the caller's thread: one read for each socket, or a step of a connection's set-up.
 struct Glancing {
@@ -18,6 +16,8 @@ struct Glancing {
     private var misses = 0
     private var hits = 0
     private var hadHit = false
+    /// One more for each caller that leaves nothing to be awaited, two less for each other.
+    private var calm = 0
     /// Nobody gives way before then.
     private var keepsCoreUntil: Instant?
 
@@ -31,6 +31,17 @@ struct Glancing {
     /// Then nobody gives way for a hundred times as long, so that a busy machine loses 1 % by it. But for no longer than this: the
     /// process may have stood still.
     static let longestPause: Duration = .seconds(2)
+
+    /// Short, as no caller has asked for it; but each end of one is in some caller's way.
+    static let nap: Duration = .milliseconds(5)
+    static let mostCalm = 8
+
+    /// Whether few callers would have to wake the thread from a nap, which costs more than if their answer did.
+    var isWorthANap: Bool { calm > 1 }
+
+    mutating func turnIsReturned(awaiting isAwaited: Bool) {
+        calm = isAwaited ? max(calm - 2, 0) : min(calm + 1, Self.mostCalm)
+    }
 
     var isWorthIt: Bool {
         hits < Self.mostHits && (misses < Self.mostMisses || misses.isMultiple(of: Self.rarely))

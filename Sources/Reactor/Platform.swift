@@ -85,27 +85,6 @@ package enum Platform {
         return preciseWait?(&descriptors, nfds_t(descriptors.count), &time, nil) ?? 0
     }
 
-    /// Makes `poll` overlook input on a TCP socket that is shorter than a page, or see all of it again. A read that does not block gets it
-    /// in any case. Does nothing unless ``canMute``.
-    static func setMuted(_ isMuted: Bool, socket: CInt) {
-        guard canMute else { return }
-        var least: CInt = isMuted ? 4096 : 1
-        _ = setsockopt(socket, SOL_SOCKET, SO_RCVLOWAT, &least, socklen_t(MemoryLayout<CInt>.size))
-    }
-
-    /// Whether a thread that polls wakes up when `SO_RCVLOWAT` is lowered to what has arrived: since Linux 4.18 (`tcp_set_rcvlowat`).
-    static let canMute: Bool = {
-        #if os(Linux)
-            var system = utsname()
-            guard uname(&system) == 0 else { return false }
-            let release = withUnsafeBytes(of: system.release) { String(decoding: $0, as: UTF8.self) }
-            let version = release.split { !$0.isNumber }.prefix(2).compactMap { Int($0) }
-            return !version.lexicographicallyPrecedes([4, 18])
-        #else
-            return false
-        #endif
-    }()
-
     /// Lets a thread run that waits for this core, if there is one. Only on Linux: Darwin would lower the caller's priority for a while.
     static func giveWay() {
         #if os(Linux)

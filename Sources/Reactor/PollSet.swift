@@ -41,8 +41,6 @@ package final class Watch {
     /// What the descriptor is watched for; empty means errors only.
     package var interest: Readiness { wanted }
     fileprivate var wanted: Readiness = []
-    /// Only such a socket can be muted: see ``Glancing``.
-    package var isTCP = false
 
     fileprivate init(descriptor: CInt, handler: any ReadinessHandler, index: Int) {
         self.descriptor = descriptor
@@ -54,13 +52,7 @@ package final class Watch {
 
     /// Lets the handler try to read, which costs no more than to ask whether it can.
     func tryReading() {
-        if wanted.contains(.readable) { handler?.ready(.readable) }
-    }
-
-    /// While it is muted, a short answer does not wake the thread that polls the socket. That is made up for when it ends.
-    func setMuted(_ isMuted: Bool) {
-        // Otherwise the number may be another socket's by now.
-        if isTCP, index != Self.removed { Platform.setMuted(isMuted, socket: descriptor) }
+        handler?.ready(.readable)
     }
 }
 

@@ -39,14 +39,19 @@ package final class Reactor: SerialExecutor, TaskExecutor, TimerScheduler {
     /// Guard: touched by the holder of ``turn`` only.
     nonisolated(unsafe) private let loop: ReactorLoop
 
+    /// - Parameters:
+    ///   - name: for debuggers and errors.
+    ///   - callerPatience: how long a lone caller of ``executeInline(_:)`` stays for the answer to what it has sent, at
+    ///     most; see ``Staying``. Zero, the default, for not at all.
+    ///   - nap: for tests, another length for the thread's naps (``Napping``).
     /// - Throws: ``ReactorError`` when no pipe can be had (out of descriptors).
-    /// - Parameter callerPatience: how long a lone caller of ``executeInline(_:)`` stays for the answer to what it has sent, at
-    ///   most; see ``Staying``. Zero, the default, for not at all.
-    package init(name: String = "redis-locks", callerPatience: Duration = .zero) throws(ReactorError) {
+    package init(
+        name: String = "redis-locks", callerPatience: Duration = .zero, nap: Duration? = nil
+    ) throws(ReactorError) {
         self.name = name
         wakeUp = try WakeUpPipe()
         callersStay = callerPatience > .zero && Platform.waitsForMicroseconds
-        loop = ReactorLoop(wakeUp: wakeUp.readEnd, callerPatience: callersStay ? callerPatience : .zero)
+        loop = ReactorLoop(wakeUp: wakeUp.readEnd, callerPatience: callersStay ? callerPatience : .zero, nap: nap)
     }
 
     // MARK: Work
@@ -99,7 +104,8 @@ package final class Reactor: SerialExecutor, TaskExecutor, TimerScheduler {
         set { isLending.store(newValue, ordering: .relaxed) }
     }
 
-    /// Whether somebody waits for incoming data: then the reactor's thread, not a caller, watches the sockets.
+    /// Whether somebody waits for incoming data: then the reactor's thread watches the sockets. Otherwise, while turns are lent, it may
+    /// leave them to callers for some milliseconds (``Napping``).
     package var isAwaited: Bool {
         get { awaitsAnswers.load(ordering: .relaxed) }
         set { awaitsAnswers.store(newValue, ordering: .relaxed) }
@@ -124,7 +130,7 @@ package final class Reactor: SerialExecutor, TaskExecutor, TimerScheduler {
                 turns += 1
             }
             loop.fetchAnswer(on: self)
-            if loop.isMissedBySleeper(isAwaited: isAwaited) { wake() }
+            if loop.callerLeaves(awaiting: isAwaited) { wake() }
             loop.takeWakeUps(for: &wakeUps)
         }
         turn.unlock()
@@ -186,6 +192,12 @@ package final class Reactor: SerialExecutor, TaskExecutor, TimerScheduler {
     package var isQuiet: Bool {
         checkIsolated()
         return loop.jobs.isEmpty && loop.endOfTurn.isEmpty && loop.wakeUps.isEmpty && inbox.withLock { $0.jobs.isEmpty }
+    }
+
+    /// For tests, in a borrowed turn.
+    var isThreadNapping: Bool {
+        checkIsolated()
+        return loop.napping.isOn
     }
 
     // MARK: Time, descriptors and the end of a turn
@@ -312,7 +324,7 @@ package final class Reactor: SerialExecutor, TaskExecutor, TimerScheduler {
 
     private func runTurn() -> NextStep {
         let isStopping = takeJobs()
-        loop.runTurn(on: self)
+        loop.runOwnTurn(on: self)
         if isStopping { loop.fireAllTimers() }
         let hasWork = !loop.jobs.isEmpty || !loop.endOfTurn.isEmpty
         return nextStep(hasWork: hasWork)

@@ -51,9 +51,8 @@ final class ReactorLoop {
     private let guest = Sleeper()
     private let callersStay: Bool
     private var staying: Staying
+    @exclusivity(unchecked) private(set) var napping: Napping
     @exclusivity(unchecked) private var glancing = Glancing()
-    /// The socket at which the caller who has the turn is going to glance.
-    @exclusivity(unchecked) private var muted: Watch?
     /// When the thread will wake by itself; nil for never.
     private var sleepsUntil: Instant?
     /// A timer was set that is due before that.
@@ -66,10 +65,11 @@ final class ReactorLoop {
     private static let jobsPerTurn = 512
     private static let timersPerTurn = 512
 
-    init(wakeUp: CInt, callerPatience: Duration) {
+    init(wakeUp: CInt, callerPatience: Duration, nap: Duration?) {
         descriptors = PollSet(wakeUp: wakeUp)
         callersStay = callerPatience > .zero
         staying = Staying(patience: callerPatience)
+        napping = Napping(length: nap ?? (callersStay ? Staying.nap : Glancing.nap))
     }
 
     /// Takes over what others have handed in, and leaves them an empty line for more.
@@ -95,14 +95,20 @@ final class ReactorLoop {
         endTurn()
     }
 
-    /// The first turn of a caller, whose `work` need not stand in line. ``fetchAnswer(on:)`` must follow before it returns the turn.
+    /// A turn of the reactor's thread.
+    func runOwnTurn(on reactor: Reactor) {
+        let hasJobs = !jobs.isEmpty
+        runTurn(on: reactor)
+        // The request of a caller who found the thread awake is watched for in any case.
+        if hasJobs, !reactor.isAwaited { napping.threadHasWorked() }
+    }
+
+    /// The first turn of a caller, whose `work` need not stand in line.
     func runBorrowedTurn(on reactor: Reactor, with work: () -> Void) {
+        // As the thread would have: late answers, the end of a connection, or a reply that would be taken for this request's.
+        if napping.isOn { readSockets() }
         work()
         runJobs(on: reactor, after: 1)
-        if !callersStay, glancing.isWorthIt, isAnswerAwaited(on: reactor) {
-            muted = descriptors.loneReader
-            muted?.setMuted(true)
-        }
         endTurn()
     }
 
@@ -143,7 +149,8 @@ final class ReactorLoop {
     ///
     /// - Parameter isAwaited: somebody waits for what may come in.
     func fallAsleep(block: Bool, isAwaited: Bool) -> Int64 {
-        let nap = callersStay ? staying.thread(liesDown: block && !isAwaited, at: .now) : nil
+        let isWorthIt = callersStay ? staying.isWorthANap(at: .now) : glancing.isWorthANap
+        let nap = napping.thread(liesDown: block && !isAwaited && isWorthIt, at: .now)
         sleeper.lieDown(with: descriptors, isNapping: nap != nil)
         sleepsUntil = timers.nextDeadline()
         if let nap { sleepsUntil = min(sleepsUntil ?? nap, nap) }
@@ -153,10 +160,8 @@ final class ReactorLoop {
 
     /// In a borrowed turn, lets the caller take its answer by itself, if it can.
     func fetchAnswer(on reactor: Reactor) {
-        if isAnswerAwaited(on: reactor) {
-            if callersStay { stay(on: reactor) } else { glance(on: reactor) }
-        }
-        muted.take()?.setMuted(false)
+        guard isAnswerAwaited(on: reactor) else { return }
+        if callersStay { stay(on: reactor) } else { glance(on: reactor) }
     }
 
     /// Whether a request is under way, and no caller has been answered in this turn.
@@ -175,20 +180,22 @@ final class ReactorLoop {
     }
 
     private func look(on reactor: Reactor) {
-        if let muted {
-            muted.tryReading()
-        } else {
-            _ = guest.look(at: descriptors, atMost: .zero)
-            deliver(what: guest)
-        }
+        readSockets()
         runTurn(on: reactor)
+    }
+
+    /// Delivers what has come in, whether or not the reactor's thread watches for it.
+    private func readSockets() {
+        if let lone = descriptors.loneReader { return lone.tryReading() }
+        _ = guest.look(at: descriptors, atMost: .zero)
+        deliver(what: guest)
     }
 
     /// Polls the sockets and delivers answers, until none is awaited or the patience ends.
     ///
-    /// Only while the reactor's thread naps (see ``Staying``): else it would wake up for the same answers.
+    /// Only while the reactor's thread naps (see ``Napping``): else it would wake up for the same answers.
     private func stay(on reactor: Reactor) {
-        guard staying.isThreadNapping else { return }
+        guard napping.isOn else { return }
         let end = Instant.now + staying.patience
         while isAnswerAwaited(on: reactor) {
             let rest = end - .now
@@ -200,9 +207,14 @@ final class ReactorLoop {
         }
     }
 
-    /// Whether a borrowed turn has left something that the sleeping thread does not know of.
-    func isMissedBySleeper(isAwaited: Bool) -> Bool {
-        if callersStay, staying.callerLeaves(awaiting: isAwaited, at: .now) { return true }
+    /// At the end of a borrowed turn. Returns whether it has left something that the sleeping thread does not know of.
+    func callerLeaves(awaiting isAwaited: Bool) -> Bool {
+        if !callersStay {
+            glancing.turnIsReturned(awaiting: isAwaited)
+        } else if napping.isOn {
+            staying.callerLeaves(awaiting: isAwaited, at: .now)
+        }
+        if napping.callerLeaves(awaiting: isAwaited) { return true }
         return wakesTooLate || !jobs.isEmpty || !endOfTurn.isEmpty || descriptors.isStale
     }
 
@@ -214,17 +226,15 @@ final class ReactorLoop {
     /// Hands out what the last wait found, then fires what is due. Each step may cancel the next.
     func deliver() {
         deliver(what: sleeper)
-        if callersStay, staying.isThreadNapping {
-            // Nobody has read the sockets during the nap. That comes before the timers, or answers would time out.
-            _ = guest.look(at: descriptors, atMost: .zero)
-            deliver(what: guest)
-        }
+        // Nobody may have read the sockets during the nap. That comes before the timers, or answers would time out.
+        if napping.threadIsUp() { readSockets() }
         let now = Instant.now
         // The thread meant to sleep until the first timer. Only one that was set since may be due before.
         guard wakesTooLate || sleepsUntil.map({ $0 <= now }) ?? false else { return }
         var budget = Self.timersPerTurn
         while budget > 0, let action = timers.popDue(at: now) {
             budget -= 1
+            napping.threadHasWorked()
             action.run()
         }
     }

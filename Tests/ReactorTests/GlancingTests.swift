@@ -1,4 +1,3 @@
-import Foundation
 import Testing
 
 @testable import Reactor
@@ -59,6 +58,21 @@ struct GlancingTests {
         #expect(glancing.givesWay(at: end + pause - .nanoseconds(1)) == (pause == .zero))
     }
 
+    @Test(
+        "the thread may nap always where few callers leave something to be awaited, and never where half do",
+        arguments: [(1, false), (2, false), (4, true), (17, true)])
+    func worthANap(oneOf: Int, isWorthIt: Bool) {
+        var glancing = Glancing()
+        #expect(!glancing.isWorthANap)
+        let verdicts = (1...100).map { caller in
+            glancing.turnIsReturned(awaiting: caller.isMultiple(of: oneOf))
+            return glancing.isWorthANap
+        }
+        #expect(Set(verdicts.dropFirst(20)) == [isWorthIt])
+        for _ in 0..<4 { glancing.turnIsReturned(awaiting: true) }
+        #expect(!glancing.isWorthANap, "however long it went well before")
+    }
+
     @Test("an answer that is there at once is told once, on the caller's thread, before its call returns")
     func answeredHere() async throws {
         try await withReactor { reactor in
@@ -68,12 +82,8 @@ struct GlancingTests {
             // Not each one: while the reactor's thread is awake, it runs the requests itself.
             while answeredHere < 100 {
                 try Task.checkCancellation()
-                let here = Self.thisThread
-                echo.ask()
+                if try await echo.isAnsweredHere({ echo.ask() }) { answeredHere += 1 }
                 asked += 1
-                let heard = echo.heard.elements
-                if heard.count == asked, heard.last == here { answeredHere += 1 }
-                _ = await echo.heard.wait(for: asked)
                 await Task.yield()
             }
             await echo.stop()
@@ -97,5 +107,18 @@ struct GlancingTests {
         }
     }
 
-    private static var thisThread: ObjectIdentifier { ObjectIdentifier(Thread.current) }
+    @Test("a caller looks a second time where answers have been there at once, and only there")
+    func secondLook() async throws {
+        try await withReactor { reactor in
+            let echo = try Echo(reactor)
+            await echo.start()
+            for _ in 0..<5 { #expect(try await !echo.isAnsweredHere(echo.askAndAnswerLate)) }
+            // Not each time: the reactor's thread may be awake, or the machine too busy to give way.
+            repeat {
+                try Task.checkCancellation()
+                _ = try await echo.isAnsweredHere { echo.ask() }
+            } while try await !echo.isAnsweredHere(echo.askAndAnswerLate)
+            await echo.stop()
+        }
+    }
 }

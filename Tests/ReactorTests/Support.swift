@@ -57,16 +57,21 @@ final class Record<Element: Sendable>: Sendable {
         continuation?.resume(returning: elements)
     }
 
-    /// Waits until so many were told. One task at a time.
+    /// Waits until so many were told, or the task is cancelled, as by the test's time limit. One task at a time.
     func wait(for count: Int) async -> [Element] {
-        await withCheckedContinuation { continuation in
-            let elements = state.withLock { state -> [Element]? in
-                if state.elements.count >= count { return state.elements }
-                precondition(state.waiter == nil, "One waiter at a time.")
-                state.waiter = (count, continuation)
-                return nil
+        await withTaskCancellationHandler {
+            await withCheckedContinuation { continuation in
+                let elements = state.withLock { state -> [Element]? in
+                    if state.elements.count >= count || Task.isCancelled { return state.elements }
+                    precondition(state.waiter == nil, "One waiter at a time.")
+                    state.waiter = (count, continuation)
+                    return nil
+                }
+                if let elements { continuation.resume(returning: elements) }
             }
-            if let elements { continuation.resume(returning: elements) }
+        } onCancel: {
+            let (waiter, elements) = state.withLock { ($0.waiter.take(), $0.elements) }
+            waiter?.continuation.resume(returning: elements)
         }
     }
 }

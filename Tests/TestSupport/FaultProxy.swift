@@ -251,20 +251,6 @@ extension LoopbackPort {
         return socket
     }
 
-    /// Both ends of a TCP connection; the caller closes them.
-    package static func connection() throws(TestSupportError) -> (client: CInt, server: CInt) {
-        let (listener, port) = try listen()
-        defer { close(listener) }
-        guard let client = try connected(to: port) else { throw .system("connect") }
-        let server = accept(listener, nil, nil)
-        guard server >= 0 else {
-            close(client)
-            throw .system("accept")
-        }
-        POSIX.harden(server)
-        return (client, server)
-    }
-
     private static func socket() throws(TestSupportError) -> CInt {
         #if canImport(Darwin)
             let descriptor = Darwin.socket(AF_INET, POSIX.streamSocket, 0)

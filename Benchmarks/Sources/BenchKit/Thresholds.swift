@@ -50,8 +50,6 @@ package struct Thresholds: Sendable, Equatable, Codable {
         case "wakes": limit + 1
         // A thread that is late finds more at once, and sleeps less often.
         case "polls": limit + 2
-        // Where callers look for their answers at all, it is between one in 32 and all of them.
-        case "mutes": limit < 0.05 ? 1.5 : 4
         default: limit + 4
         }
     }

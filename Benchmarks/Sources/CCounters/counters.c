@@ -18,7 +18,7 @@
 #include <unistd.h>
 
 // Relaxed: figures are read when everything that is counted has ended.
-static _Atomic uint64_t allocations, allocated_bytes, writes, wakes, reads, polls, mutes;
+static _Atomic uint64_t allocations, allocated_bytes, writes, wakes, reads, polls;
 
 static void count(_Atomic uint64_t *counter, uint64_t by) { atomic_fetch_add_explicit(counter, by, memory_order_relaxed); }
 
@@ -113,14 +113,9 @@ int ppoll(struct pollfd *descriptors, nfds_t number, const struct timespec *pati
     return (int)syscall(SYS_ppoll, descriptors, number, patience == NULL ? NULL : &left, mask, 8);
 }
 
-int setsockopt(int descriptor, int level, int option, const void *value, socklen_t length) {
-    if (level == SOL_SOCKET && option == SO_RCVLOWAT) count(&mutes, 1);
-    return (int)syscall(SYS_setsockopt, descriptor, level, option, value, length);
-}
-
 counters counters_now(void) {
     struct rusage usage;
-    counters now = {allocations, allocated_bytes, writes, wakes, reads, polls, mutes, 0};
+    counters now = {allocations, allocated_bytes, writes, wakes, reads, polls, 0};
     if (getrusage(RUSAGE_SELF, &usage) == 0) now.sleeps = (uint64_t)usage.ru_nvcsw;
     return now;
 }

@@ -13,7 +13,7 @@ enum Counted {
         }
         return [
             "allocations": share(\.allocations), "writes": share(\.writes), "wakes": share(\.wakes),
-            "reads": share(\.reads), "polls": share(\.polls), "mutes": share(\.mutes), "sleeps": share(\.sleeps),
+            "reads": share(\.reads), "polls": share(\.polls), "sleeps": share(\.sleeps),
         ].mapValues { ($0 * 100).rounded() / 100 }
     }
 

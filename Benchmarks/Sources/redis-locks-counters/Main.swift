@@ -102,7 +102,7 @@ struct CountersCommand: AsyncParsableCommand {
     }
 
     private func show(_ measured: [String: [String: Double]]) {
-        let columns = ["allocations", "bytes", "writes", "wakes", "reads", "polls", "mutes", "sleeps"]
+        let columns = ["allocations", "bytes", "writes", "wakes", "reads", "polls", "sleeps"]
         var table = TextTable(["for each"] + columns, leftColumns: 1)
         for (operation, figures) in measured.sorted(by: { $0.key < $1.key }) {
             table.add([operation] + columns.map { column in figures[column].map { $0.formatted(2) } ?? "" })

@@ -20,7 +20,7 @@ package actor LockEngine {
     var labels: [String] = []
     var readiness = Readiness.unknown
     /// No new requests are taken.
-    var isClosing = false
+    var isClosing = false { didSet { updateLending() } }
     /// The connections are gone.
     var isClosed = false
     var closeWaiters: [CheckedContinuation<Void, Never>] = []
@@ -363,7 +363,7 @@ package actor LockEngine {
     func updateLending() {
         let isAnswerAwaited = attempting > 0 || releasing > pipelined
         runtime.reactor.isLendingTurns = !isAnswerAwaited && !isClosing
-        runtime.reactor.isAwaited = isAnswerAwaited || pipelined > 0 || line.waiterCount > 0
+        runtime.reactor.isAwaited = isAnswerAwaited || isClosing || line.waiterCount > 0
     }
 
     /// Call ``updateDemand()`` or ``updateLending()`` afterwards.

@@ -19,8 +19,6 @@ typedef struct counters {
     uint64_t reads;
     // With the reads that found nothing: like polls, they depend on which thread was quicker.
     uint64_t polls;
-    // Changes of SO_RCVLOWAT: two each time that a lone caller looks for its answer itself.
-    uint64_t mutes;
     // How often a thread went to sleep: each hop to another one is such a time.
     uint64_t sleeps;
 } counters;

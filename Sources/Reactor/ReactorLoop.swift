@@ -199,21 +199,18 @@ final class ReactorLoop {
         let end = Instant.now + staying.patience
         while isAnswerAwaited(on: reactor) {
             let rest = end - .now
-            guard rest > .zero else { return }
+            guard rest > .zero else { return staying.stayedInVain(until: .now) }
             let isWanted = guest.look(at: descriptors, atMost: rest)
             deliver(what: guest)
             runTurn(on: reactor)
-            if isWanted { return staying.wasInterrupted() }
+            if isWanted { return }
         }
+        staying.wasAnswered()
     }
 
     /// At the end of a borrowed turn. Returns whether it has left something that the sleeping thread does not know of.
     func callerLeaves(awaiting isAwaited: Bool) -> Bool {
-        if !callersStay {
-            glancing.turnIsReturned(awaiting: isAwaited)
-        } else if napping.isOn {
-            staying.callerLeaves(awaiting: isAwaited, at: .now)
-        }
+        glancing.turnIsReturned(awaiting: isAwaited)
         if napping.callerLeaves(awaiting: isAwaited) { return true }
         return wakesTooLate || !jobs.isEmpty || !endOfTurn.isEmpty || descriptors.isStale
     }

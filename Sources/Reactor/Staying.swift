@@ -3,13 +3,11 @@
 /// An answer that the reactor's thread receives wakes that thread first, and then the caller's: where a server answers
 /// within tens of microseconds, the two wake-ups take longer than the answer. So a caller that may *stay* keeps its
 /// borrowed turn and polls the sockets itself, for a bounded time, while the reactor's thread naps (``Napping``). When
-/// one has left without an answer, no caller stays for a while, longer after each failure in a row.
+/// one has stayed in vain, no caller stays for a while, longer after each failure in a row.
 struct Staying {
     let patience: Duration
-    /// Whether the caller leaves early, because others want the reactor.
-    private var isInterrupted = false
     private var pausesUntil: Instant?
-    /// How often in a row a caller has left without an answer.
+    /// How often in a row a caller has stayed in vain.
     private var failures = 0
 
     /// The end of a nap cuts a stay short, so naps are long.
@@ -25,14 +23,11 @@ struct Staying {
         pausesUntil.map { now() >= $0 } ?? true
     }
 
-    mutating func wasInterrupted() { isInterrupted = true }
+    mutating func wasAnswered() { failures = 0 }
 
-    /// A caller that could stay gives the turn back.
-    mutating func callerLeaves(awaiting isAwaited: Bool, at now: @autoclosure () -> Instant) {
-        defer { isInterrupted = false }
-        guard isAwaited else { return failures = 0 }
-        if isInterrupted { return }
-        pausesUntil = now() + min(Self.pauses.first * (1 << min(failures, 10)), Self.pauses.longest)
+    /// A caller has stayed for all of its patience. One that makes way for others, or waits for nothing, tells nothing of the server.
+    mutating func stayedInVain(until now: Instant) {
+        pausesUntil = now + min(Self.pauses.first * (1 << min(failures, 10)), Self.pauses.longest)
         failures += 1
     }
 }

@@ -9,29 +9,19 @@ struct StayingTests {
     private var staying = Staying(patience: .microseconds(100))
     private let start = Instant.now
 
-    @Test("when a caller has left without an answer, nobody stays for a while, which grows")
+    @Test("when a caller has stayed in vain, nobody stays for a while, which grows")
     mutating func inVain() {
         var now = start
         #expect(staying.isWorthANap(at: now))
         for pause in [10, 20, 40, 80, 160, 320, 640, 1_000, 1_000].map(Duration.milliseconds) {
-            staying.callerLeaves(awaiting: true, at: now)
+            staying.stayedInVain(until: now)
             #expect(!staying.isWorthANap(at: now + pause - .microseconds(1)))
             now += pause
             #expect(staying.isWorthANap(at: now))
         }
-        staying.callerLeaves(awaiting: false, at: now)
-        #expect(staying.isWorthANap(at: now), "It was answered.")
-        staying.callerLeaves(awaiting: true, at: now)
+        staying.wasAnswered()
+        staying.stayedInVain(until: now)
         #expect(staying.isWorthANap(at: now + .milliseconds(10)), "The first pause is short again.")
-    }
-
-    @Test("a caller that has made way for others has not stayed in vain")
-    mutating func interrupted() {
-        staying.wasInterrupted()
-        staying.callerLeaves(awaiting: true, at: start)
-        #expect(staying.isWorthANap(at: start))
-        staying.callerLeaves(awaiting: true, at: start)
-        #expect(!staying.isWorthANap(at: start))
     }
 }
 

@@ -1,4 +1,3 @@
-import TestSupport
 import Testing
 
 @testable import Reactor
@@ -114,7 +113,7 @@ struct ReactorNappingTests {
     func end(_ setting: Setting) async throws {
         try await withEcho(setting, nap: nil) { echo in
             let heard = try await inNap(echo) { echo.pipe.write() }
-            try await waitUntil("it is heard") { echo.heard.elements.count == heard + 1 }
+            #expect(await echo.heard.wait(for: heard + 1).count == heard + 1)
         }
     }
 
@@ -123,7 +122,7 @@ struct ReactorNappingTests {
         try await withEcho(setting) { echo in
             let heard = try await inNap(echo) { echo.reactor.isAwaited = true }
             echo.pipe.write()
-            try await waitUntil("it is heard") { echo.heard.elements.count == heard + 1 }
+            #expect(await echo.heard.wait(for: heard + 1).count == heard + 1)
         }
     }
 
@@ -132,7 +131,7 @@ struct ReactorNappingTests {
         try await withEcho(setting) { echo in
             let heard = try await inNap(echo)
             echo.reactor.execute { echo.pipe.write() }
-            try await waitUntil("it is heard") { echo.heard.elements.count == heard + 1 }
+            #expect(await echo.heard.wait(for: heard + 1).count == heard + 1)
         }
     }
 
@@ -148,7 +147,7 @@ struct ReactorNappingTests {
                 }
             }
             #expect(await reads.wait(for: 1) == [heard + 1])
-            try await waitUntil("it is heard") { echo.heard.elements.count == heard + 2 }
+            #expect(await echo.heard.wait(for: heard + 2).count == heard + 2)
         }
     }
 }

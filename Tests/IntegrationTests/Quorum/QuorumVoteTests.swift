@@ -54,8 +54,9 @@ struct QuorumVoteTests {
         arguments: [false, true])
     func minorityStopped(isTokenBehind: Bool) async throws {
         try await withNodes(.init(count: 5, isProxied: true)) { quorum, locks in
-            // Then the same owner asks again for a later one, as it may also have to on a slow machine.
-            if isTokenBehind { try quorum.setTokens(of: "x", to: Array(repeating: farAhead, count: 5)) }
+            // If it is behind, the same owner asks again for a later one. All nodes must agree on that: each would begin its lanes by its
+            // clock, a slow machine could split them two to two, and then the stopped one is waited for.
+            try quorum.setTokens(of: "x", to: Array(repeating: isTokenBehind ? farAhead : 1, count: 5))
             try quorum.servers[1].pause()
             for _ in 0..<3 { try await locks.acquire("x").release() }
             // The others may have decided before the requests to this one are on their way.

@@ -94,8 +94,8 @@ end_build() {
     kill -s "$1" "$$"
 }
 
-# require_packages NAME...: of redis-server, hiredis, openssl, sqlite, libpq, postgresql, shellcheck, python, spin, cc, chromium, valgrind.
-# Installs what is missing and says so.
+# require_packages NAME...: of redis-server, hiredis, openssl, sqlite, libpq, postgresql, shellcheck, python, spin, cc, chromium, valgrind,
+# eslint, tsc, luacheck. Installs what is missing and says so.
 require_packages() {
     local name missing=() formulae=()
     for name in "$@"; do
@@ -171,6 +171,22 @@ require_packages() {
                 command -v gcc >/dev/null && continue
                 missing+=(gcc libc6-dev)
                 formulae+=(gcc)
+                ;;
+            eslint)
+                # Debian's, for one from npm may be of a version that reads another kind of configuration.
+                [[ -d /usr/share/nodejs/eslint ]] && continue
+                missing+=(eslint)
+                formulae+=(eslint)
+                ;;
+            tsc)
+                command -v tsc >/dev/null && continue
+                missing+=(node-typescript)
+                formulae+=(typescript)
+                ;;
+            luacheck)
+                command -v luacheck >/dev/null && continue
+                missing+=(lua-check)
+                formulae+=(luacheck)
                 ;;
             *) die "require_packages: unknown package $name" ;;
         esac

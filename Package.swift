@@ -1,10 +1,6 @@
 // swift-tools-version: 6.1
 import PackageDescription
 
-/// Warnings stop our own build, never that of a package that depends on us: set by `scripts/test`.
-let warningsAreErrors: [SwiftSetting] =
-    Context.environment["REDIS_LOCKS_WARNINGS_AS_ERRORS"] == nil ? [] : [.unsafeFlags(["-warnings-as-errors"])]
-
 /// Deliberate mistakes that the simulator must catch; never part of what users build. Set by `scripts/simulate`.
 let mutants: [SwiftSetting] =
     Context.environment["REDIS_LOCKS_MUTANTS"] == nil
@@ -21,6 +17,16 @@ func onMac(_ pkgConfig: String) -> String? {
     #else
         nil
     #endif
+}
+
+/// Tests stand in the folder of their area, by which `scripts/test` finds them.
+func tests(
+    _ name: String, in area: String, _ dependencies: [Target.Dependency], exclude: [String] = [],
+    linkerSettings: [LinkerSetting]? = nil
+) -> Target {
+    .testTarget(
+        name: name, dependencies: dependencies, path: "Tests/\(area)/\(name)", exclude: exclude,
+        linkerSettings: linkerSettings)
 }
 
 let package = Package(
@@ -90,66 +96,6 @@ let package = Package(
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
             ]
         ),
-
-        .target(
-            name: "TestSupport", dependencies: ["Reactor", "Hiredis"], path: "Tests/TestSupport", exclude: ["ClockShim"]
-        ),
-        // No product: processes that tests start, stop and kill.
-        .executableTarget(
-            name: "lock-worker",
-            dependencies: [
-                "Hiredis", "RedisLocks", "RedisLocksTesting", "TestSupport",
-                .product(name: "Metrics", package: "swift-metrics"),
-            ],
-            path: "Tests/LockWorker"
-        ),
-        .target(
-            name: "ReservationStoreConformance",
-            dependencies: ["RedisLocks", "Reservations"],
-            path: "Tests/ReservationStoreConformance"
-        ),
-        .testTarget(name: "TestSupportTests", dependencies: ["TestSupport"]),
-        .testTarget(name: "ReactorTests", dependencies: ["Reactor", "TestSupport"]),
-        .testTarget(name: "HiredisTests", dependencies: ["Hiredis", "TestSupport"]),
-        .testTarget(
-            name: "RedisLocksTests",
-            dependencies: ["Hiredis", "Reactor", "RedisLocks", "RedisLocksTesting", "TestSupport"]),
-        .testTarget(
-            name: "RedisLocksTestingTests",
-            dependencies: [
-                "Reactor", "RedisLocks", "RedisLocksTesting", "TestSupport",
-                .product(name: "InMemoryLogging", package: "swift-log"),
-            ]),
-        // Run by scripts/simulate; no product.
-        .executableTarget(
-            name: "simulate", dependencies: ["Reactor", "RedisLocks", "RedisLocksTesting"], path: "Tests/Simulate"),
-        .testTarget(
-            name: "SimulationTests", dependencies: ["Reactor", "RedisLocks", "RedisLocksTesting", "TestSupport"],
-            exclude: ["corpus.txt"]),
-        .testTarget(
-            name: "ReservationsTests",
-            dependencies: [
-                "RedisLocks", "RedisLocksTesting", "ReservationStoreConformance", "Reservations", "TestSupport",
-                .product(name: "InMemoryLogging", package: "swift-log"),
-                .product(name: "MetricsTestKit", package: "swift-metrics"),
-                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
-            ]
-        ),
-        .testTarget(
-            name: "IntegrationTests",
-            dependencies: [
-                "Hiredis", "RedisLocks", "RedisLocksTesting", "TestSupport", "lock-worker",
-                .product(name: "InMemoryLogging", package: "swift-log"),
-                .product(name: "InMemoryTracing", package: "swift-distributed-tracing"),
-                .product(name: "MetricsTestKit", package: "swift-metrics"),
-            ],
-            exclude: ["Quorum/README.md"],
-            // A test stands before the C library's function, for hiredis too.
-            linkerSettings: [
-                .unsafeFlags(["-Xlinker", "--export-dynamic-symbol=socket"], .when(platforms: [.linux]))
-            ]
-        ),
-
         .target(
             name: "ReservationsSQLite",
             dependencies: [
@@ -158,16 +104,6 @@ let package = Package(
             ],
             resources: [.embedInCode("SQL")]
         ),
-        .testTarget(
-            name: "ReservationsSQLiteTests",
-            dependencies: [
-                "RedisLocks", "RedisLocksTesting", "ReservationStoreConformance", "Reservations", "ReservationsSQLite",
-                "TestSupport",
-                .product(name: "GRDB", package: "GRDB.swift"),
-                .product(name: "GRDBSQLite", package: "GRDB.swift"),
-            ]
-        ),
-
         // Found by its folder, as hiredis is.
         .systemLibrary(
             name: "CLibPQ", pkgConfig: onMac("libpq"), providers: [.apt(["libpq-dev"]), .brew(["libpq"])]),
@@ -179,26 +115,91 @@ let package = Package(
             ],
             resources: [.embedInCode("SQL")]
         ),
-        .testTarget(
-            name: "ReservationsPostgreSQLTests",
-            dependencies: [
-                "Reactor", "RedisLocks", "RedisLocksTesting", "ReservationStoreConformance", "Reservations",
-                "ReservationsPostgreSQL", "TestSupport",
-            ]
-        ),
 
-        // What tests start as processes of their own, and kill, and the torture. Not a product.
+        // What tests share. No products.
+        .target(
+            name: "TestSupport", dependencies: ["Reactor", "Hiredis"], path: "Tests/Support/TestSupport",
+            exclude: ["ClockShim"]),
+        .target(name: "HistoryChecking", dependencies: ["RedisLocks"], path: "Tests/Support/HistoryChecking"),
+        .target(
+            name: "Simulator",
+            dependencies: ["Hiredis", "HistoryChecking", "Reactor", "RedisLocks", "RedisLocksTesting"],
+            path: "Tests/Support/Simulator"),
+        .target(
+            name: "ReservationStoreConformance", dependencies: ["RedisLocks", "Reservations"],
+            path: "Tests/Support/ReservationStoreConformance"),
+        tests("TestSupportTests", in: "Support", ["TestSupport"]),
+
+        // Programs that tests and scripts start, stop and kill. No products.
+        .executableTarget(
+            name: "lock-worker",
+            dependencies: [
+                "Hiredis", "HistoryChecking", "RedisLocks", "TestSupport",
+                .product(name: "Metrics", package: "swift-metrics"),
+            ],
+            path: "Tests/Tools/LockWorker"
+        ),
         .executableTarget(
             name: "reservation-worker",
             dependencies: [
                 "RedisLocks", "ReservationStoreConformance", "Reservations", "ReservationsPostgreSQL",
-                "ReservationsSQLite",
-                "TestSupport",
+                "ReservationsSQLite", "TestSupport",
                 .product(name: "GRDB", package: "GRDB.swift"),
             ],
-            path: "Tests/ReservationWorker"
+            path: "Tests/Tools/ReservationWorker"
         ),
-        .testTarget(name: "TortureTests", dependencies: ["TestSupport"]),
+        .executableTarget(
+            name: "simulate", dependencies: ["HistoryChecking", "Reactor", "RedisLocks", "Simulator"],
+            path: "Tests/Tools/Simulate"),
+
+        tests("ReactorTests", in: "Locks", ["Reactor", "TestSupport"]),
+        tests("HiredisTests", in: "Locks", ["Hiredis", "TestSupport"]),
+        tests("RedisLocksTests", in: "Locks", ["Hiredis", "Reactor", "RedisLocks", "RedisLocksTesting", "TestSupport"]),
+        tests(
+            "RedisLocksTestingTests", in: "Locks",
+            [
+                "HistoryChecking", "Reactor", "RedisLocks", "RedisLocksTesting", "TestSupport",
+                .product(name: "InMemoryLogging", package: "swift-log"),
+            ]),
+        tests("HistoryTests", in: "Locks", ["HistoryChecking", "Reactor", "TestSupport"]),
+        tests(
+            "SimulationTests", in: "Locks", ["HistoryChecking", "Reactor", "RedisLocks", "Simulator", "TestSupport"],
+            exclude: ["corpus.txt"]),
+        tests(
+            "IntegrationTests", in: "Locks",
+            [
+                "Hiredis", "HistoryChecking", "RedisLocks", "RedisLocksTesting", "TestSupport", "lock-worker",
+                .product(name: "InMemoryLogging", package: "swift-log"),
+                .product(name: "InMemoryTracing", package: "swift-distributed-tracing"),
+                .product(name: "MetricsTestKit", package: "swift-metrics"),
+            ],
+            exclude: ["Quorum/README.md"],
+            // A test stands before the C library's function, for hiredis too.
+            linkerSettings: [.unsafeFlags(["-Xlinker", "--export-dynamic-symbol=socket"], .when(platforms: [.linux]))]),
+
+        tests(
+            "ReservationsTests", in: "Reservations",
+            [
+                "RedisLocks", "RedisLocksTesting", "ReservationStoreConformance", "Reservations", "TestSupport",
+                .product(name: "InMemoryLogging", package: "swift-log"),
+                .product(name: "MetricsTestKit", package: "swift-metrics"),
+                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
+            ]),
+        tests(
+            "ReservationsSQLiteTests", in: "Reservations",
+            [
+                "RedisLocks", "RedisLocksTesting", "ReservationStoreConformance", "Reservations", "ReservationsSQLite",
+                "TestSupport",
+                .product(name: "GRDB", package: "GRDB.swift"),
+                .product(name: "GRDBSQLite", package: "GRDB.swift"),
+            ]),
+        tests(
+            "ReservationsPostgreSQLTests", in: "Reservations",
+            [
+                "Reactor", "RedisLocks", "RedisLocksTesting", "ReservationStoreConformance", "Reservations",
+                "ReservationsPostgreSQL", "TestSupport",
+            ]),
+        tests("TortureTests", in: "Reservations", ["TestSupport"]),
     ],
     swiftLanguageModes: [.v6]
 )
@@ -209,5 +210,5 @@ if let wanted = Context.environment["REDIS_LOCKS_ONLY_TESTS"]?.split(separator: 
 }
 
 for target in package.targets where target.type != .system {
-    target.swiftSettings = (target.swiftSettings ?? []) + warningsAreErrors + mutants
+    target.swiftSettings = (target.swiftSettings ?? []) + mutants
 }

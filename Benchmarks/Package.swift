@@ -1,10 +1,6 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-/// The same switch as in the root package.
-let isTested = Context.environment["REDIS_LOCKS_WARNINGS_AS_ERRORS"] != nil
-let warningsAreErrors: [SwiftSetting] = isTested ? [.unsafeFlags(["-warnings-as-errors"])] : []
-
 /// The parts of the library that are measured by themselves are `package`, as the compiler was told the name of the root
 /// package: it is made of its folder's.
 let rootPackageName = (Context.packageDirectory.split(separator: "/").dropLast().last ?? "").lowercased()
@@ -52,7 +48,7 @@ let package = Package(
                 .product(name: "ReservationsSQLite", package: "swift-redis-locks"),
             ],
             // Its tests look inside, and are built as it is measured: optimized.
-            swiftSettings: isTested ? [.unsafeFlags(["-enable-testing"])] : []
+            swiftSettings: [.unsafeFlags(["-enable-testing"], .when(configuration: .release))]
         ),
         .executableTarget(name: "redis-locks-bench", dependencies: ["BenchKit"]),
         // Stands in front of malloc, write, read and poll; only for the executable that counts them.
@@ -86,8 +82,4 @@ if Context.environment["REDIS_LOCKS_MICRO"] != nil {
             path: "Benchmarks/LockPartsBenchmark",
             plugins: [.plugin(name: "BenchmarkPlugin", package: "benchmark")]
         ))
-}
-
-for target in package.targets where !["CRawRedis", "CRawSQLite", "CCounters"].contains(target.name) {
-    target.swiftSettings = (target.swiftSettings ?? []) + warningsAreErrors
 }

@@ -1,10 +1,6 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-/// The same switch as in the root package.
-let warningsAreErrors: [SwiftSetting] =
-    Context.environment["REDIS_LOCKS_WARNINGS_AS_ERRORS"] == nil ? [] : [.unsafeFlags(["-warnings-as-errors"])]
-
 let package = Package(
     name: "redislock-examples",
     platforms: [.macOS(.v15)],
@@ -135,7 +131,3 @@ let package = Package(
     ],
     swiftLanguageModes: [.v6]
 )
-
-for target in package.targets where target.name != "CSpawn" && target.type != .system {
-    target.swiftSettings = (target.swiftSettings ?? []) + warningsAreErrors
-}

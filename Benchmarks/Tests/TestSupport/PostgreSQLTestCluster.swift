@@ -1,1 +1,1 @@
-../../../Tests/TestSupport/PostgreSQLTestCluster.swift
+../../../Tests/Support/TestSupport/PostgreSQLTestCluster.swift

@@ -1,1 +1,1 @@
-../../../Tests/TestSupport/ProcessSupervisor.swift
+../../../Tests/Support/TestSupport/ProcessSupervisor.swift

@@ -1,1 +1,1 @@
-../../../Tests/TestSupport/RedisTestServer+TLS.swift
+../../../Tests/Support/TestSupport/RedisTestServer+TLS.swift

@@ -1,1 +1,1 @@
-../../../Tests/TestSupport/SupervisedProcess.swift
+../../../Tests/Support/TestSupport/SupervisedProcess.swift

@@ -1,1 +1,1 @@
-../../../Tests/TestSupport/TemporaryDirectory.swift
+../../../Tests/Support/TestSupport/TemporaryDirectory.swift

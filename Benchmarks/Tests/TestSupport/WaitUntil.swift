@@ -1,1 +1,1 @@
-../../../Tests/TestSupport/WaitUntil.swift
+../../../Tests/Support/TestSupport/WaitUntil.swift

@@ -1,1 +1,1 @@
-../../../Tests/TestSupport/POSIX.swift
+../../../Tests/Support/TestSupport/POSIX.swift

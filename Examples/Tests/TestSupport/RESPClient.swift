@@ -1,1 +1,1 @@
-../../../Tests/TestSupport/RESPClient.swift
+../../../Tests/Support/TestSupport/RESPClient.swift

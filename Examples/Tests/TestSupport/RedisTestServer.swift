@@ -1,1 +1,1 @@
-../../../Tests/TestSupport/RedisTestServer.swift
+../../../Tests/Support/TestSupport/RedisTestServer.swift

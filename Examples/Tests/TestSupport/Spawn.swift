@@ -1,1 +1,1 @@
-../../../Tests/TestSupport/Spawn.swift
+../../../Tests/Support/TestSupport/Spawn.swift

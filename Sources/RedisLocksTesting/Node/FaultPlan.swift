@@ -79,7 +79,7 @@ extension FaultPlan.Entry {
 }
 
 extension NodeRequest {
-    var kind: RequestKind {
+    package var kind: RequestKind {
         switch self {
         case .acquire: .acquire
         case .extend: .extend
@@ -93,7 +93,7 @@ extension NodeRequest {
     }
 
     /// Whether the server is to tell when the names change.
-    var isTracked: Bool {
+    package var isTracked: Bool {
         switch self {
         case .acquire(let request): request.isTracked
         case .look: true
@@ -102,7 +102,7 @@ extension NodeRequest {
     }
 
     /// Whether the reply says what time it is at the server.
-    var tellsTime: Bool {
+    package var tellsTime: Bool {
         switch self {
         case .acquire, .extend, .ping: true
         default: false
@@ -118,7 +118,7 @@ extension NodeRequest {
         }
     }
 
-    var names: [LockName] {
+    package var names: [LockName] {
         switch self {
         case .acquire(let request): request.names
         case .extend(let names, _, _), .release(let names, _), .propose(_, let names): names

@@ -36,7 +36,7 @@ package struct Lanes: Sendable, Equatable {
 extension InMemoryRedis {
     static let lanesKey = Array(LockName.lanesKey.utf8)
 
-    func lanes(at now: WallTime) throws(ScriptError) -> Lanes? {
+    package func lanes(at now: WallTime) throws(ScriptError) -> Lanes? {
         switch entry(Self.lanesKey, at: now)?.value {
         case .lanes(let lanes): return lanes
         case nil: return nil

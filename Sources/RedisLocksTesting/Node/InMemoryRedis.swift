@@ -108,7 +108,7 @@ package struct WallTime: Sendable, Hashable, Comparable {
 // MARK: - Commands inside scripts
 
 /// An error raised by a command or by Lua itself: it ends the script, and what was written stays written.
-struct ScriptError: Error {
+package struct ScriptError: Error {
     let line: String
 
     init(_ line: String) {
@@ -119,7 +119,7 @@ struct ScriptError: Error {
 }
 
 extension InMemoryRedis {
-    func get(_ key: [UInt8], at now: WallTime) throws(ScriptError) -> [UInt8]? {
+    package func get(_ key: [UInt8], at now: WallTime) throws(ScriptError) -> [UInt8]? {
         switch entry(key, at: now)?.value {
         case .string(let bytes): return bytes
         case .hash, .stream, .lanes: throw .wrongType

@@ -1,0 +1,300 @@
+import InMemoryLogging
+import Logging
+import TestSupport
+import Testing
+
+@testable import RedisLocks
+
+@Suite("Servers that cannot be lock nodes, and errors of those that are", .timeLimit(.minutes(5)))
+struct RefusalTests {
+    /// What an acquire with a long wait says: settings must not use it up.
+    func error(
+        _ url: String, configuration: RedisLocks.Configuration = .init(), name: String = "x"
+    ) async throws -> LockError {
+        try await RedisLocks.with(.node(url), configuration: configuration) { locks in
+            try await #require(throws: LockError.self) {
+                _ = try await locks.acquire(name, wait: .upTo(.seconds(3600)))
+            }
+        }
+    }
+
+    @Test("A wrong or missing password is a setting, and is not shown")
+    func credentials() async throws {
+        var options = RedisTestServer.Options()
+        options.password = "correct-horse"
+        try await RedisTestServer.with(options) { server in
+            let wrong = try await error(server.url(password: "battery-staple"))
+            #expect(wrong.code == .misconfigured)
+            #expect("\(wrong)".contains("WRONGPASS"))
+            #expect(!"\(wrong)".contains("battery-staple"))
+            let missing = try await error("redis://127.0.0.1:\(server.port)")
+            #expect(missing.code == .misconfigured)
+            #expect("\(missing)".contains("NOAUTH"))
+            #expect("\(missing)".contains("127.0.0.1:\(server.port)"))
+            try await RedisLocks.with(.node(server.url(password: "correct-horse"))) { locks in
+                let token = try await locks.withLock("x") { $0.fencingToken }
+                #expect(token > 0)
+            }
+        }
+    }
+
+    @Test(
+        "A user who may take locks, and not renew them or give them back, is told which permission is missing",
+        arguments: ["evalsha", "del", "pexpire"])
+    func permissions(missing: String) async throws {
+        var options = RedisTestServer.Options()
+        options.users = ["narrow on >secret ~* &* +@all -\(missing)"]
+        try await RedisTestServer.with(options) { server in
+            let denied = try await error(server.url(user: "narrow", password: "secret"))
+            #expect(denied.code == .misconfigured)
+            #expect("\(denied)".lowercased().contains(missing))
+            #expect(!"\(denied)".contains("secret"))
+        }
+    }
+
+    @Test("The minimal user of the documentation can do everything, and no more than its names")
+    func minimalUser() async throws {
+        let page = try readText(sourceFolder(above: #filePath) + "/Sources/RedisLocks/RedisLocks.docc/Operations.md")
+        let line = try #require(page.split(separator: "\n").first { $0.hasPrefix("ACL SETUSER locks ") })
+        let rule = line.dropFirst("ACL SETUSER ".count).replacing("PASSWORD", with: "secret")
+        try await RedisTestServer.with { server in
+            _ = try server.send(["ACL", "SETUSER"] + rule.split(separator: " ").map(String.init))
+            try await RedisLocks.with(.node(server.url(user: "locks", password: "secret"))) { locks in
+                try await locks.connect()
+                let lease = try await locks.acquire(["seat:1", "seat:2"], ttl: .seconds(9))
+                #expect(await isRenewed(lease.events))
+                #expect(try await locks.status(of: "seat:1").isHeld == true)
+                try await lease.release()
+                try server.command("SET", "seat:3", "foreign", "PX", "600000")
+                async let waiting = locks.acquire("seat:3", wait: .upTo(.seconds(600)))
+                try await server.waitUntilRegistered()
+                try server.command("DEL", "seat:3")
+                try await waiting.release()
+                #expect(try await !locks.breakLock("seat:1"))
+                let other = try await #require(throws: LockError.self) { _ = try await locks.acquire("other:1") }
+                #expect(other.code == .misconfigured)
+            }
+        }
+    }
+
+    @Test("A replica counts like a server that is away, and so does a master that became one; the error names the role")
+    func replica() async throws {
+        try await RedisTestServer.with { master in
+            var options = RedisTestServer.Options()
+            options.replicaOf = master
+            try await RedisTestServer.with(options) { replica in
+                try await RedisLocks.with(.node(replica.url)) { locks in
+                    let refused = try await #require(throws: LockError.self) {
+                        _ = try await locks.acquire("x", wait: .upTo(.milliseconds(50)))
+                    }
+                    #expect(refused.code == .quorumUnreachable)
+                    #expect("\(refused)".contains("not a master"))
+                }
+            }
+            try await RedisTestServer.with { demoted in
+                try await RedisLocks.with(.node(demoted.url)) { locks in
+                    try await locks.withLock("x") { _ in }
+                    _ = try demoted.command("REPLICAOF", "127.0.0.1", "\(master.port)")
+                    let refused = try await #require(throws: LockError.self) {
+                        _ = try await locks.acquire("x", wait: .upTo(.seconds(2)))
+                    }
+                    #expect(refused.code == .quorumUnreachable)
+                    #expect("\(refused)".contains("not a master"))
+                }
+            }
+        }
+    }
+
+    @Test("A task that waits outlasts a failover: it gets the lock when the replica is a master")
+    func failover() async throws {
+        let log = InMemoryLogHandler()
+        try await withLocks(logger: Logger(label: "test", factory: { _ in log })) { server, locks in
+            // Nobody is there, so that it keeps its data.
+            _ = try server.command("REPLICAOF", "127.0.0.1", "1")
+            async let waiting = locks.acquire("x", wait: .upTo(.seconds(60)))
+            try await waitUntil("the client has met the replica") { log.entries.contains { $0.isAboutRole } }
+            _ = try server.command("REPLICAOF", "NO", "ONE")
+            let lease = try await waiting
+            #expect(lease.isValid)
+            try await lease.release()
+        }
+    }
+
+    @Test(
+        "When a name leads to another server, that one tells waiters, too, though the old one lives on",
+        arguments: [Duration.seconds(600), .milliseconds(300)])
+    func failoverByName(patience: Duration) async throws {
+        try await RedisTestServer.with { old in
+            try await RedisTestServer.with { new in
+                try await FaultProxy.with(to: old.port) { proxy in
+                    try await RedisLocks.with(.node(proxy.url), configuration: .patient) { locks in
+                        for server in [old, new] { try server.command("SET", "x", "foreign", "PX", "600000") }
+                        async let waiting = locks.acquire("x", eachTimeFor: patience)
+                        try await old.waitUntilRegistered()
+                        proxy.lead(to: new.port)
+                        // The connection that asks for locks breaks, and not the one that hears of them.
+                        try old.command("CLIENT", "KILL", "TYPE", "normal")
+                        try await new.waitUntilRegistered()
+                        #expect(try new.command("DEL", "x") == "1")
+                        try await waiting.release()
+                    }
+                }
+            }
+        }
+    }
+
+    @Test("A waiter notices that its master became a replica, although a replica goes on saying \"held\"")
+    func demotedWhileWaiting() async throws {
+        let log = InMemoryLogHandler()
+        try await withLocks(logger: Logger(label: "test", factory: { _ in log })) { demoted, locks in
+            _ = try demoted.command("SET", "x", "foreign")
+            try await locks.connect()
+            async let waiting = locks.acquire("x", wait: .upTo(.seconds(60)))
+            // Nobody is there, so that it keeps its data.
+            _ = try demoted.command("REPLICAOF", "127.0.0.1", "1")
+            try await waitUntil("the client has noticed") { log.entries.contains { $0.isAboutRole } }
+            _ = try demoted.command("REPLICAOF", "NO", "ONE")
+            #expect(try demoted.command("DEL", "x") == "1")
+            try await waiting.release()
+        }
+    }
+
+    @Test(
+        "A server that may evict locks is refused, unless that is overridden",
+        arguments: ["allkeys-lru", "volatile-ttl"])
+    func eviction(policy: String) async throws {
+        var options = RedisTestServer.Options()
+        options.maxMemory = "100mb"
+        options.maxMemoryPolicy = policy
+        try await RedisTestServer.with(options) { server in
+            let refused = try await error(server.url)
+            #expect(refused.code == .misconfigured)
+            #expect("\(refused)".contains(policy))
+            var unsafe = RedisLocks.Configuration()
+            unsafe.unsafeAllowEviction = true
+            try await RedisLocks.with(.node(server.url), configuration: unsafe) { locks in
+                let token = try await locks.withLock("x") { $0.fencingToken }
+                #expect(token > 0)
+            }
+        }
+    }
+
+    @Test("Out of memory: no new locks, while those that are held are renewed and released")
+    func outOfMemory() async throws {
+        try await withLocks { server, locks in
+            let lease = try await locks.acquire("held", ttl: .seconds(9))
+            #expect(try server.command("CONFIG", "SET", "maxmemory-policy", "noeviction", "maxmemory", "1") == "OK")
+            let refused = try await #require(throws: LockError.self) {
+                _ = try await locks.acquire("new", wait: .upTo(.milliseconds(100)))
+            }
+            #expect(refused.code == .quorumUnreachable)
+            #expect("\(refused)".contains("OOM"))
+            #expect(await isRenewed(lease.events))
+            #expect(lease.isValid)
+            try await lease.release()
+            #expect(try server.command("EXISTS", "held") == "0")
+            #expect(try server.command("CONFIG", "SET", "maxmemory", "0") == "OK")
+            try await locks.withLock("new") { _ in }
+        }
+    }
+
+    @Test("Keys that are something else are named and left alone")
+    func collisions() async throws {
+        try await RedisTestServer.with { server in
+            _ = try server.command("LPUSH", "list", "1")
+            let wrongType = try await error(server.url, name: "list")
+            #expect(wrongType.code == .misconfigured)
+            #expect("\(wrongType)".contains("WRONGTYPE"))
+            try server.command("SET", LockName.sequenceKey, "abc")
+            let corrupt = try await error(server.url, name: "bad")
+            #expect(corrupt.code == .misconfigured)
+            #expect("\(corrupt)".contains("WRONGTYPE"))
+            #expect(try server.command("GET", LockName.sequenceKey) == "abc")
+            #expect(try server.command("EXISTS", "bad") == "0")
+            try server.command("DEL", LockName.sequenceKey)
+            try server.command("XADD", LockName.sequenceKey, "MAXLEN", "0", "9007199254740-990", "", "")
+            let exhausted = try await error(server.url, name: "full")
+            #expect(exhausted.code == .misconfigured)
+            #expect("\(exhausted)".contains("EXHAUSTED"))
+            #expect(try server.command("EXISTS", "full") == "0")
+        }
+    }
+
+    @Test("A flushed script cache is refilled without anybody noticing")
+    func scriptFlush() async throws {
+        try await withLocks { server, locks in
+            for _ in 0..<3 {
+                let lease = try await locks.acquire("x", ttl: .seconds(9))
+                #expect(try server.command("SCRIPT", "FLUSH") == "OK")
+                #expect(await isRenewed(lease.events))
+                #expect(try server.command("SCRIPT", "FLUSH") == "OK")
+                try await lease.release()
+                #expect(try server.command("EXISTS", "x") == "0")
+            }
+        }
+    }
+
+    @Test("A server that is not there is unreachable, and the message says where and why")
+    func unreachable() async throws {
+        let port = try await RedisTestServer.with { $0.port }
+        try await RedisLocks.with(.node("redis://127.0.0.1:\(port)")) { locks in
+            let error = try await #require(throws: LockError.self) {
+                _ = try await locks.acquire("x", wait: .upTo(.milliseconds(200)))
+            }
+            #expect(error.code == .quorumUnreachable)
+            #expect("\(error)".contains("127.0.0.1:\(port)"))
+            #expect("\(error)".lowercased().contains("refused"))
+        }
+    }
+
+    @Test("A server in cluster mode is refused beside others, for names share fencing tokens there")
+    func clusterAmongOthers() async throws {
+        let inCluster = { () throws -> RedisTestServer.Options in
+            var options = RedisTestServer.Options()
+            options.configuration = ["cluster-enabled yes", "cluster-port \(try LoopbackPort.findFree())"]
+            return options
+        }
+        try await RedisTestServer.with(inCluster()) { first in
+            try await RedisTestServer.with(inCluster()) { second in
+                try await RedisLocks.with(.redlock([first.url, second.url]), configuration: .patient) { locks in
+                    let error = try await #require(throws: LockError.self) { try await locks.connect() }
+                    #expect(error.code == .misconfigured)
+                    #expect("\(error)".contains("is a Redis Cluster; one of several nodes must be a server by itself"))
+                }
+            }
+        }
+    }
+
+    @Test(
+        "Bad URLs are refused when the client is made, naming the part",
+        arguments: [
+            ("http://localhost", "redis://"), ("redis://localhost:99999", "port"),
+            ("redis://localhost/abc", "database"), ("", "redis://"),
+        ])
+    func badURLs(url: String, part: String) throws {
+        let error = #expect(throws: LockError.self) { try RedisLocks(.node(url)) }
+        #expect(error?.code == .misconfigured)
+        #expect(error?.message.contains(part) == true, "\(error?.message ?? "")")
+    }
+
+    @Test("A password for another machine is not sent in the clear unless that is overridden")
+    func plaintextPassword() throws {
+        let error = #expect(throws: LockError.self) { try RedisLocks(.node("redis://:hush@redis.example:6379")) }
+        #expect(error?.code == .misconfigured)
+        #expect(error?.message.contains("hush") == false)
+        var configuration = RedisLocks.Configuration()
+        configuration.unsafeAllowPlaintextPasswords = true
+        _ = try RedisLocks(.node("redis://:hush@redis.example:6379"), configuration: configuration)
+    }
+}
+
+extension InMemoryLogHandler.Entry {
+    fileprivate var isAboutRole: Bool {
+        message == "Lock node refused" && metadata["reason"]?.description.contains("not a master") == true
+    }
+}
+
+/// The package's folder.
+func sourceFolder(above file: String) -> String {
+    file.split(separator: "/").dropLast(4).map { "/" + $0 }.joined()
+}

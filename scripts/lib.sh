@@ -83,6 +83,13 @@ swift_build() {
     return "$status"
 }
 
+# optimized_program PACKAGE PRODUCT: builds it and sets `program` to its path. scripts/test has built it before, and names the folder.
+optimized_program() {
+    # shellcheck disable=SC2034 # for the caller
+    program=${REDIS_LOCKS_PROGRAMS:-$ROOT/$1/.build/release}/$2
+    [[ -n ${REDIS_LOCKS_PROGRAMS-} ]] || swift_build -c release --package-path "$ROOT/$1" --product "$2" >&2
+}
+
 # end_build SIGNAL: ends the build by a SIGINT, with which it takes its compilers along, and then the script by SIGNAL.
 end_build() {
     local build

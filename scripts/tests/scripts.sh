@@ -50,7 +50,7 @@ check 'with what it complains of' said 'Swift does not start: swift: libxml2.so.
 fake swift 'echo "Swift version 6.1.2 (swift-6.1.2-RELEASE)"'
 check 'an old swift ends them' answers 1 "$ROOT/scripts/check-readme"
 check 'with its version' said 'Swift 6.1 is too old'
-check 'more than one argument of scripts/test is refused' answers 64 "$ROOT/scripts/test" --full twice
+check 'an unknown argument of scripts/test is refused' answers 64 "$ROOT/scripts/test" --full twice
 check 'with its usage' said 'usage: scripts/test'
 
 # Builds nothing, and finds what it built beside itself.
@@ -60,12 +60,12 @@ fake swift 'case "$*" in' \
 # shellcheck disable=SC2016 # expanded by the program
 fake reservation-service \
     'echo "nodes=$REDISLOCK_NODES store=$RESERVATION_STORE token=$RESERVATION_ADMIN_TOKEN arguments=$*"'
-export REDISLOCK_NODES=redis://production RESERVATION_STORE=postgres://production/shop RESERVATION_ADMIN_TOKEN=secret
+export REDISLOCK_NODES=redis://127.0.0.1:1 RESERVATION_STORE=postgres://127.0.0.1:1/real RESERVATION_ADMIN_TOKEN=secret
 check 'the demonstration starts' answers 0 "$ROOT/scripts/demo" --once
 check 'and leaves the servers alone that happen to be exported' \
     said 'nodes= store= token= arguments=demo --port 0 --once'
-check 'the demonstration starts with servers that are named' answers 0 "$ROOT/scripts/demo" --store postgres://test/shop
-check 'and uses them' said 'arguments=demo --port 0 --store postgres://test/shop'
+check 'the demonstration starts with servers that are named' answers 0 "$ROOT/scripts/demo" --store postgres://127.0.0.1:1/shop
+check 'and uses them' said 'arguments=demo --port 0 --store postgres://127.0.0.1:1/shop'
 
 # Builds until it is interrupted; where SIGINT is ignored from the start, sh could not undo it.
 fake swift '[ "$*" = --version ] && echo "Swift version 6.2.1 (swift-6.2.1-RELEASE)" && exit' \

@@ -26,7 +26,7 @@ final class TaskCanceller: Sendable {
     ///
     /// No mutex may be locked inline here. On Linux a `Mutex` knows its owner by a thread-local variable, whose address
     /// the optimizer looks up only once for the whole function. Behind the body, which may end on another thread, that
-    /// address is wrong, and unlocking a contended mutex would end the process. `scripts/test.d/release.sh` looks for
+    /// address is wrong, and unlocking a contended mutex would end the process. `scripts/check-thread-ids` looks for
     /// such places.
     @inline(__always)  // Each frame costs as much as a hundredth of a lock.
     static func run(

@@ -1,0 +1,91 @@
+# shellcheck shell=bash disable=SC2154 # the variables are those of phases.sh
+# For scripts/test: what its phases need is built once, by one job that runs ahead of them at low priority. Tests wait for servers
+# and timers most of the time, and leave it the processors.
+
+# With the flags of a bare `swift test`, so that neither rebuilds the other's work.
+build_root() { build .build --build-tests; }
+build_examples() { build Examples/.build --build-tests --package-path Examples; }
+build_benchmarks() { build Benchmarks/.build --build-tests --package-path Benchmarks; }
+
+build_simulator() { REDIS_LOCKS_MUTANTS=1 build .build-sim -c release --product simulate; }
+build_released() { Tests/Compatibility/mixed-fleet --build; }
+build_install() { Tests/Compatibility/install; }
+
+build_workers() {
+    local how=("$(optimized_folder .)" -c release)
+    # The trait of the packages that follow in the same folder.
+    if [[ -n ${REDIS_LOCKS_BUILD_ONCE-} ]]; then how+=(--traits TLS); fi
+    build "${how[@]}" --product lock-worker && build "${how[@]}" --product reservation-worker
+}
+build_redislock() { build "$(optimized_folder Examples)" -c release --package-path Examples --product redislock; }
+build_service() { build "$(optimized_folder Examples)" -c release --package-path Examples; }
+build_harness() { build "$(optimized_folder Benchmarks)" -c release --package-path Benchmarks --build-tests; }
+
+# optimized_folder PACKAGE: its own, or one for all where nothing is kept (.ci/run). What they have in common is then optimized once, but
+# a second run would build much again: a folder keeps only what its last package depends on.
+optimized_folder() {
+    if [[ -n ${REDIS_LOCKS_BUILD_ONCE-} ]]; then echo "$ROOT/.build-release"; else (cd "$ROOT/$1" && echo "$PWD/.build"); fi
+}
+
+# build FOLDER ARGUMENT...: fails on a warning, too. -warnings-as-errors would be a flag that a bare `swift test` does not have.
+build() {
+    local folder=$1 log=$logs/build status=0
+    shift
+    repeat_warnings "$folder"
+    swift build --scratch-path "$folder" "$@" >"$log" 2>&1 || status=$?
+    cat "$log"
+    [[ $status -eq 0 ]] || return 1
+    if awk '/:[0-9]+:[0-9]+: warning: / && !/\/checkouts\// { found = 1 } END { exit !found }' "$log"; then
+        echo 'A warning counts as an error.'
+        return 1
+    fi
+}
+
+# The compiler warns only while it compiles a file, and keeps what it said in a .dia file. Touched, the file is compiled again.
+repeat_warnings() {
+    local diagnostics source
+    [[ -d $1 ]] || return 0
+    while IFS= read -r diagnostics; do
+        while IFS= read -r source; do
+            if [[ $source == "$ROOT"/* && $source != "$ROOT"*/.build*/* ]]; then touch -c "$source"; fi
+        done < <(LC_ALL=C tr -c '[:print:]\200-\377' '\n' <"$diagnostics" | LC_ALL=C grep -ao '/.*\.swift')
+        rm "$diagnostics"
+    done < <(find "$1" -name '*.dia' -exec grep -laF "$ROOT/" {} +)
+}
+
+builds=''
+
+# plan_build AREAS BUILD ...: takes note of what a phase needs.
+plan_build() {
+    if is_chosen "$1" && [[ $2 != - && "$builds " != *" $2 "* ]]; then builds+=" $2"; fi
+}
+
+start_builds() {
+    set -m
+    (
+        # Not $BASHPID, which the bash of macOS lacks.
+        renice -n 19 -p "$(exec sh -c 'echo $PPID')" >/dev/null || true
+        for name in $builds; do
+            status=0
+            "build_$name" >"$logs/$name.log" 2>&1 || status=$?
+            echo "$status" >"$logs/status"
+            mv "$logs/status" "$logs/$name.status"
+        done
+    ) </dev/null &
+    builder=$!
+    set +m
+}
+
+# await_build BUILD: has its status, and prints what it said if it failed: once, however many phases need it.
+await_build() {
+    [[ $1 != - ]] || return 0
+    while [[ ! -e $logs/$1.status ]] && kill -0 "$builder" 2>/dev/null; do sleep 0.2; done
+    [[ -e $logs/$1.status ]] || die "The job that builds has ended before '$1'."
+    local status
+    status=$(<"$logs/$1.status")
+    if [[ $status -ne 0 ]]; then
+        cat "$logs/$1.log"
+        echo "The build '$1' has failed: see above." >"$logs/$1.log"
+    fi
+    return "$status"
+}

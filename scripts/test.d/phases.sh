@@ -1,0 +1,120 @@
+# shellcheck shell=bash
+# For scripts/test: runs phases, counts their results, and leaves no process and no file of theirs behind.
+
+logs=$(mktemp -d "${TMPDIR:-/tmp}/redis-locks-test.XXXXXX")
+memory=
+job=
+builder=
+passed=0
+failed=0
+failed_phases=''
+
+stop() {
+    [[ -z $job ]] || end_group "$job"
+    [[ -z $builder ]] || end_group "$builder"
+    rm -rf "$logs" ${memory:+"$memory"}
+}
+trap 'uninterrupted stop' EXIT
+trap 'exit 130' INT
+trap 'exit 143' TERM
+trap 'exit 129' HUP
+
+# Asks before it kills: the build tool's compilers are in groups of their own, and a SIGINT makes it take them along.
+end_group() {
+    local signal looks
+    for signal in INT TERM KILL; do
+        kill -s "$signal" -- "-$1" 2>/dev/null || return 0
+        for ((looks = 0; looks < 100; looks++)); do
+            kill -0 -- "-$1" 2>/dev/null || return 0
+            sleep 0.05
+        done
+    done
+}
+
+# What tests write goes into memory where there is room, for a slow disk would hold up their servers. They run programs from there,
+# too, which some containers forbid. Servers may belong to another user. Builds stay where they are: their locks are there, too.
+for_tests=${TMPDIR:-/tmp}
+if [[ -w /dev/shm && $(df -Pk /dev/shm | awk 'NR == 2 { print $4 }') -ge 4000000 ]]; then
+    memory=$(mktemp -d /dev/shm/redis-locks-test.XXXXXX)
+    chmod 1777 "$memory"
+    printf '#!/bin/sh\n' >"$memory/program"
+    chmod +x "$memory/program"
+    # shellcheck disable=SC2034 # used by what runs tests
+    if "$memory/program" 2>/dev/null; then for_tests=$memory; fi
+    rm "$memory/program"
+fi
+
+# limited [--signal=INT] SECONDS COMMAND...: a hang is a failure, not a wait for ever. (macOS has no timeout(1).)
+# `swift test` wants a SIGINT: it then ends the process that runs the tests, for which it takes up to 30 s. A SIGTERM ends it alone, and
+# that process, in a group of its own, stays with its servers.
+limited() {
+    local how=(--foreground --kill-after=40) seconds
+    if [[ $1 == --signal=* ]]; then
+        how+=("$1")
+        shift
+    fi
+    seconds=$1
+    shift
+    if command -v timeout >/dev/null; then timeout "${how[@]}" "$seconds" "$@"; else "$@"; fi
+}
+
+# How many of what a log tells have passed and failed, as "PASSED FAILED". Swift Testing's summary counts tests, of which
+# the failed ones are named one by one; our own scripts end with "N passed, N failed".
+count_results() {
+    awk '
+        /Test run with [0-9]+ tests?/ { match($0, /with [0-9]+/); total += substr($0, RSTART + 5, RLENGTH - 5) }
+        /^[^ ]+ Test .* failed after / && !/^[^ ]+ Test (run with|case) / { failed += 1 }
+        /^[0-9]+ passed, [0-9]+ failed$/ { total += $1 + $3; failed += $3 }
+        END { print total - failed, failed + 0 }' "$1"
+}
+
+# run_phase AREAS BUILD NAME COMMAND...: a command that fails without a failed test counts as one failure, one that succeeds and has no
+# tests as one success. Status 77 means that it cannot run in this copy of the project, and counts as neither.
+# The command runs where `set -e` has no effect: each of its steps must check the one before.
+run_phase() {
+    is_chosen "$1" || return 0
+    local build=$2 name=$3 log=$logs/log start=$SECONDS waited status=0 good bad
+    shift 3
+    printf '== %s\n' "$name"
+    await_build "$build" >"$log" || status=$?
+    waited=$((SECONDS - start))
+    if [[ $status -eq 0 ]]; then
+        # A process group of its own, so that a Ctrl-C or a hang leaves nothing of it behind.
+        set -m
+        (
+            set +e
+            "$@"
+        ) >"$log" 2>&1 </dev/null &
+        job=$!
+        set +m
+        wait "$job" || status=$?
+        end_group "$job"
+        job=
+    fi
+    if [[ $status -eq 77 ]]; then
+        printf '   %s\n' "$(tail -n 1 "$log")"
+        return
+    fi
+    read -r good bad < <(count_results "$log")
+    # Swift Testing is content when a filter matches nothing.
+    if [[ $status -eq 0 && $((good + bad)) -eq 0 ]] && grep -qE 'Test run with 0 tests|No matching test cases' "$log"; then
+        status=1
+        echo 'No test has run.' >>"$log"
+    fi
+    if [[ $status -ne 0 && $bad -eq 0 ]]; then bad=1; fi
+    if [[ $((good + bad)) -eq 0 ]]; then good=1; fi
+    if [[ $bad -ne 0 ]]; then
+        # The tests that passed are no news.
+        sed -E '/^(✔|◇|\[[0-9]+\/[0-9]+\]) /d' "$log" | tail -n 400
+        failed_phases+=", $name"
+    fi
+    passed=$((passed + good))
+    failed=$((failed + bad))
+    printf '   %s passed, %s failed, %s s (%s s waiting for the build)\n' "$good" "$bad" $((SECONDS - start)) "$waited"
+}
+
+summarize() {
+    [[ -z $failed_phases ]] || echo "Failed: ${failed_phases#, }"
+    printf '%s passed, %s failed\n' "$passed" "$failed"
+    [[ $failed -eq 0 ]]
+}

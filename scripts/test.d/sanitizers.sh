@@ -1,0 +1,75 @@
+# shellcheck shell=bash disable=SC2154 # the variables are those of phases.sh
+# For scripts/test: the root package's tests under sanitizers. Each has a build folder of its own, the same for every area.
+
+# Against the newer hiredis, so that this needs no build of its own; without a sanitizer all tests run with the older.
+build_thread_sanitizer() {
+    local target flag threaded='' flags=()
+    # One task has no races to show: the other targets test state machines, checkers and stored rows.
+    for target in Tests/*/*Tests; do
+        case ${target##*/} in
+            RedisLocksTests | HistoryTests | SimulationTests | StoredDataTests) ;;
+            *) threaded+=,${target##*/} ;;
+        esac
+    done
+    scripts/hiredis-1 >"$logs/hiredis-1" || return
+    while IFS= read -r flag; do flags+=("$flag"); done <"$logs/hiredis-1"
+    REDIS_LOCKS_ONLY_TESTS=$threaded build .build-tsan --build-tests --sanitize=thread ${flags[@]+"${flags[@]}"} || return
+    [[ $(uname) == Linux ]] || return 0
+    scripts/hiredis-1 .build-tsan/debug/swift-redis-locksPackageTests.xctest
+}
+
+thread_sanitizer() {
+    # Nor have databases' plans for 100,000 reservations, or 27,000 round trips (which so are made with the older hiredis only).
+    local alone='\.PlanTests/|^IntegrationTests\.ConformanceTests/'
+    # One test after the other: under the sanitizer, many at once queue for a lock inside the Swift runtime, each for
+    # minutes. What a test itself does at once is what is looked at.
+    local how=(--no-parallel --skip "$alone") options="suppressions='$ROOT/scripts/tsan/suppressions'"
+    is_chosen locks || how+=(--skip "$(tests_in Locks Support)")
+    is_chosen reservations || how+=(--skip "$(tests_in Reservations)")
+    if [[ $(uname) != Linux ]]; then
+        TSAN_OPTIONS=$options limited --signal=INT 7200 \
+            swift test --skip-build --disable-xctest --sanitize=thread --scratch-path .build-tsan "${how[@]}"
+        return
+    fi
+    # The path of what is preloaded can have no space; the project's and TMPDIR may. Servers of another user read it, too.
+    preloaded=$(mktemp -d /tmp/redis-locks-tsan.XXXXXX) || return
+    trap 'rm -rf "$preloaded"' EXIT
+    chmod 755 "$preloaded"
+    clang -O1 -Wall -Wextra -Werror -shared -fPIC -o "$preloaded/mutex.so" scripts/tsan/mutex.c -ldl || return
+    # Several processes, for most of the time is spent waiting. Without the build tool, of which only one may run in a folder.
+    local run=(limited 2400 env "TMPDIR=$for_tests" "LD_PRELOAD=$preloaded/mutex.so" "TSAN_OPTIONS=$options")
+    run+=("$ROOT/.build-tsan/debug/swift-redis-locksPackageTests.xctest" --testing-library swift-testing "${how[@]}")
+    # Of about the same length: the longest decides. The last process has what none of these has.
+    local shard shards=() jobs=() others=() status=0
+    if is_chosen locks; then shards+=('^IntegrationTests\.(Quorum|Waiting)' '^IntegrationTests\.(?!Quorum|Waiting)'); fi
+    if is_chosen reservations; then shards+=('^Reservations(SQLite|PostgreSQL)Tests\.'); fi
+    settle_disk
+    for shard in "${shards[@]}"; do
+        "${run[@]}" --filter "$shard" >"$logs/tsan-${#jobs[@]}" 2>&1 &
+        jobs+=($!)
+        others+=(--skip "$shard")
+    done
+    "${run[@]}" "${others[@]}" || status=$?
+    for shard in "${!jobs[@]}"; do
+        wait "${jobs[$shard]}" || status=$?
+        cat "$logs/tsan-$shard"
+    done
+    return "$status"
+}
+
+# The tests of what holds memory of C, and nothing else is built. With TLS, which the root package's other builds are without.
+address_sanitizer_tests=HiredisTests,ReactorTests,ReservationsPostgreSQLTests
+
+build_address_sanitizer() {
+    REDIS_LOCKS_ONLY_TESTS=$address_sanitizer_tests \
+        build .build-asan --product swift-redis-locksPackageTests --traits TLS --sanitize=address
+}
+
+address_sanitizer() {
+    # This one starts reservation-worker, for which SQLite's store would have to be built.
+    local how=(--skip '\.ConnectionOptionsTests/environment\(')
+    is_chosen locks || how+=(--skip "$(tests_in Locks)")
+    is_chosen reservations || how+=(--skip "$(tests_in Reservations)")
+    REDIS_LOCKS_ONLY_TESTS=$address_sanitizer_tests \
+        run_tests --scratch-path .build-asan --traits TLS --sanitize=address "${how[@]}"
+}

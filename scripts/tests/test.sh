@@ -1,0 +1,71 @@
+#!/usr/bin/env bash
+# Tests of scripts/test, in a project of nothing but that script, with a swift and other scripts that only say how they were called.
+# Ends with "N passed, N failed".
+# shellcheck source=../lib.sh
+source "$(dirname -- "${BASH_SOURCE[0]}")/../lib.sh"
+
+work=$(mktemp -d "${TMPDIR:-/tmp}/redis-locks-runner.XXXXXX")
+trap 'uninterrupted rm -rf "$work"' EXIT
+# shellcheck source=tally
+source "$(dirname -- "${BASH_SOURCE[0]}")/tally"
+explain() { cat "$work/out" >&2; }
+
+mkdir -p "$work"/{bin,scripts/{tests,test.d},Tests/{Compatibility,{Locks/A,Support/B,Reservations/C}Tests},Examples,Benchmarks}
+cp "$ROOT"/scripts/{test,lib.sh} "$work/scripts"
+cp "$ROOT"/scripts/test.d/{phases,builds,sanitizers}.sh "$work/scripts/test.d"
+printf '%s\n' 'require_packages() { :; }' 'settle_disk() { :; }' >>"$work/scripts/lib.sh"
+cat >"$work/bin/swift" <<'FAKE'
+#!/bin/sh
+[ "$1" = --version ] && echo 'Swift version 6.3.1' && exit
+call="${0##*/} $*"
+echo "$call [$REDISLOCK_NODES ${PGSSLMODE-}]" >>"$ROOT/calls"
+case $call in *"${CALL:-none}"*) echo "$SAYS" && exit "$ENDS" ;; esac
+FAKE
+chmod +x "$work/bin/swift"
+for script in scripts/{check,lint,check-readme,check-docs,simulate,tests/some.sh} Tests/Compatibility/api; do
+    cp "$work/bin/swift" "$work/$script"
+done
+
+# answers STATUS ARGUMENT...: the call that has $CALL in it says $SAYS and ends with $ENDS.
+answers() {
+    local status=0
+    : >"$work/calls"
+    PATH=$work/bin:$PATH "$work/scripts/test" "${@:2}" >"$work/out" 2>&1 || status=$?
+    [[ $status -eq $1 ]]
+}
+said() { grep -qF -- "$1" "$work/out"; }
+called() { grep -qF -- "$1" "$work/calls"; }
+spared() { ! called "$1"; }
+
+REDISLOCK_NODES=exported PGSSLMODE=require check 'without an area it runs' answers 0
+for call in '^(ATests|BTests)' '^(CTests)' RedislockTests 'package-path Benchmarks' check-docs some.sh; do
+    check "with $call" called "$call"
+done
+check 'and no optimized harness' spared 'release --package-path Benchmarks'
+check 'tests get a closed port for an exported server' called 'IntegrationTests\. [redis://127.0.0.1:1 ]'
+
+check 'two areas run' answers 0 reservations docs
+check 'with their tests' called '^(CTests)'
+for call in ATests Examples Benchmarks simulate some.sh; do check "and without $call" spared "$call"; done
+check 'and what both need is built once' test "$(grep -c '^swift build' "$work/calls")" -eq 1
+
+CALL=ATests SAYS='✘ Test one failed after 1 s' ENDS=1 check 'a failed test fails it' answers 1 locks
+check 'its phase is named' said 'Failed: locks'
+check 'and later phases run' called 'simulate --check'
+CALL='build --scratch-path .build ' SAYS='a.swift:1:1: error: wrong' ENDS=1 check 'a failed build fails it' answers 1 docs bench
+check 'with its errors' said 'error: wrong'
+check 'and other packages are tested' called 'disable-xctest --package-path Benchmarks'
+CALL=ATests SAYS='✔ Test run with 0 tests passed' ENDS=0 check 'a filter that finds no test fails it' answers 1 locks
+CALL=check-docs SAYS='It needs the history.' ENDS=77 check 'what cannot run in this copy does not' answers 0 docs
+check 'but says so' said 'It needs the history.'
+check 'and does not count as passed' said '3 passed, 0 failed'
+
+CALL=build SAYS="$work/a.swift:1:1: warning: unused" ENDS=0 check 'a warning fails it' answers 1 docs
+mkdir "$work/.build"
+touch -t 200001010000 "$work/a.swift"
+printf 'DIAG\0%s\0' "$(cd "$work" && pwd -P)/a.swift" >"$work/.build/a.dia"
+check 'after a build that has warned' answers 0 docs
+check 'that file is compiled again' test "$work/a.swift" -nt "$work/bin/swift"
+
+echo "$passed passed, $failed failed"
+[[ $failed -eq 0 ]]

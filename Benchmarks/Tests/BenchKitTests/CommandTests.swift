@@ -21,14 +21,29 @@ import Testing
 
     @Test(
         arguments: [
-            ["--only", "nonsense"], ["--rounds", "0"], ["--seconds", "0"], ["--seconds", "1000"],
-            ["--seconds", "nan"], ["--node", "http://a"], ["--node", "redis://"], ["--node", "rediss://a"],
-            ["--only", "f", "--node", "redis://a"], ["--only", "a'", "--node", "redis://a"],
-            ["--json", "/"], ["--html", "/nowhere/run.html"],
-            ["--node", "redis://:p@example"], ["--node", "redis://127.0.0.1", "--node", "redis://:p@192.0.2.1"],
+            (["--only", "nonsense"], "There is no workload nonsense"),
+            (["--rounds", "0"], "--rounds: 1 to 1000"),
+            (["--seconds", "0"], "--seconds: more than 0"),
+            (["--seconds", "1000"], "at most 600"),
+            (["--seconds", "nan"], "--seconds: more than 0"),
+            (["--node", "http://a"], "http://a: expected redis:// or unix://"),
+            (["--node", "redis://"], "names no host"),
+            (["--node", "rediss://a"], "speak no TLS"),
+            (["--only", "f", "--node", "redis://a"], "f stops or pins its servers"),
+            (["--only", "a'", "--node", "redis://a"], "a' stops or pins its servers"),
+            (["--json", "/"], "/ is a folder"),
+            (["--html", "/nowhere/run.html"], "there is no folder /nowhere"),
+            (
+                ["--node", "redis://:p@example"],
+                "example would cross the network unencrypted; --unsafe-plaintext-password"
+            ),
+            (["--node", "redis://127.0.0.1", "--node", "redis://:p@192.0.2.1"], "The password for 192.0.2.1"),
         ])
-    func `what cannot work is refused before anything is measured`(arguments: [String]) {
-        #expect(throws: (any Error).self) { try BenchCommand.parse(arguments) }
+    func `what cannot work is refused before anything is measured`(arguments: [String], hint: String) throws {
+        // The parser's type of error is not public.
+        let error = try #require(throws: (any Error).self) { try BenchCommand.parse(arguments) }
+        #expect(BenchCommand.exitCode(for: error) == .validationFailure)
+        #expect(BenchCommand.message(for: error).contains(hint), "\(BenchCommand.message(for: error))")
     }
 
     @Test func `a file that was written before is still there when the arguments have been checked`() async throws {

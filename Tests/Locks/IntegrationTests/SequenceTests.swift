@@ -141,7 +141,8 @@ struct SequenceTests {
             let task = Task { try await locks.acquire("x") }
             try await proxy.waitForHeld(.replies, count: 1)
             task.cancel()
-            await #expect(throws: (any Error).self) { try await task.value }
+            let error = await #expect(throws: LockError.self) { try await task.value }
+            #expect(error?.code == .cancelled)
             try server.command("DEL", "x")
             proxy.heal()
             await locks.shutdown()

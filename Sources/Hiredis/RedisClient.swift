@@ -24,7 +24,7 @@ package actor RedisClient {
         reactor: Reactor? = nil
     ) throws(RedisError) {
         try self.init(
-            url: url, configuration: configuration, preamble: preamble, reactor: reactor, lookup: Resolver.systemLookup)
+            url: url, configuration: configuration, preamble: preamble, reactor: reactor, lookup: configuration.lookup)
     }
 
     init(

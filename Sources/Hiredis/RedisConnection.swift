@@ -43,7 +43,7 @@ package final class RedisConnection {
     ) throws(RedisError) {
         try self.init(
             url: url, configuration: configuration, reactor: reactor, preamble: preamble,
-            resolver: Resolver(reactor: reactor))
+            resolver: Resolver(reactor: reactor, lookup: configuration.lookup))
     }
 
     init(

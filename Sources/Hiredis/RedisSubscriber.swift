@@ -87,7 +87,7 @@ package final class RedisSubscriber {
         self.probeInterval = probeInterval
         connector = Connector(
             url: url, configuration: configuration, preamble: preamble, reactor: reactor,
-            resolver: Resolver(reactor: reactor))
+            resolver: Resolver(reactor: reactor, lookup: configuration.lookup))
     }
 
     package var health: RedisHealth { connector.health }

@@ -104,8 +104,12 @@ package final class Resolver {
         return true
     }
 
-    package static let systemLookup: Lookup = { host in
+    package static let systemLookup: Lookup = { lookUp($0, asksNameService: true) }
+
+    /// - Parameter asksNameService: `false` for tests, whose names must not leave the process: then no name is known.
+    package static func lookUp(_ host: String, asksNameService: Bool) -> Result<[String], LookupFailure> {
         var hints = addrinfo()
+        if !asksNameService { hints.ai_flags = AI_NUMERICHOST }
         #if canImport(Glibc)
             hints.ai_socktype = CInt(SOCK_STREAM.rawValue)
         #else

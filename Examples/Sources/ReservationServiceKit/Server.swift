@@ -182,7 +182,7 @@ package struct Server: Sendable {
             logger: logger)
     }
 
-    private static func explained(_ error: any Error, _ settings: ServiceSettings) -> any Error {
+    package static func explained(_ error: any Error, _ settings: ServiceSettings) -> any Error {
         if let error = error as? IOError, error.errnoCode == EADDRINUSE {
             return Failure(.unreachable, "somebody else listens on port \(settings.port): choose another with --port")
         }

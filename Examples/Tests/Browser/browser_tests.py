@@ -199,10 +199,16 @@ class Buying(BrowserCase):
         page.get_by_role("button", name="Confirm: Seat C6").click()
         expect(page.locator(".hold.booked")).to_have_count(1)
         mail = page.context.new_page()
-        mail.route("http://mail.example/", lambda route: route.fulfill(
+        # To the browser, localhost is another site than 127.0.0.1.
+        elsewhere = f"http://localhost:{self.service.port}/mail"
+        mail.route(elsewhere, lambda route: route.fulfill(
             content_type="text/html", body=f'<a href="{self.service.url}">Your booking</a>'))
-        mail.goto("http://mail.example/")
-        mail.get_by_role("link").click()
+        mail.goto(elsewhere)
+        # While it intercepts requests, Playwright does not show the fields that the browser adds.
+        mail.unroute(elsewhere)
+        with mail.expect_response(f"{self.service.url}/") as arrival:
+            mail.get_by_role("link").click()
+        self.assertEqual(arrival.value.request.header_value("sec-fetch-site"), "cross-site")
         self.expect_live(mail)
         expect(mail.locator(".hold.booked")).to_contain_text("Seat C6")
         self.expect_seat(mail, "C6", "yours")

@@ -1,4 +1,5 @@
 import Foundation
+import NIOCore
 import RedislockKit
 import ReservationServiceKit
 import Subprocess
@@ -71,25 +72,42 @@ struct CommandTests {
     }
 
     @Test(
-        "serve says that it cannot listen at an address that is not this machine's, or that nobody knows",
-        // The first is from a network for documentation alone (RFC 5737). No resolver looks for the second one.
-        arguments: ["203.0.113.5", "two..dots"])
-    func badAddress(host: String) async throws {
-        let folder = try makeTemporaryDirectory("service")
-        defer { removeRecursively(folder) }
-        let result = try await run([
-            "serve", "--host", host, "--port", "0", "--store", "sqlite:\(folder)/r.sqlite",
-        ])
-        #expect(result.status == .exited(64))
-        #expect(result.errors.contains("cannot listen at \(host)"), "\(result.errors)")
+        "An address that is not this machine's, or that is forbidden, is a bad argument",
+        arguments: [EADDRNOTAVAIL, EACCES, EPERM])
+    func foreignAddress(code: Int32) {
+        var settings = ServiceSettings(store: "sqlite:unused", nodes: NodeSet([]))
+        settings.host = "203.0.113.5"
+        let failure = Server.explained(IOError(errnoCode: code, reason: "bind"), settings) as? Failure
+        #expect(failure?.status == .usage)
+        #expect(failure?.sentence.contains("cannot listen at 203.0.113.5") == true)
     }
+
+    #if os(Linux)
+        @Test("serve says that it cannot listen at an address that nobody knows")
+        func badAddress() async throws {
+            let folder = try makeTemporaryDirectory("service")
+            defer { removeRecursively(folder) }
+            // Loopback on an interface that does not exist: the C library refuses it without asking a name service.
+            let host = "::1%nowhere"
+            let result = try await run([
+                "serve", "--host", host, "--port", "0", "--store", "sqlite:\(folder)/r.sqlite",
+            ])
+            #expect(result.status == .exited(64))
+            #expect(result.errors.contains("cannot listen at \(host)"), "\(result.errors)")
+        }
+
+        /// Not the default, so that the demonstration must follow `--host`, and go past the proxy there too.
+        private static let otherHost = "127.0.0.2"
+    #else
+        private static let otherHost = "localhost"
+    #endif
 
     @Test(
         "The demonstration sells everything once, has a late write refused, and leaves nothing behind",
         arguments: ["locked", "atomic"])
     func demonstration(strategy: String) async throws {
         let result = try await run([
-            "demo", "--once", "--host", "0.0.0.0", "--port", "0", "--buyers", "80", "--units", "10", "--log-level",
+            "demo", "--once", "--host", Self.otherHost, "--port", "0", "--buyers", "80", "--units", "10", "--log-level",
             "critical", "--strategy", strategy,
         ])
         #expect(result.status == .exited(0), "\(result.errors)")
@@ -170,9 +188,9 @@ struct CommandTests {
 
     @Test("The password of a URL that is where none belongs is not repeated")
     func strayPassword() async throws {
-        let result = try await run(["serve", "postgresql://me:s3/cr@et@db/shop"])
+        let result = try await run(["serve", "--port", "0", "postgresql://me:s3/cr@et@127.0.0.1:1/shop"])
         #expect(result.status == .exited(64))
-        #expect(result.errors.contains("'postgresql://***@db/shop'"), "\(result.errors)")
+        #expect(result.errors.contains("'postgresql://***@127.0.0.1:1/shop'"), "\(result.errors)")
         #expect(result.errors.contains("Usage:"))
     }
 
@@ -194,14 +212,16 @@ struct CommandTests {
     @Test(
         "Mistakes are named and have a status",
         arguments: [
-            (["serve", "--store", "mysql://x"], Int32(64), "--store"), (["serve", "--port", "70000"], 64, "--port"),
-            (["serve", "--hold", "0s"], 64, "--hold is from 1 s to 60 min"),
-            (["serve", "--hold", "400h"], 64, "--hold is from 1 s to 60 min"),
+            (["serve", "--port", "0", "--store", "mysql://127.0.0.1:1"], Int32(64), "--store"),
+            (["serve", "--port", "70000"], 64, "--port"),
+            (["serve", "--port", "0", "--hold", "0s"], 64, "--hold is from 1 s to 60 min"),
+            (["serve", "--port", "0", "--hold", "400h"], 64, "--hold is from 1 s to 60 min"),
             (["audit", "--store", "sqlite:/nowhere/at/all.sqlite"], 78, "reservation-service:"),
             (["rush", "--url", "http://127.0.0.1:1", "--units", "0"], 69, "cannot be reached"),
-            (["serve", "--store", "postgres://u@127.0.0.1:1/x"], 69, "connect"),
-            (["audit", "--store", "postgres://u:p@ss@127.0.0.1:1/x"], 78, "write it as %40"),
-            (["serve", "--rate", "1e-300"], 64, "--rate"),
+            (["serve", "--port", "0", "--store", "postgres://u@127.0.0.1:1/x"], 69, "connect"),
+            // With the address given, what libpq takes for the host is never looked up.
+            (["audit", "--store", "postgres://u:p@ss@127.0.0.1:1/x?hostaddr=127.0.0.1"], 78, "write it as %40"),
+            (["serve", "--port", "0", "--rate", "1e-300"], 64, "--rate"),
         ])
     func mistakes(arguments: [String], status: Int32, word: String) async throws {
         let result = try await run(arguments)
@@ -212,9 +232,11 @@ struct CommandTests {
     @Test(
         "serve refuses servers that make no sense as bad arguments, and names the option that helps",
         arguments: [
-            (["--node", "bogus"], "scheme"), (["--node", "redis://:pw@192.0.2.1"], "--unsafe-plaintext-password"),
-            (["--node", "redis://127.0.0.1:1", "--queue-node", "bogus"], "scheme"),
-            (["--node", "redis://127.0.0.1:1", "--queue-node", "redis://:pw@192.0.2.1"], "--unsafe-plaintext"),
+            (["--node", "127.0.0.1:1"], "scheme"),
+            // The guard takes this spelling of ::1 for another machine.
+            (["--node", "redis://:pw@[0::1]:1"], "--unsafe-plaintext-password"),
+            (["--node", "redis://127.0.0.1:1", "--queue-node", "127.0.0.1:1"], "scheme"),
+            (["--node", "redis://127.0.0.1:1", "--queue-node", "redis://:pw@[0::1]:1"], "--unsafe-plaintext"),
         ])
     func badServers(options: [String], word: String) async throws {
         let folder = try makeTemporaryDirectory("service")

@@ -46,7 +46,8 @@ final class RedisLockNode: LockNode {
 
     /// - Throws: what ``check(_:configuration:)`` would have refused.
     init(
-        _ identity: NodeIdentity, configuration: RedisLocks.Configuration, reactor: Reactor, proposal: PlainProposal
+        _ identity: NodeIdentity, configuration: RedisLocks.Configuration, reactor: Reactor, proposal: PlainProposal,
+        lookup: @escaping Resolver.Lookup
     ) throws(RedisError) {
         self.reactor = reactor
         self.proposal = proposal
@@ -79,6 +80,7 @@ final class RedisLockNode: LockNode {
         }
         url = identity.url
         var connectionConfiguration = Self.connectionConfiguration(configuration)
+        connectionConfiguration.lookup = lookup
         // While one of several servers gets its part, the others work.
         if !identity.isAlone { connectionConfiguration.earlyWriteSize = 1 << 16 }
         self.connectionConfiguration = connectionConfiguration
@@ -132,10 +134,12 @@ final class RedisLockNode: LockNode {
     ///
     /// - Parameter proposal: shared by the client's nodes.
     static func checked(
-        _ identity: NodeIdentity, configuration: RedisLocks.Configuration, reactor: Reactor, proposal: PlainProposal
+        _ identity: NodeIdentity, configuration: RedisLocks.Configuration, reactor: Reactor, proposal: PlainProposal,
+        lookup: @escaping Resolver.Lookup = Resolver.systemLookup
     ) -> RedisLockNode {
         do {
-            return try RedisLockNode(identity, configuration: configuration, reactor: reactor, proposal: proposal)
+            return try RedisLockNode(
+                identity, configuration: configuration, reactor: reactor, proposal: proposal, lookup: lookup)
         } catch {
             preconditionFailure("Settings that were checked are refused: \(error)")
         }

@@ -86,7 +86,7 @@ struct ResolverTests {
             release.waitBlocking()
             return .success(["127.0.0.1"])
         }
-        try await withClient("redis://slow.test", lookup: lookup) { client in
+        try await withClient("redis://slow.test:1", lookup: lookup) { client in
             let error = await client.failure(of: "GET", "x", timeout: .milliseconds(50))
             #expect(error?.code == .resolutionFailed)
             #expect(error?.outcome == .notApplied)
@@ -115,7 +115,7 @@ struct ResolverTests {
         let release = Gate()
         let started = Gate()
         let client = try RedisClient(
-            url: RedisURL("redis://slow.test"), configuration: testConfiguration(), preamble: .none, reactor: nil,
+            url: RedisURL("redis://slow.test:1"), configuration: testConfiguration(), preamble: .none, reactor: nil,
             lookup: { _ in
                 started.open()
                 release.waitBlocking()
@@ -160,6 +160,9 @@ struct ResolverTests {
     func systemLookup() throws {
         let found = try Resolver.systemLookup("localhost").get()
         #expect(found.contains("127.0.0.1") || found.contains("::1"))
-        #expect(throws: Resolver.LookupFailure.self) { try Resolver.systemLookup("no such name").get() }
+        let failure = #expect(throws: Resolver.LookupFailure.self) {
+            try Resolver.lookUp("localhost", asksNameService: false).get()
+        }
+        #expect(failure?.text.isEmpty == false)
     }
 }

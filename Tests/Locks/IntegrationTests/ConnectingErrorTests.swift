@@ -1,3 +1,5 @@
+import Logging
+import Reactor
 import TestSupport
 import Testing
 
@@ -83,16 +85,36 @@ struct ConnectingErrorTests {
         var configuration = RedisLocks.Configuration()
         configuration.connectTimeout = .milliseconds(300)
         let peer = try FakePeer { try $0.hang() }
-        for url in ["redis://nobody.invalid:6379", peer.url] {
-            try await RedisLocks.with(.node(url), configuration: configuration) { locks in
-                let error = try await #require(throws: LockError.self) {
-                    _ = try await locks.acquire("x", wait: .upTo(.milliseconds(200)))
-                }
-                #expect(error.code == .quorumUnreachable)
-                #expect("\(error)".contains(url.dropFirst("redis://".count)))
+        let clients = [
+            ("localhost:1", try withoutNameService("redis://localhost:1", configuration)),
+            ("127.0.0.1:\(peer.port)", try RedisLocks(.node(peer.url), configuration: configuration)),
+        ]
+        for (location, locks) in clients {
+            let error = await #expect(throws: LockError.self) {
+                _ = try await locks.acquire("x", wait: .upTo(.milliseconds(200)))
             }
+            await locks.shutdown()
+            let message = error?.description ?? "acquired"
+            #expect(error?.code == .quorumUnreachable)
+            #expect(message.contains(location), "\(message)")
+            #expect(message.contains(" find ") == location.hasPrefix("localhost"), "\(message)")
         }
         await peer.stop()
+    }
+
+    /// A client to which every host name is unknown.
+    private func withoutNameService(_ url: String, _ configuration: RedisLocks.Configuration) throws -> RedisLocks {
+        let identities = try RedisLockNode.check(.node(url), configuration: configuration)
+        let reactor = try Reactor()
+        let runtime = LockRuntime(reactor: reactor, timers: reactor) {
+            identities.map {
+                RedisLockNode.checked(
+                    $0, configuration: configuration, reactor: reactor, proposal: PlainProposal(),
+                    lookup: { Resolver.lookUp($0, asksNameService: false) })
+            }
+        }
+        let logger = Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() })
+        return try RedisLocks(nodes: 1, configuration: configuration, logger: logger, runtime: runtime)
     }
 
     @Test("A child of a task group inside the body asks for the name in vain, and at once")

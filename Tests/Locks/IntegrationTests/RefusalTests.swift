@@ -268,8 +268,8 @@ struct RefusalTests {
     @Test(
         "Bad URLs are refused when the client is made, naming the part",
         arguments: [
-            ("http://localhost", "redis://"), ("redis://localhost:99999", "port"),
-            ("redis://localhost/abc", "database"), ("", "redis://"),
+            ("http://127.0.0.1:1", "redis://"), ("redis://127.0.0.1:65537", "port"),
+            ("redis://127.0.0.1:1/abc", "database"), ("", "redis://"),
         ])
     func badURLs(url: String, part: String) throws {
         let error = #expect(throws: LockError.self) { try RedisLocks(.node(url)) }
@@ -279,12 +279,13 @@ struct RefusalTests {
 
     @Test("A password for another machine is not sent in the clear unless that is overridden")
     func plaintextPassword() throws {
-        let error = #expect(throws: LockError.self) { try RedisLocks(.node("redis://:hush@redis.example:6379")) }
+        // The guard takes this spelling of ::1 for another machine.
+        let error = #expect(throws: LockError.self) { try RedisLocks(.node("redis://:hush@[0::1]:1")) }
         #expect(error?.code == .misconfigured)
         #expect(error?.message.contains("hush") == false)
         var configuration = RedisLocks.Configuration()
         configuration.unsafeAllowPlaintextPasswords = true
-        _ = try RedisLocks(.node("redis://:hush@redis.example:6379"), configuration: configuration)
+        _ = try RedisLocks(.node("redis://:hush@[0::1]:1"), configuration: configuration)
     }
 }
 

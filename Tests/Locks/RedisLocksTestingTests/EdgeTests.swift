@@ -214,7 +214,7 @@ struct EdgeTests {
         weak var context: Context?
         let locks = try Context.$current.withValue(Context()) {
             context = Context.current
-            return try RedisLocks(.node("redis://localhost"))
+            return try RedisLocks(.node("redis://127.0.0.1:1"))
         }
         #expect(context == nil)
         await locks.shutdown()
@@ -243,7 +243,7 @@ struct EdgeTests {
             var configuration = RedisLocks.Configuration()
             change(&configuration)
             let error = #expect(throws: LockError.self, "\(index)") {
-                try RedisLocks(.node("redis://localhost"), configuration: configuration)
+                try RedisLocks(.node("redis://127.0.0.1:1"), configuration: configuration)
             }
             #expect(error?.code == .misconfigured)
         }

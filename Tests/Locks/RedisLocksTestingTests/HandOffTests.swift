@@ -68,7 +68,7 @@ struct HandOffTests {
         #expect(throws: LockError.self) {
             var wrong = RedisLocks.Configuration()
             wrong.handOff.maximumCount = 32
-            _ = try RedisLocks(.node("redis://localhost"), configuration: wrong)
+            _ = try RedisLocks(.node("redis://127.0.0.1:1"), configuration: wrong)
         }
     }
 

@@ -4,6 +4,9 @@ import Testing
 
 @Suite("Which sets of nodes are accepted")
 struct LockNodesTests {
+    /// Different servers, all at a closed port on loopback.
+    static func closed(_ count: Int) -> [String] { (1...count).map { "redis://127.0.0.\($0):1" } }
+
     func refusal(_ nodes: LockNodes, _ change: (inout RedisLocks.Configuration) -> Void = { _ in }) -> LockError? {
         var configuration = RedisLocks.Configuration()
         change(&configuration)
@@ -17,17 +20,17 @@ struct LockNodesTests {
 
     @Test("From two to nine different servers, odd or even", arguments: 2...9)
     func accepted(count: Int) {
-        #expect(refusal(.redlock((0..<count).map { "redis://host\($0)" })) == nil)
+        #expect(refusal(.redlock(Self.closed(count))) == nil)
     }
 
     @Test("None, one and ten are refused as a quorum, and the message says what is allowed")
     func count() {
-        let one = refusal(.redlock(["redis://host"]))
+        let one = refusal(.redlock(Self.closed(1)))
         #expect(one?.code == .misconfigured)
         #expect(one?.message.contains("use `.node` for one") == true)
-        #expect(refusal(.node("redis://host")) == nil)
+        #expect(refusal(.node("redis://127.0.0.1:1")) == nil)
         #expect(refusal(.redlock([String]()))?.code == .misconfigured)
-        let ten = refusal(.redlock((0..<10).map { "redis://host\($0)" }))
+        let ten = refusal(.redlock(Self.closed(10)))
         #expect(ten?.code == .misconfigured)
         #expect(ten?.message.contains("9 are the most") == true)
     }
@@ -35,14 +38,24 @@ struct LockNodesTests {
     @Test(
         "The same server twice is refused, whatever else differs in the URL",
         arguments: [
-            ["redis://a", "redis://b", "redis://a"], ["redis://a", "redis://a:6379/3"],
-            ["redis://localhost", "redis://u:p@localhost:6379"], ["unix:///tmp/r", "unix:///tmp/r?db=1"],
+            Self.closed(2) + Self.closed(1), ["redis://127.0.0.1:1", "redis://127.0.0.1:1/3"],
+            ["redis://localhost:1", "redis://u:p@localhost:1"], ["unix:///nowhere/r", "unix:///nowhere/r?db=1"],
         ])
     func twins(urls: [String]) {
         let error = refusal(.redlock(urls))
         #expect(error?.code == .misconfigured)
         #expect(error?.message.contains("a quorum needs different servers") == true)
         #expect(error?.message.contains("u:p") == false)
+    }
+
+    @Test("A server is the same whether its default port is written or not")
+    func defaultPort() {
+        // Only the check, and no client: that port may be somebody's.
+        let error = #expect(throws: LockError.self) {
+            try RedisLockNode.check(.redlock(["redis://a", "redis://a:6379/3"]), configuration: .init())
+        }
+        #expect(error?.code == .misconfigured)
+        #expect(error?.message.contains("a quorum needs different servers") == true)
     }
 
     @Test("Nodes show their addresses and no credentials, however they are printed")
@@ -60,13 +73,13 @@ struct LockNodesTests {
 
     @Test("Durable and other nodes may be mixed")
     func durable() {
-        #expect(
-            refusal(.redlock([.init("redis://a", isDurable: true), .init("redis://b"), .init("redis://c")])) == nil)
+        let urls = Self.closed(3)
+        #expect(refusal(.redlock([.init(urls[0], isDurable: true), .init(urls[1]), .init(urls[2])])) == nil)
     }
 
     @Test("The skew that is tolerated is at most what the restart guard allows for", arguments: [5, 1_001])
     func skew(milliseconds: Int64) {
-        let error = refusal(.redlock(["redis://a", "redis://b", "redis://c"])) {
+        let error = refusal(.redlock(Self.closed(3))) {
             $0.maximumClockSkew = .milliseconds(milliseconds)
         }
         #expect(error?.code == .misconfigured)

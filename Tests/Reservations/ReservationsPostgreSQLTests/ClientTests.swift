@@ -1,7 +1,9 @@
+import Reactor
 import Reservations
-import ReservationsPostgreSQL
 import TestSupport
 import Testing
+
+@testable import ReservationsPostgreSQL
 
 @Suite("The client", .timeLimit(.minutes(5)))
 struct ClientTests {
@@ -176,10 +178,15 @@ struct ClientTests {
             let answer6 = try await client.query("SELECT inet_server_addr()")[0, 0]
             #expect(answer6 == nil)
         }
-        try await withClient(url: "host=nowhere.invalid,localhost port=1,\(cluster.port) user=postgres") { client in
+        let options = try ConnectionOptions("host=unknown.test,localhost port=1,\(cluster.port) user=postgres")
+        let client = try PostgreSQLClient(
+            ClientConfiguration(options: options, schema: "public"), reactor: nil,
+            lookup: { Resolver.lookUp($0, asksNameService: $0 == "localhost") })
+        await #expect(throws: Never.self) {
             let rows = try await client.query("SELECT host(inet_server_addr())")
             #expect(rows[0, 0] == "127.0.0.1")
         }
+        await client.close()
     }
 
     @Test("an encrypted connection: much both ways, cancellation, and a certificate that is not trusted")

@@ -178,20 +178,22 @@ struct StoreTests {
 
     @Test("a URL that makes no sense, and limits that make none")
     func misconfigured() {
-        let wrongURL = #expect(throws: StoreError.self) { try PostgreSQLReservationStore(url: "mysql://a:s3cret@b/c") }
+        let wrongURL = #expect(throws: StoreError.self) {
+            try PostgreSQLReservationStore(url: "mysql://a:s3cret@127.0.0.1:1/c")
+        }
         #expect(wrongURL?.code == .misconfigured)
         #expect(wrongURL?.message.contains("s3cret") == false)
         var configuration = PostgreSQLReservationStore.Configuration()
         configuration.lockTimeout = .seconds(20)
         let wrongLimit = #expect(throws: StoreError.self) {
-            try PostgreSQLReservationStore(url: "postgresql://h/d", configuration: configuration)
+            try PostgreSQLReservationStore(url: "postgresql://127.0.0.1:1/d", configuration: configuration)
         }
         #expect(wrongLimit?.message.contains("lockTimeout") == true)
         for schema in ["", "$user", "pg_catalog", "pg_temp", "pg_shop", "information_schema", "a\0b"] {
             var configuration = PostgreSQLReservationStore.Configuration()
             configuration.schema = schema
             let error = #expect(throws: StoreError.self) {
-                try PostgreSQLReservationStore(url: "postgresql://h/d", configuration: configuration)
+                try PostgreSQLReservationStore(url: "postgresql://127.0.0.1:1/d", configuration: configuration)
             }
             #expect(error?.code == .misconfigured)
             #expect(error?.message.contains("schema") == true)

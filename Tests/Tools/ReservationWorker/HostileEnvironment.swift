@@ -4,9 +4,9 @@ import ReservationsPostgreSQL
 /// A process whose environment says other things about PostgreSQL than its URL does.
 enum HostileEnvironment {
     static func run(_ url: String) async throws {
-        // Nobody reads the environment yet. The address is one of those that are nobody's (RFC 5737).
+        // Nobody reads the environment yet. The address is on loopback, but not the one where the cluster listens.
         for (name, value) in [
-            ("PGHOSTADDR", "192.0.2.1"), ("PGOPTIONS", "-c search_path=nowhere -c work_mem=123kB"),
+            ("PGHOSTADDR", "127.0.0.2"), ("PGOPTIONS", "-c search_path=nowhere -c work_mem=123kB"),
         ] {
             setenv(name, value, 1)
         }

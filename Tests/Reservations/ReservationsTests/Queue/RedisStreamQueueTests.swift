@@ -355,7 +355,7 @@ struct RedisStreamQueueTests {
         }
     }
 
-    @Test("What cannot work is refused at once", arguments: ["", "http://x", "redis://user:s3cret@"])
+    @Test("What cannot work is refused at once", arguments: ["", "http://127.0.0.1:1", "redis://user:s3cret@:1"])
     func badURLs(url: String) throws {
         do throws(QueueError) {
             _ = try RedisStreamQueue(url)

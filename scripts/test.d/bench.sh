@@ -6,7 +6,6 @@ source "$(dirname -- "${BASH_SOURCE[0]}")/../lib.sh"
 require_packages python
 
 bench=$ROOT/scripts/bench
-export REDIS_LOCKS_BUILD_ONCE=1
 work=$(mktemp -d "${TMPDIR:-/tmp}/redis-locks-bench.XXXXXX")
 trap 'uninterrupted rm -rf "$work"' EXIT
 passed=0
@@ -125,8 +124,8 @@ class Redis:
     def lock(self, *_, **__):
         raise ConnectionError("refused")
 PYTHON
-    PYTHONPATH=$work/stub python3 "$ROOT/Benchmarks/Peers/peer.py" --library redis-py --node redis://a --workers 2 \
-        --seconds 0 >"$work/peer.json"
+    PYTHONPATH=$work/stub python3 "$ROOT/Benchmarks/Peers/peer.py" --library redis-py --node redis://127.0.0.1:1 \
+        --workers 2 --seconds 0 >"$work/peer.json"
     python3 - "$work/peer.json" <<'PYTHON'
 import json, sys
 report = json.load(open(sys.argv[1]))
@@ -149,8 +148,8 @@ class Redis:
     def lock(self, *_, **__):
         threading.Event().wait()
 PYTHON
-    PYTHONPATH=$work/idle timeout 30 python3 "$ROOT/Benchmarks/Peers/peer.py" --library redis-py --node redis://a \
-        --watch-input </dev/null || status=$?
+    PYTHONPATH=$work/idle timeout 30 python3 "$ROOT/Benchmarks/Peers/peer.py" --library redis-py \
+        --node redis://127.0.0.1:1 --watch-input </dev/null || status=$?
     [[ $status -eq 1 ]]
 }
 

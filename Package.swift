@@ -154,7 +154,8 @@ let package = Package(
 
         tests("ReactorTests", in: "Locks", ["Reactor", "TestSupport"]),
         tests("HiredisTests", in: "Locks", ["Hiredis", "TestSupport"]),
-        tests("RedisLocksTests", in: "Locks", ["Hiredis", "Reactor", "RedisLocks", "RedisLocksTesting", "TestSupport"]),
+        tests(
+            "RedisLocksTests", in: "Locks", ["Hiredis", "Reactor", "RedisLocks", "RedisLocksTesting", "TestSupport"]),
         tests(
             "RedisLocksTestingTests", in: "Locks",
             [
@@ -199,6 +200,13 @@ let package = Package(
                 "Reactor", "RedisLocks", "RedisLocksTesting", "ReservationStoreConformance", "Reservations",
                 "ReservationsPostgreSQL", "TestSupport",
             ]),
+        tests(
+            "StoredDataTests", in: "Reservations",
+            [
+                "RedisLocks", "Reservations", "ReservationsPostgreSQL", "ReservationsSQLite", "TestSupport",
+                .product(name: "GRDB", package: "GRDB.swift"),
+            ],
+            exclude: ["Fixtures"]),
         tests("TortureTests", in: "Reservations", ["TestSupport"]),
     ],
     swiftLanguageModes: [.v6]

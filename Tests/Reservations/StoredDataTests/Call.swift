@@ -1,0 +1,96 @@
+import Foundation
+import Reservations
+
+/// A call of the public API, as a fixture keeps it. Add cases; to change one makes committed fixtures unreadable.
+enum Call: Codable {
+    case restock(bucket: Bucket, by: Int, actor: String, key: String)
+    case reserve(lines: [Line], holder: String, milliseconds: Int?, key: String)
+    case confirm(id: ReservationID, holder: String, key: String)
+    case cancel(id: ReservationID, holder: String, key: String)
+    case giveBack(id: ReservationID, holder: String, key: String)
+    case extend(id: ReservationID, holder: String, milliseconds: Int?, key: String)
+    case ticket(holder: String, key: String)
+    case status(id: ReservationID, holder: String)
+    case availability(item: String)
+    case ledger
+    case stream(partition: Int)
+
+    /// Field by field and not by `Codable` or reflection, so that types may gain fields.
+    func answer(in shop: Shop) async throws -> [String] {
+        do {
+            return try await ask(shop, shop.service)
+        } catch let error as ReservationError {
+            return [text(error)]
+        }
+    }
+
+    private func ask(_ shop: Shop, _ service: ReservationService) async throws -> [String] {
+        switch self {
+        case .restock(let bucket, let delta, let actor, let key):
+            [text(try await service.restock(bucket, by: delta, actor: actor, key: key))]
+        case .reserve(let lines, let holder, let ttl, let key):
+            switch try await service.submit(lines, for: holder, ttl: ttl.map { .milliseconds($0) }, key: key) {
+            case .reserved(let reservation): text(reservation)
+            case .queued(let ticket): [text(ticket)]
+            }
+        case .confirm(let id, let holder, let key): text(try await service.confirm(id, for: holder, key: key))
+        case .cancel(let id, let holder, let key): text(try await service.cancel(id, for: holder, key: key))
+        case .giveBack(let id, let holder, let key): text(try await service.giveBack(id, for: holder, key: key))
+        case .extend(let id, let holder, let ttl, let key):
+            text(try await service.extend(id, for: holder, ttl: ttl.map { .milliseconds($0) }, key: key))
+        case .ticket(let holder, let key):
+            switch try await service.ticket(key, for: holder) {
+            case .decided(let result): text(try result.get())
+            case .waiting(let ticket): [text(ticket)]
+            }
+        case .status(let id, let holder): text(try await service.status(id, for: holder))
+        case .availability(let item): try await service.availability(of: item).map(text)
+        case .ledger: try await service.ledger().map(text)
+        case .stream(let partition):
+            try await shop.queue.read(partition, after: .start, limit: 100, wait: .zero).map {
+                "\($0.position.major)-\($0.position.minor) \($0.request.caller) \($0.request.key) number \($0.number)"
+            }
+        }
+    }
+}
+
+private func text(_ date: Date?) -> String {
+    date.map { "\(Int64(($0.timeIntervalSince1970 * 1_000).rounded()))" } ?? "never"
+}
+
+private func text(_ bucket: Bucket) -> String {
+    "\(bucket.kind.rawValue)/\(bucket.item)/\(bucket.label)/\(bucket.night)"
+}
+
+private func text(_ ticket: Ticket) -> String { "waiting at \(ticket.standing.position)" }
+
+private func text(_ state: BucketState) -> String {
+    "\(text(state.bucket)) capacity \(state.capacity) held \(state.held) sold \(state.sold) "
+        + "version \(state.version) fence \(state.fence)"
+}
+
+private func text(_ found: Reservation) -> [String] {
+    [
+        "\(found.state.rawValue) \(found.id.uuid) of \(found.holder)",
+        "created \(text(found.createdAt)) expires \(text(found.expiresAt)) deadline \(text(found.hardDeadline)) "
+            + "resolved \(text(found.resolvedAt))",
+    ] + found.lines.map { "\($0.quantity) of \(text($0.bucket))" }
+}
+
+private func text(_ entry: LedgerEntry) -> String {
+    "\(entry.sequence) \(entry.kind.rawValue) \(text(entry.bucket)) \(entry.reservation?.uuid.uuidString ?? "-") "
+        + "\(entry.capacityDelta) \(entry.heldDelta) \(entry.soldDelta) fence \(entry.fence) "
+        + "by \(entry.actor) at \(text(entry.at))"
+}
+
+private func text(_ error: ReservationError) -> String {
+    switch error.code {
+    case .outOfStock(let shortfalls):
+        shortfalls.map {
+            "short \(text($0.bucket)) requested \($0.requested) available \($0.available) others \($0.heldByOthers) "
+                + "own \($0.heldByHolder) next \(text($0.nextReleaseAt))"
+        }.joined(separator: "; ")
+    case .holdLimit(_, let current): "too many holds: \(current)"
+    default: "refused: \(error.code.name)"
+    }
+}

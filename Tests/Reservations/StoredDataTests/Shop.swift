@@ -1,0 +1,54 @@
+import RedisLocks
+import Reservations
+import TestSupport
+
+/// One process of an application. Prefixes and the number of lines are the defaults: stored data depend on them.
+struct Shop {
+    /// The item that has a waiting line.
+    static let concert = Bucket.counted("콘서트 🎫")
+
+    let store: any QueueingReservationStore
+    let queue: RedisStreamQueue
+    let service: ReservationService
+
+    /// - Parameter serves: whether waiting requests get their turn.
+    static func with<Value>(
+        _ database: any Database, _ redis: RedisTestServer, serves: Bool = false, _ body: (Shop) async throws -> Value
+    ) async throws -> Value {
+        let store = try await database.open()
+        let (queue, locks) = (try RedisStreamQueue(redis.url), try RedisLocks(.node(redis.url)))
+        var lines = WaitingLine.Configuration()
+        lines.ownsPartitions = serves
+        // Silence is measured by the clock of Redis, which is not set.
+        lines.silence = nil
+        let line = try WaitingLine(store: store, queue: queue, locks: locks, configuration: lines)
+        var configuration = ReservationService.Configuration()
+        configuration.strategies[concert.item] = .queued(line)
+        configuration.lateConfirmation = .rehold
+        let service = try ReservationService(store: store, configuration: configuration)
+        // Fails with a sentence where the line would only not open.
+        _ = try await store.preparePartitions(lines.partitions)
+        let running = Task { try await line.run() }
+        let result: Result<Value, any Error>
+        do {
+            try await waitUntil("the line is open") { line.isRunning }
+            result = .success(try await body(Shop(store: store, queue: queue, service: service)))
+        } catch {
+            result = .failure(error)
+        }
+        running.cancel()
+        _ = await running.result
+        await locks.shutdown()
+        await queue.close()
+        await store.close()
+        return try result.get()
+    }
+
+    /// Of a request that has been in a line.
+    func request(_ key: String, of holder: String) async throws -> QueuedRequest {
+        guard case let found?? = try await store.requests([RequestName(caller: holder, key: key)]).first else {
+            throw TestSupportError("\(holder) has no request \(key).")
+        }
+        return found
+    }
+}

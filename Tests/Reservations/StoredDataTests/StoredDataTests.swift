@@ -1,0 +1,167 @@
+import Foundation
+import Reservations
+import TestSupport
+import Testing
+
+@Suite("Stored data", .serialized, .timeLimit(.minutes(5)))
+struct StoredDataTests {
+    @Test("what an earlier version stored is read whole, replayed and sold out", arguments: Fixture.committed)
+    func opens(_ fixture: Fixture) async throws {
+        try await expectWhole(fixture)
+    }
+
+    @Test("a migrated schema is the same as a new one: no landed step was edited", arguments: Fixture.committed)
+    func sameSchema(_ fixture: Fixture) async throws {
+        let new = try await fixture.kind.withDatabase { database in
+            try await database.migrate()
+            return try await database.schema()
+        }
+        try await fixture.kind.withDatabase { database in
+            try await database.restore(from: fixture.folder)
+            let version = try await database.version()
+            #expect("\(fixture)" == "\(fixture.kind)-\(version)")
+            try await database.migrate()
+            expectSame(try await database.schema(), new, "the schema; change it by a new step")
+        }
+    }
+
+    @Test("every version of a schema has a fixture, and today's can be written", arguments: StoreKind.allCases)
+    func everyVersion(_ kind: StoreKind) async throws {
+        let latest = try await kind.withDatabase { database in
+            try await database.migrate()
+            return try await database.version()
+        }
+        let files = FileManager.default
+        let folder = { (version: Int) in "\(Fixture.home)/\(kind)-\(version)" }
+        try await withTemporaryDirectory { written in
+            let fixture = Fixture(kind: kind, folder: written)
+            try await Writer.write(fixture)
+            let answers = try fixture.answers().flatMap(\.answer)
+            for word in Reservation.State.allCases.map(\.rawValue) + Bucket.Kind.allCases.map(\.rawValue) {
+                #expect(answers.contains { $0.hasPrefix(word) }, "The writer stores nothing that is \(word).")
+            }
+            try await expectWhole(fixture)
+            if ProcessInfo.processInfo.environment["WRITE_FIXTURES"] == "1", !files.fileExists(atPath: folder(latest)) {
+                try copyFolder(written, to: folder(latest))
+            }
+        }
+        let missing = (kind.firstVersion...latest).filter { !files.fileExists(atPath: folder($0)) }
+        #expect(missing.isEmpty, "Fixtures/README.md says how to write one.")
+    }
+
+    private func expectWhole(_ fixture: Fixture) async throws {
+        try await fixture.kind.withDatabase { database in
+            try await RedisTestServer.with { redis in
+                try await fixture.restore(database, redis)
+                let columns = try await database.rowQueries()
+                let stored = try await database.rows(columns)
+                try await database.migrate()
+                expectSame(try await database.rows(columns), stored, "the rows after the migration")
+
+                let allColumns = try await database.rowQueries()
+                let migrated = try await database.rows(allColumns)
+                try await Shop.with(database, redis) { shop in
+                    for kept in try fixture.answers() {
+                        expectSame(try await kept.call.answer(in: shop), kept.answer, "the answer to \(kept.call)")
+                    }
+                    expectSame(try await database.rows(allColumns), migrated, "the rows after the keys were replayed")
+                    // One hold is overdue on purpose.
+                    #expect(try await shop.store.audit(grace: .seconds(Writer.end)).findings == [])
+                    try await expectNewcomerBehind(shop)
+                }
+                try await Shop.with(database, redis, serves: true) { shop in
+                    try await expectServed(shop)
+                    try await expectSoldOut(shop)
+                    try await expectAging(shop, database)
+                }
+            }
+        }
+    }
+
+    private func expectNewcomerBehind(_ shop: Shop) async throws {
+        _ = try await shop.service.submit([Line(Shop.concert, quantity: 2)], for: "newcomer", key: "줄")
+        let last = try await shop.request("줄", of: Writer.waiting[1].holder)
+        let newcomer = try await shop.request("줄", of: "newcomer")
+        #expect(newcomer.partition == last.partition)
+        #expect(newcomer.number == last.number + 1)
+    }
+
+    private func expectServed(_ shop: Shop) async throws {
+        func decision(_ holder: String) async throws -> Reservation {
+            switch try await shop.service.ticket("줄", for: holder) {
+            case .waiting(let ticket): try await ticket.reservation()
+            case .decided(let result): try result.get()
+            }
+        }
+        for (holder, lines, ttl, total) in Writer.waiting {
+            let hold = try await decision(holder)
+            #expect(hold.state == .held)
+            #expect(hold.lines == lines)
+            #expect(hold.expiresAt.timeIntervalSince(hold.createdAt) == ttl)
+            #expect(hold.hardDeadline.timeIntervalSince(hold.createdAt) == total)
+        }
+        // There was enough for one of the last two.
+        await expectShortage { try await decision("newcomer") }
+    }
+
+    private func expectSoldOut(_ shop: Shop) async throws {
+        let service = shop.service
+        #expect(try await service.sweep() == 1)
+        let old = try await service.reserve(Writer.cart, for: Writer.holder, key: "cart")
+        #expect(old.state == .held)
+        #expect(try await service.confirm(old.id, for: Writer.holder, key: "payment").state == .confirmed)
+
+        let fenced = Writer.cafes[1]
+        let stale = Claim(
+            id: .make(), holder: "stale", cart: try Cart(merging: [Line(fenced)], limits: ReservationLimits()),
+            ttl: .seconds(60), totalHold: .seconds(60), maximumLiveHolds: nil, request: nil)
+        let outcome = try await shop.store.claim(stale, by: .fenced(token: Writer.fence - 1))
+        #expect(outcome == .staleFence(fenced, seen: Writer.fence))
+
+        try await service.restock(.counted("new"), by: 1, actor: "test", key: "new")
+        let buckets = Set(try await service.ledger().map(\.bucket))
+        for (index, state) in try await shop.store.states(of: Array(buckets)).enumerated() {
+            if state.available > 0 {
+                let lines = [Line(state.bucket, quantity: state.available)]
+                let hold = try await service.reserve(lines, for: "buyer", key: "rest \(index)")
+                #expect(try await service.confirm(hold.id, for: "buyer").state == .confirmed)
+            }
+            await expectShortage { try await service.reserve([Line(state.bucket)], for: "buyer", key: "more \(index)") }
+        }
+        #expect(try await service.audit().findings == [])
+    }
+
+    /// Old holds still end and old keys are still forgotten, and neither before its time.
+    private func expectAging(_ shop: Shop, _ database: any Database) async throws {
+        #expect(try await shop.store.forgetRequests(olderThan: .seconds(3_600), limit: 1_000) == 0)
+        try await database.setClock(to: 86_400)
+        try await shop.service.sweep()
+        #expect(try await database.select("SELECT holder FROM reservation WHERE state = 'held'") == [])
+        _ = try await shop.store.forgetRequests(olderThan: .seconds(3_600), limit: 1_000)
+        #expect(try await database.select("SELECT caller FROM request") == [])
+        #expect(try await shop.service.audit().findings == [])
+    }
+
+    private func expectShortage(
+        sourceLocation: SourceLocation = #_sourceLocation, _ body: () async throws -> Reservation
+    ) async {
+        let error = await #expect(throws: ReservationError.self, sourceLocation: sourceLocation) { try await body() }
+        switch error?.code {
+        case .outOfStock, .seatUnavailable, nil: break
+        case let code?: Issue.record("Refused as \(code.name).", sourceLocation: sourceLocation)
+        }
+    }
+
+    /// By bytes: `String` takes two spellings of a letter for the same.
+    private func expectSame(
+        _ found: [String], _ expected: [String], _ what: String, sourceLocation: SourceLocation = #_sourceLocation
+    ) {
+        let changes = found.difference(from: expected) { $0.utf8.elementsEqual($1.utf8) }.map {
+            switch $0 {
+            case .remove(_, let line, _): "- \(line)"
+            case .insert(_, let line, _): "+ \(line)"
+            }
+        }
+        #expect(changes.isEmpty, "Changed: \(what)", sourceLocation: sourceLocation)
+    }
+}

@@ -1,0 +1,155 @@
+import Reservations
+import TestSupport
+
+/// Fills a database with everything that a store keeps. Only add to it: the checks count on this in older fixtures.
+struct Writer {
+    /// The clock when a fixture is read, in seconds after its first row.
+    static let end = 180
+    static let shirt = Bucket.counted("티셔츠")
+    static let seats = (1...5).map { Bucket.seat("Théâtre", "가-\($0)") }
+    static let stay = Line.stay("Doppelzimmer Süd", arrival: "2026-12-31", nights: 2)
+    /// Two spellings of one word are two items.
+    static let cafes = [Bucket.counted("caf\u{E9}"), .counted("cafe\u{301}")]
+    /// A `Double` cannot hold it.
+    static let fence: Int64 = (1 << 53) + 1
+
+    /// A live hold of every kind of bucket, under the key `cart`.
+    static let holder = "Zoë \"O'Neil\" \\ 김"
+    static let cart = [Line(shirt, quantity: 2), Line(seats[0])] + stay
+    /// Two wait under the key `줄`: the first is missing from the stream, the second is in it.
+    static let waiting = [
+        (holder: "누락", lines: [Line(stay[0].bucket), Line(seats[4])], ttl: 600.0, total: 1_200.0),
+        (holder: "대기", lines: [Line(Shop.concert, quantity: 2)], ttl: 90.5, total: 7_200.0),
+    ]
+
+    private let shop: Shop
+    private let database: any Database
+    /// Calls whose repetition has no effect.
+    private var repeatable: [Call] = []
+    private var reads: [Call] = []
+
+    static func write(_ fixture: Fixture) async throws {
+        try await fixture.kind.withDatabase { database in
+            try await RedisTestServer.with { redis in
+                try await database.migrate()
+                let calls = try await Shop.with(database, redis) { shop in
+                    var writer = Writer(shop: shop, database: database)
+                    return try await writer.fill()
+                }
+                try await database.save(to: fixture.folder)
+                try fixture.save(redis)
+                try await database.setClock(to: end)
+                try await Shop.with(database, redis) { shop in
+                    var answers: [Fixture.Answer] = []
+                    for call in calls { answers.append(.init(call: call, answer: try await call.answer(in: shop))) }
+                    try fixture.save(answers)
+                }
+            }
+        }
+    }
+
+    private mutating func fill() async throws -> [Call] {
+        try await stock()
+        try await sell()
+        try await queue()
+        let ledger = try await shop.service.ledger()
+        reads += ledger.filter { $0.kind == .hold }.reduce(into: [(ReservationID?, String)]()) { found, entry in
+            if found.last?.0 != entry.reservation { found.append((entry.reservation, entry.actor)) }
+        }.compactMap { id, holder in id.map { .status(id: $0, holder: holder) } }
+        let items = ([Self.shirt, Self.seats[0], Self.stay[0].bucket, Shop.concert] + Self.cafes).map(\.item)
+        return reads + items.map { .availability(item: $0) } + [.ledger] + repeatable
+    }
+
+    private mutating func stock() async throws {
+        let stock =
+            [(Self.shirt, 20), (Self.shirt, -3), (Shop.concert, 5), (Self.cafes[0], 1), (Self.cafes[1], 2)]
+            + Self.seats.map { ($0, 1) } + Self.stay.map { ($0.bucket, 4) }
+        for (bucket, delta) in stock {
+            try await make(.restock(bucket: bucket, by: delta, actor: "창고", key: "입고 \(delta)"))
+        }
+    }
+
+    private mutating func sell() async throws {
+        let shirt = [Line(Self.shirt)]
+        _ = try await hold(shirt + [Line(Self.seats[1])], "swept", milliseconds: 10_000)
+        let late = try await hold(shirt, "late", milliseconds: 10_000)
+        try await database.setClock(to: 60)
+        try await make(.confirm(id: late, holder: "late", key: "결제"))
+        try await shop.service.sweep()
+        // Its time is up at the end, and nobody has swept it.
+        _ = try await hold(shirt, "overdue", milliseconds: 10_000)
+        _ = try await hold(Self.cart, Self.holder, milliseconds: nil)
+        let extended = try await hold(shirt, "extended", milliseconds: 30_500)
+        let confirmed = try await hold([Line(Self.seats[1])] + Self.stay, "confirmed", milliseconds: nil)
+        let cancelled = try await hold(shirt + [Line(Self.seats[2])], "cancelled", milliseconds: nil)
+        let returned = try await hold(shirt + [Line(Self.seats[3])], "returned", milliseconds: nil)
+        try await database.setClock(to: 70)
+        try await make(.extend(id: extended, holder: "extended", milliseconds: nil, key: "연장"))
+        try await make(.extend(id: extended, holder: "extended", milliseconds: 900_000, key: "또 연장"))
+        try await make(.confirm(id: confirmed, holder: "confirmed", key: "결제"))
+        try await make(.cancel(id: cancelled, holder: "cancelled", key: "취소"))
+        try await make(.confirm(id: returned, holder: "returned", key: "결제"))
+        try await database.setClock(to: 80)
+        try await make(.giveBack(id: returned, holder: "returned", key: "반품"))
+        _ = try await shop.store.claim(try claim([Line(Self.cafes[1])], "fenced"), by: .fenced(token: Self.fence))
+        // Refused because of what is stored: a key for something else, and a second payment.
+        repeatable.append(.reserve(lines: shirt, holder: Self.holder, milliseconds: nil, key: "cart"))
+        repeatable.append(.confirm(id: confirmed, holder: "confirmed", key: "또 결제"))
+    }
+
+    /// Plays the line's owner, so that every request comes to the end that it is named for.
+    private mutating func queue() async throws {
+        let (store, queue) = (shop.store, shop.queue)
+        let quantities = [("served", 2), ("never", 6), ("not now", 4), ("skipped", 1), ("failed", 1), ("withdrawn", 1)]
+        for (holder, quantity) in quantities {
+            let lines = [Line(Shop.concert, quantity: quantity)]
+            let call = Call.reserve(lines: lines, holder: holder, milliseconds: nil, key: "줄")
+            _ = try await call.answer(in: shop)
+            // The others would enter the line again.
+            if ["served", "never"].contains(holder) { repeatable.append(call) }
+        }
+        try await shop.service.withdraw("줄", for: "withdrawn")
+        let partition = try await shop.request("줄", of: "served").partition
+        let limits = IntakeLimits(waiting: 100, perCaller: 10)
+        let limited = try claim([Line(Shop.concert)], Self.holder)
+        _ = try await store.enqueue([limited], in: partition, limits: limits)
+
+        let entries = try await queue.read(partition, after: .start, limit: 100, wait: .zero)
+        let names = entries.map(\.request) + [RequestName(caller: Self.holder, key: "줄")]
+        let through = entries.last?.position ?? .start
+        let turns = names.map { QueueBatch.Turn($0, ["skipped": .skip, "failed": .fail][$0.caller] ?? .decide) }
+        _ = try await store.takePartition(partition, token: 7)
+        _ = try await store.decide(
+            QueueBatch(partition: partition, token: 7, from: .start, through: through, turns: turns))
+        try await queue.bury(RequestName(caller: "failed", key: "줄"), of: partition, reason: "It could not be decided.")
+        try await queue.trim(partition, through: through, decided: names)
+
+        let (lost, last) = (Self.waiting[0], Self.waiting[1])
+        _ = try await store.enqueue([try claim(lost.lines, lost.holder)], in: partition, limits: limits)
+        try await make(.reserve(lines: last.lines, holder: last.holder, milliseconds: 90_500, key: "줄"))
+        reads.append(.stream(partition: partition))
+        reads += (names.map(\.caller) + [lost.holder, last.holder]).map { .ticket(holder: $0, key: "줄") }
+    }
+
+    private mutating func make(_ call: Call) async throws {
+        let answer = try await call.answer(in: shop)
+        guard !answer.contains(where: { $0.hasPrefix("refused") }) else { throw TestSupportError("\(call): \(answer)") }
+        repeatable.append(call)
+    }
+
+    private mutating func hold(_ lines: [Line], _ holder: String, milliseconds: Int?) async throws -> ReservationID {
+        repeatable.append(.reserve(lines: lines, holder: holder, milliseconds: milliseconds, key: "cart"))
+        let ttl = milliseconds.map { Duration.milliseconds($0) }
+        return try await shop.service.reserve(lines, for: holder, ttl: ttl, key: "cart").id
+    }
+
+    /// For what the service does not let its caller choose: a token, a limit, the process that waits.
+    private func claim(_ lines: [Line], _ holder: String) throws -> Claim {
+        var claim = Claim(
+            id: .make(), holder: holder, cart: try Cart(merging: lines, limits: ReservationLimits()),
+            ttl: .seconds(600), totalHold: .seconds(1_200), maximumLiveHolds: 1,
+            request: RequestKey(caller: holder, key: "줄", operation: "reserve", fingerprint: "none"))
+        claim.asker = .max
+        return claim
+    }
+}

@@ -1,0 +1,15 @@
+import TestSupport
+import Testing
+
+@testable import BenchKit
+
+@Suite(.timeLimit(.minutes(5))) struct ReleasedBenchTests {
+    @Test(arguments: ["redis-locks-bench", "redis-locks-counters"])
+    func `what the released script passed on is still taken`(program: String) async throws {
+        let process = try SupervisedProcess(SupervisedProcess.sibling(program), ["--experimental-dump-help"])
+        defer { process.close() }
+        try #require(try await process.waitForExit() == 0)
+        let found = try Released.commandLine(process.output) + BenchCommand.workloads.map { "choice --only \($0)" }
+        try Released.expect("bench/\(program)", of: "scripts.txt", in: found.map { "bench/\(program) \($0)" })
+    }
+}

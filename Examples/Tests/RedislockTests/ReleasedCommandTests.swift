@@ -1,0 +1,59 @@
+import RedislockKit
+import Subprocess
+import TestSupport
+import Testing
+
+@Suite("What was released of redislock", .timeLimit(.minutes(5)))
+struct ReleasedCommandTests {
+    @Test("Its commands and flags are still there")
+    func flags() async throws {
+        let dump = try await Tool.run("--experimental-dump-help").output
+        try Released.expect("command", "flag", of: "redislock.txt", in: Released.commandLine(dump))
+    }
+
+    @Test("Its variables are still read and set")
+    func variables() async throws {
+        try await RedisTestServer.with { server in
+            let result = try await Tool.run(
+                "run", "--key", "job", "--", "env", environment: ["REDISLOCK_NODES": server.url])
+            let found = result.output.split(separator: "\n").map { line in "variable \(line.prefix { $0 != "=" })" }
+            try Released.expect("variable", of: "redislock.txt", in: found)
+        }
+    }
+
+    @Test("Its exit statuses still mean the same")
+    func statuses() async throws {
+        try await RedisTestServer.with { server in
+            try server.command("SET", "held", "by another")
+            // The status that the list has for it, and what a shell gives to redislock.
+            var causes = [
+                (0, "run --key a -- true"), (3, "run --key a -- sh -c 'exit 3'"),
+                (9, "run --key held --wait 0s --conflict-exit-code 9 -- true"), (64, "run --key a"),
+                (74, "run --key lost --ttl 3s -- sh -c '\"$0\" break --key lost --yes && exec sleep 600' \"$0\""),
+                (75, "run --key held --wait 0s -- true"), (126, "run --key a -- /dev/null"),
+                (127, "run --key a -- /nowhere"), (143, "run --key a -- sh -c 'kill $$'"),
+                (64, "status"), (64, "break --key a"), (64, "init --nonsense"), (64, "demo --seconds 0"),
+            ]
+            let nobody = "--node redis://127.0.0.1:1"
+            let refusing = "--node \(server.url(user: "nobody", password: "wrong"))"
+            causes += [(69, "run --key a --wait 0s \(nobody) -- true"), (78, "run --key a \(refusing) -- true")]
+            for command in ["status --key a", "break --key a --yes", "init --force"] {
+                causes += [(0, command), (69, "\(command) \(nobody)"), (78, "\(command) \(refusing)")]
+                causes.append((70, "\(command) 1</dev/null"))
+            }
+            var found: [String] = []
+            for (status, words) in causes {
+                let result = try await Tool.run(
+                    .name("sh"), ["-c", "exec \"$0\" \(words)", "\(Tool.path)"],
+                    environment: ["REDISLOCK_NODES": server.url])
+                #expect(Int(result.status) == status, "redislock \(words): \(result.errors)")
+                if result.status == status { found.append("status \(words.prefix { $0 != " " }) \(status)") }
+            }
+            // Only a mistake of ours causes the first, and the others take a whole demonstration.
+            found.append("status run \(ExitStatus.software.code)")
+            let help = try await Tool.run("demo", "--help").output
+            found += [0, 1].filter { help.contains(" \($0) when ") }.map { "status demo \($0)" }
+            try Released.expect("status", of: "redislock.txt", in: found)
+        }
+    }
+}

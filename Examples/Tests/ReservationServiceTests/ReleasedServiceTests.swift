@@ -1,0 +1,150 @@
+import Foundation
+import Hummingbird
+import RedislockKit
+import ReservationServiceKit
+import Reservations
+import Subprocess
+import TestSupport
+import Testing
+
+#if canImport(System)
+    import System
+#else
+    import SystemPackage
+#endif
+
+@Suite("What was released of the service", .timeLimit(.minutes(5)))
+struct ReleasedServiceTests {
+    private static let list = "reservation-service.txt"
+    /// Without the servers that happen to be exported: they are no place for tests.
+    private static let environment = Subprocess.Environment.inherit.updating([
+        "REDISLOCK_NODES": nil, "RESERVATION_STORE": nil, "RESERVATION_ADMIN_TOKEN": nil,
+    ])
+
+    private static func run(
+        _ arguments: [String], program: String = Program.path, in environment: Subprocess.Environment = environment
+    ) async throws -> (status: TerminationStatus, output: String, errors: String) {
+        let result = try await Subprocess.run(
+            .path(FilePath(program)), arguments: Arguments(arguments), environment: environment,
+            output: .string(limit: 1 << 20), error: .string(limit: 1 << 20))
+        return (result.terminationStatus, result.standardOutput, result.standardError)
+    }
+
+    /// The line of the list, if the program ends so.
+    private static func expect(
+        _ status: Int32, _ arguments: String..., in environment: Subprocess.Environment = environment
+    ) async throws -> [String] {
+        let result = try await run(arguments, in: environment)
+        #expect(result.status == .exited(status), "\(arguments): \(result.output)\(result.errors)")
+        return result.status == .exited(status) ? ["status \(arguments[0]) \(status)"] : []
+    }
+
+    @Test("Its commands and flags are still there")
+    func flags() async throws {
+        let dump = try await Self.run(["--experimental-dump-help"]).output
+        try Released.expect("command", "flag", "choice", of: Self.list, in: Released.commandLine(dump))
+    }
+
+    @Test("What scripts/chaos-service passes on is still taken")
+    func chaos() async throws {
+        let program = FilePath(Program.path).removingLastComponent().appending("service-chaos").string
+        let dump = try await Self.run(["--experimental-dump-help"], program: program).output
+        let name = "chaos-service/service-chaos"
+        try Released.expect(name, of: "scripts.txt", in: Released.commandLine(dump).map { "\(name) \($0)" })
+    }
+
+    @Test("Its routes are still there")
+    func routes() async throws {
+        try await TestService.with { service in
+            var found = ShopRouter.make(service.shop).routes.map { "route \($0.method.rawValue) \($0.path)" }
+            // The router makes these last, and does not list them.
+            if try await service.send(.HEAD, "/healthz").status == 200 { found.append("route HEAD /healthz") }
+            try Released.expect("route", of: Self.list, in: found)
+        }
+    }
+
+    @Test("Its own metrics are still served")
+    func metrics() async throws {
+        try await TestService.with { service in
+            _ = try await service.send(.GET, "/healthz")
+            // The lines are left out while the store is slow.
+            _ = try await LineWatch(line: service.shop.line).lags()
+            var found: [String] = []
+            var (kind, name) = ("", "")
+            for line in try await service.send(.GET, "/metrics").text.split(separator: "\n") {
+                if let type = line.wholeMatch(of: /# TYPE (\w+) (\w+)/) {
+                    (kind, name) = (String(type.2), String(type.1))
+                } else {
+                    let labels = line.matches(of: /[{,](\w+)="/).map { String($0.1) }
+                    found += Released.metric("service", kind, name, labels: labels)
+                }
+            }
+            try Released.expect("service", of: "metrics.txt", in: found)
+        }
+    }
+
+    @Test("Its variables are still read, and its exit statuses still mean the same")
+    func statuses() async throws {
+        // Each tries for ten seconds.
+        let nobody = "postgres://u@127.0.0.1:1/x"
+        async let serve = Self.expect(69, "serve", "--store", nobody)
+        async let migrate = Self.expect(69, "migrate", "--store", nobody)
+        async let audit = Self.expect(69, "audit", "--store", nobody)
+        var found = try await RedisTestServer.with { redis in
+            try await withTemporaryDirectory { try await Self.life(in: $0, redis) }
+        }
+        for command in ["serve", "migrate", "audit", "rush", "demo"] {
+            found += try await Self.expect(64, command, "--nonsense")
+        }
+        for command in ["serve", "migrate", "audit"] {
+            found += try await Self.expect(78, command, "--store", "sqlite:/nowhere/at/all.sqlite")
+        }
+        found += try await Self.expect(69, "rush", "--url", "http://127.0.0.1:1", "--units", "0")
+        found += try await serve + migrate + audit
+        // No store does these at will.
+        for (code, status) in [(StoreError.Code.failed, Int32(70)), (.busy, 75)]
+        where Failure(ending: StoreError(code, "released"))?.status.code == status {
+            found.append("status \(status)")
+        }
+        try Released.expect("status", "variable", of: Self.list, in: found)
+    }
+
+    /// A service that is set up by variables alone sells, and somebody sells past its book.
+    private static func life(in folder: String, _ redis: RedisTestServer) async throws -> [String] {
+        let file = "\(folder)/named.sqlite"
+        let given = environment.updating([
+            "RESERVATION_STORE": "sqlite:\(file)", "REDISLOCK_NODES": redis.url,
+            "RESERVATION_ADMIN_TOKEN": TestService.adminToken,
+        ])
+        var found: [String] = []
+        let result = try await Subprocess.run(
+            .path(FilePath(Program.path)), arguments: ["serve", "--port", "0"], environment: given,
+            workingDirectory: FilePath(folder), input: .none, output: .sequence, error: .discarded
+        ) { execution in
+            defer { try? execution.send(signal: .terminate) }
+            var lines = execution.standardOutput.strings().makeAsyncIterator()
+            let listening = try await lines.next() ?? ""
+            let url = String(try #require(listening.split(separator: " ").last))
+            try #require(FileManager.default.fileExists(atPath: file), "RESERVATION_STORE is not read")
+            func rush(_ status: Int32) async throws -> [String] {
+                try await expect(
+                    status, "rush", "--url", url, "--units", "1", "--buyers", "2", "--seconds", "0.1", in: given)
+            }
+            // Only an operator adds units.
+            found += try await rush(0)
+            if !found.isEmpty { found.append("variable RESERVATION_ADMIN_TOKEN") }
+            found.append("variable RESERVATION_STORE")
+            if try redis.lastToken() != nil { found.append("variable REDISLOCK_NODES") }
+            found += try await expect(0, "migrate", "--store", "sqlite:\(file)")
+            found += try await expect(0, "audit", "--store", "sqlite:\(file)")
+            let sale = """
+                import sqlite3, sys
+                with sqlite3.connect(sys.argv[1], 60) as d: d.execute('UPDATE bucket SET sold = 1 WHERE id = 1')
+                """
+            try #require(try await run(["python3", "-c", sale, file], program: "/usr/bin/env").status == .exited(0))
+            found += try await expect(1, "audit", "--store", "sqlite:\(file)")
+            found += try await rush(1)
+        }
+        return found + (result.terminationStatus == .exited(0) ? ["status serve 0"] : [])
+    }
+}

@@ -1,0 +1,105 @@
+"""Compares a module's public API, read from its symbol graphs, with the list of what was released.
+
+    api.py list GRAPH...         prints the list
+    api.py check LIST GRAPH...   prints what breaks a program written against LIST, and fails if anything does
+"""
+
+import json
+import re
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+Symbol = dict[str, Any]
+
+# The words by which an enum's documentation announces new cases.
+ANNOUNCEMENT = "New cases may come"
+# The compiler adds these by itself, in some versions.
+IMPLICIT_PROTOCOLS = {"Swift.Copyable", "Swift.Escapable", "Swift.SendableMetatype"}
+
+
+def declaration(symbol: Symbol) -> str:
+    """Without what no caller depends on: the inner names of parameters, and whether a result may be ignored."""
+    fragments = symbol["declarationFragments"]
+    text = "".join(part["spelling"] for part in fragments if part["kind"] != "internalParam")
+    text = " ".join(text.replace("@discardableResult", "").split()).replace(" :", ":")
+    return text + "".join(
+        f" [{rule['lhs']} {rule['kind']} {rule['rhs']}]"
+        for rule in symbol.get("swiftExtension", {}).get("constraints", [])
+    )
+
+
+def facts_of(symbol: Symbol) -> Iterator[str]:
+    text = declaration(symbol)
+    kind = symbol["kind"]["identifier"]
+    if kind in ("swift.property", "swift.type.property", "swift.var"):
+        # Stored or computed is all the same to a caller.
+        yield re.sub(r"\blet\b", "var", re.sub(r" \{ get( set)? \}", "", text), count=1)
+        if not re.search(r"\blet\b|\{ get(?! set)", text):
+            yield "can be set"
+    else:
+        yield text
+    if kind == "swift.enum":
+        comment = " ".join(line["text"] for line in symbol.get("docComment", {}).get("lines", []))
+        if ANNOUNCEMENT in comment:
+            yield "may get new cases"
+
+
+def api(files: list[str]) -> set[str]:
+    """One line for each fact: `Type.member: fact`."""
+    graphs = [json.loads(Path(file).read_text(encoding="utf-8")) for file in files]
+    symbols = {
+        symbol["identifier"]["precise"]: symbol
+        for graph in graphs
+        for symbol in graph["symbols"]
+        # What a type inherits from a protocol follows from its conformance.
+        if "::SYNTHESIZED::" not in symbol["identifier"]["precise"]
+    }
+    names = {identifier: ".".join(symbol["pathComponents"]) for identifier, symbol in symbols.items()}
+    lines = {f"{names[identifier]}: {fact}" for identifier, symbol in symbols.items() for fact in facts_of(symbol)}
+    for relation in (relation for graph in graphs for relation in graph["relationships"]):
+        source, target = relation["source"], relation["target"]
+        if relation["kind"] == "conformsTo" and source in names:
+            protocol = names.get(target) or relation["targetFallback"]
+            if protocol not in IMPLICIT_PROTOCOLS:
+                lines.add(f"{names[source]}: conforms to {protocol}")
+        elif relation["kind"] == "requirementOf":
+            lines.add(f"{names[source]}: requirement {declaration(symbols[source])}")
+        elif relation["kind"] == "defaultImplementationOf" and target in names:
+            lines.add(f"{names[target]}: default for {declaration(symbols[target])}")
+    return lines
+
+
+def breaks(released: set[str], current: set[str]) -> Iterator[str]:
+    for line in sorted(released - current):
+        yield f"Gone or changed: {line}"
+    known = {line.partition(": ")[0] for line in released}
+    for line in sorted(current - released):
+        name, _, fact = line.partition(": ")
+        owner = name.partition("(")[0].rpartition(".")[0]
+        if owner not in known:
+            continue
+        if re.match(r"(@\S+ )*(indirect )?case ", fact) and f"{owner}: may get new cases" not in released:
+            yield f"A new case in a closed enum: {line}"
+        if fact.startswith("requirement ") and line.replace(": requirement ", ": default for ", 1) not in current:
+            yield f"A new requirement without a default: {line}"
+
+
+def main(arguments: list[str]) -> int:
+    match arguments:
+        case ["list", *graphs] if graphs:
+            print(*sorted(api(graphs)), sep="\n")
+            return 0
+        case ["check", released, *graphs] if graphs:
+            found = list(breaks(set(Path(released).read_text(encoding="utf-8").splitlines()), api(graphs)))
+            for line in found:
+                print(line)
+            return 1 if found else 0
+        case _:
+            print(__doc__, file=sys.stderr)
+            return 64
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

@@ -11,8 +11,10 @@ enum LockWorker {
             case "loop": try await Looping(arguments).run()
             case "steps": try await Stepping(arguments).run()
             case "torture": exit(try await Torture(arguments).run() ? 0 : 1)
+            case "contend": try await Contending(arguments).run()
+            case "mixed-fleet": exit(try await MixedFleet.run(arguments) ? 0 : 1)
             case "latency": try await LatencyMeasurement(arguments).run()
-            default: throw TestSupportError("What to do? loop, steps, torture or latency.")
+            default: throw TestSupportError("What to do? loop, steps, torture, contend, mixed-fleet or latency.")
             }
         } catch {
             print("lock-worker: \(error)")

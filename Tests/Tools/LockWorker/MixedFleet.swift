@@ -1,0 +1,144 @@
+import HistoryChecking
+import RedisLocks
+import TestSupport
+
+/// Processes of the released commit and of this build contend for the same names; then what they did is checked.
+struct MixedFleet {
+    enum Workload: String, CaseIterable {
+        case oneName = "one name"
+        case handOff = "hand-off"
+        case sets = "sets of names"
+
+        var tasks: Int { self == .handOff ? 4 : 1 }
+
+        /// What the first and the second process of a version lock. All have "b"; the sets differ in their other names.
+        func names(isReleased: Bool) -> [[String]] {
+            guard self == .sets else { return [["b"], ["b"]] }
+            return isReleased ? [["a", "b"], ["b"]] : [["b", "c"], ["a", "b", "c"]]
+        }
+    }
+
+    let released: String
+    let nodes: Int
+    let isGuarded: Bool
+    let workload: Workload
+
+    /// How often the lock must go from one version to the other: before a node's restart, and again after it.
+    private static let changes = 40
+
+    /// Runs every combination, and returns whether all went as promised.
+    static func run(_ arguments: Arguments) async throws -> Bool {
+        let released = try arguments.string("released")
+        var (passed, failed) = (0, 0)
+        for nodes in [1, 3] {
+            for isGuarded in [false, true] {
+                for workload in Workload.allCases {
+                    let fleet = MixedFleet(released: released, nodes: nodes, isGuarded: isGuarded, workload: workload)
+                    let problems = await fleet.problems()
+                    print(
+                        "\(nodes) node(s), restart guard \(isGuarded ? "on" : "off"), \(workload.rawValue):",
+                        terminator: " ")
+                    print(problems.isEmpty ? "ok" : (["FAILED"] + problems.prefix(5)).joined(separator: "\n  "))
+                    if problems.isEmpty { passed += 1 } else { failed += 1 }
+                }
+            }
+        }
+        print("\(passed) passed, \(failed) failed")
+        return failed == 0
+    }
+
+    private func problems() async -> [String] {
+        do {
+            return try await RedisTestQuorum.with(.init(count: nodes)) { quorum in
+                try await RedisTestServer.with { store in
+                    try await withTemporaryDirectory { folder in try await run(quorum, store, folder) }
+                }
+            }
+        } catch {
+            return ["\(error)"]
+        }
+    }
+
+    private func run(_ quorum: RedisTestQuorum, _ store: RedisTestServer, _ folder: String) async throws -> [String] {
+        let workers = try start(quorum, store, folder)
+        defer { for worker in workers { worker.process.close() } }
+        try await waitForTurns(of: workers)
+        if isGuarded {
+            // Both versions must keep to the quarantine, whichever of them notices the restart.
+            try await quorum.restartEmpty([0])
+            if nodes > 1 { try await waitForVote(of: quorum.servers[0]) }
+            try await waitForTurns(of: workers)
+        }
+        try LineFile("\(folder)/stop").append("")
+        for worker in workers where try await worker.process.waitForExit() != 0 {
+            throw TestSupportError("A worker failed: \(worker.process.output)")
+        }
+        let history = try LockHistory(lines: workers.flatMap { try readText($0.history).split(separator: "\n") })
+        var problems = history.check(inside: true).map { "\($0)" }
+        let increments = try workers.flatMap { try $0.numbers(after: "wrote") }.count
+        let counter = Int(try store.command("GET", "value")) ?? 0
+        if counter != increments { problems.append("The counter is \(counter) after \(increments) increments.") }
+        return problems
+    }
+
+    /// The servers are new: under the restart guard they begin in quarantine, too.
+    private func start(_ quorum: RedisTestQuorum, _ store: RedisTestServer, _ folder: String) throws -> [Worker] {
+        var workers: [Worker] = []
+        for isReleased in [true, false] {
+            for names in workload.names(isReleased: isReleased) {
+                let client = "\(isReleased ? "released" : "current")-\(workers.count)"
+                let (history, stats) = ("\(folder)/\(client).history", "\(folder)/\(client).stats")
+                var arguments = ["contend", "--client", client, "--first-id", "\(workers.count * 100_000_000)"]
+                arguments += ["--history", history, "--stats", stats, "--stop", "\(folder)/stop", "--store", store.url]
+                arguments += ["--tasks", "\(workload.tasks)", "--wait", "5000"]
+                arguments += quorum.urls.flatMap { ["--node", $0] } + names.flatMap { ["--name", $0] }
+                if isGuarded { arguments.append("--restart-guard") }
+                // It is read before the worker has begun.
+                _ = try LineFile(stats)
+                let program = isReleased ? released : try SupervisedProcess.sibling("lock-worker")
+                let process = try SupervisedProcess(program, arguments)
+                workers.append(Worker(process: process, isReleased: isReleased, history: history, stats: stats))
+            }
+        }
+        return workers
+    }
+
+    /// Until the versions have taken turns from now on, every process has held the lock, and has passed it on if it can.
+    private func waitForTurns(of workers: [Worker]) async throws {
+        let before = try workers.map { try $0.numbers(after: "wrote").count }
+        try await waitUntil("the versions have taken turns", within: .seconds(60)) {
+            var holders: [(token: Int64, isReleased: Bool)] = []
+            var haveAllHeld = true
+            for (worker, count) in zip(workers, before) {
+                if try await worker.process.waitForExit(within: .milliseconds(20)) != nil {
+                    throw TestSupportError("A worker ended: \(worker.process.output)")
+                }
+                let tokens = try worker.numbers(after: "wrote").dropFirst(count)
+                let lacksHandOff = try workload == .handOff && worker.numbers(after: "handed-off").isEmpty
+                if tokens.isEmpty || lacksHandOff { haveAllHeld = false }
+                holders += tokens.map { ($0, worker.isReleased) }
+            }
+            holders.sort { $0.token < $1.token }
+            let changes = zip(holders, holders.dropFirst()).count { $0.isReleased != $1.isReleased }
+            return haveAllHeld && changes >= Self.changes
+        }
+    }
+
+    private func waitForVote(of server: RedisTestServer) async throws {
+        try await waitUntil("the restarted node grants locks again", within: .seconds(60)) {
+            try server.command("EXISTS", "b") == "1"
+        }
+    }
+
+    private struct Worker {
+        let process: SupervisedProcess
+        let isReleased: Bool
+        let history: String
+        let stats: String
+
+        func numbers(after word: String) throws -> [Int64] {
+            try readText(stats).split(separator: "\n").filter { $0.hasPrefix("\(word) ") }
+                .compactMap { Int64($0.dropFirst(word.count + 1)) }
+        }
+    }
+}

@@ -1,3 +1,4 @@
+import RedisLocks
 import TestSupport
 import Testing
 
@@ -20,6 +21,31 @@ struct EncryptionTests {
             #expect(trusting.status == 0, "\(trusting.errors)")
             #expect(trusting.output == "1\n")
             #expect(try server.command("EXISTS", "job") == "0")
+        }
+    }
+
+    // Of the library; it stands here because this package is always built with TLS.
+    @Test("a release wakes a waiter")
+    func release() async throws {
+        var options = RedisTestServer.Options()
+        options.tls = RedisTestServer.TLS()
+        var configuration = RedisLocks.Configuration()
+        configuration.ttl = .seconds(60)
+        configuration.nodeTimeout = .seconds(15)
+        configuration.connectTimeout = .seconds(20)
+        try await RedisTestServer.with(options) { server in
+            try await RedisLocks.with(.node(server.tlsURL()), configuration: configuration) { locks in
+                try server.command("SET", "job", "foreign", "PX", "600000")
+                async let waiting = locks.acquire("job", wait: .upTo(.seconds(600)))
+                try await waitUntil("the name is tracked") {
+                    try !server.command("INFO", "stats").contains("tracking_total_keys:0")
+                }
+                try server.command("DEL", "job")
+                let lease = try await waiting
+                #expect(lease.isValid)
+                try await lease.release()
+                #expect(try server.command("EXISTS", "job") == "0")
+            }
         }
     }
 }

@@ -30,6 +30,11 @@ def declaration(symbol: Symbol) -> str:
     )
 
 
+def signature(symbol: Symbol) -> str:
+    """Without default values, which a requirement cannot have."""
+    return re.sub(r" = (\([^()]*\)|[^,()])*", "", declaration(symbol))
+
+
 def facts_of(symbol: Symbol) -> Iterator[str]:
     text = declaration(symbol)
     kind = symbol["kind"]["identifier"]
@@ -66,8 +71,10 @@ def api(files: list[str]) -> set[str]:
                 lines.add(f"{names[source]}: conforms to {protocol}")
         elif relation["kind"] == "requirementOf":
             lines.add(f"{names[source]}: requirement {declaration(symbols[source])}")
-        elif relation["kind"] == "defaultImplementationOf" and target in names:
-            lines.add(f"{names[target]}: default for {declaration(symbols[target])}")
+        elif relation["kind"] == "defaultImplementationOf" and source in names and target in names:
+            # The compiler goes by the name alone: it also counts other overloads, and extensions for some types only.
+            if signature(symbols[source]) == signature(symbols[target]):
+                lines.add(f"{names[target]}: default for {declaration(symbols[target])}")
     return lines
 
 

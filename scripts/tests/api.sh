@@ -46,6 +46,8 @@ check 'a conformance that is gone' refuses 's/: Sendable//' 'conforms to Swift.S
 check 'a case in a closed enum' refuses 's/case one/case one, two(Int)/' 'A new case in a closed enum: Closed.two'
 check 'also if it is announced now' refuses 's|public enum Closed { case one|/** New cases may come. */ &, two|' Closed.two
 check 'a requirement' refuses 's/{ func read()/&; func write()/' 'A new requirement without a default: Store.write()'
+check 'an overload of one with a default' refuses 's/{ func read()/&; func read() -> Int/' 'without a default: Store.read()'
+check 'a default for some types only' refuses 's/^extension Store/& where Self: Equatable/' 'Store.read(): default for'
 check 'a default that is gone' refuses '/^extension/d' 'Store.read(): default for'
 check 'a case that was announced' accepts 's/case first/case first, second/'
 check 'a requirement with a default' accepts 's/{ func read()/&; func write()/; s/^extension Store {/& public func write() {};/'

@@ -25,6 +25,7 @@ struct MixedFleet {
 
     /// How often the lock must go from one version to the other: before a node's restart, and again after it.
     private static let changes = 40
+    private static let maximumTTL: Duration = .seconds(2)
 
     /// Runs every combination, and returns whether all went as promised.
     static func run(_ arguments: Arguments) async throws -> Bool {
@@ -64,9 +65,7 @@ struct MixedFleet {
         defer { for worker in workers { worker.process.close() } }
         try await waitForTurns(of: workers)
         if isGuarded {
-            // Both versions must keep to the quarantine, whichever of them notices the restart.
-            try await quorum.restartEmpty([0])
-            if nodes > 1 { try await waitForVote(of: quorum.servers[0]) }
+            try await restartNode(of: quorum)
             try await waitForTurns(of: workers)
         }
         try LineFile("\(folder)/stop").append("")
@@ -91,6 +90,7 @@ struct MixedFleet {
                 var arguments = ["contend", "--client", client, "--first-id", "\(workers.count * 100_000_000)"]
                 arguments += ["--history", history, "--stats", stats, "--stop", "\(folder)/stop", "--store", store.url]
                 arguments += ["--tasks", "\(workload.tasks)", "--wait", "5000"]
+                arguments += ["--maximum-ttl", "\(Self.maximumTTL.milliseconds)"]
                 arguments += quorum.urls.flatMap { ["--node", $0] } + names.flatMap { ["--name", $0] }
                 if isGuarded { arguments.append("--restart-guard") }
                 // It is read before the worker has begun.
@@ -124,9 +124,18 @@ struct MixedFleet {
         }
     }
 
-    private func waitForVote(of server: RedisTestServer) async throws {
-        try await waitUntil("the restarted node grants locks again", within: .seconds(60)) {
-            try server.command("EXISTS", "b") == "1"
+    /// Both versions must keep to its quarantine, whichever of them notices the restart.
+    private func restartNode(of quorum: RedisTestQuorum) async throws {
+        let start = ContinuousClock.now
+        try await quorum.restartEmpty([0])
+        // A node keeps tokens from its first vote on.
+        try await waitUntil("the restarted node votes", within: .seconds(60)) {
+            try quorum.servers[0].command("EXISTS", "{redis-locks:tokens}:fence", "{redis-locks:lanes}:fence") != "0"
+        }
+        let quarantine = start.duration(to: .now)
+        guard quarantine > Self.maximumTTL else {
+            throw TestSupportError(
+                "The restarted node voted after \(quarantine), while its leases could still be held.")
         }
     }
 

@@ -1,5 +1,4 @@
 import RedisLocks
-import RedisLocksTesting
 import TestSupport
 
 /// Many processes increment one counter under one lock, while faults go on; then what they did is checked.

@@ -1,4 +1,4 @@
-# shellcheck shell=bash disable=SC2154 # the variables are those of phases.sh
+# shellcheck shell=bash disable=SC2154 # the variables are those of lib.sh and phases.sh
 # For scripts/test: what its phases need is built once, by one job that runs ahead of them at low priority. Tests wait for servers
 # and timers most of the time, and leave it the processors.
 
@@ -7,6 +7,8 @@ build_root() { build .build --build-tests; }
 build_examples() { build Examples/.build --build-tests --package-path Examples; }
 build_benchmarks() { build Benchmarks/.build --build-tests --package-path Benchmarks; }
 
+# The client alone, with the trait that a bare `swift test` leaves out.
+build_tls() { REDIS_LOCKS_ONLY_TESTS=HiredisTests build .build-tls --traits TLS --product swift-redis-locksPackageTests; }
 build_simulator() { REDIS_LOCKS_MUTANTS=1 build .build-sim -c release --product simulate; }
 build_released() { Tests/Compatibility/mixed-fleet --build; }
 build_install() { Tests/Compatibility/install; }
@@ -21,10 +23,12 @@ build_redislock() { build "$(optimized_folder Examples)" -c release --package-pa
 build_service() { build "$(optimized_folder Examples)" -c release --package-path Examples; }
 build_harness() { build "$(optimized_folder Benchmarks)" -c release --package-path Benchmarks --build-tests; }
 
-# optimized_folder PACKAGE: its own, or one for all where nothing is kept (.ci/run). What they have in common is then optimized once, but
-# a second run would build much again: a folder keeps only what its last package depends on.
+# optimized_folder PACKAGE: not .build, which SwiftPM would lock while tests run from there. One for all where nothing is kept (.ci/run):
+# what they have in common is then optimized once, but a second run would build much again, for a folder keeps only what its last
+# package depends on.
 optimized_folder() {
-    if [[ -n ${REDIS_LOCKS_BUILD_ONCE-} ]]; then echo "$ROOT/.build-release"; else (cd "$ROOT/$1" && echo "$PWD/.build"); fi
+    if [[ -n ${REDIS_LOCKS_BUILD_ONCE-} ]]; then set -- .; fi
+    (cd "$ROOT/$1" && echo "$PWD/.build-release")
 }
 
 # build FOLDER ARGUMENT...: fails on a warning, too. -warnings-as-errors would be a flag that a bare `swift test` does not have.
@@ -32,10 +36,10 @@ build() {
     local folder=$1 log=$logs/build status=0
     shift
     repeat_warnings "$folder"
-    swift build --scratch-path "$folder" "$@" >"$log" 2>&1 || status=$?
+    swift build --scratch-path "$folder" "$@" ${build_flags[@]+"${build_flags[@]}"} >"$log" 2>&1 || status=$?
     cat "$log"
     [[ $status -eq 0 ]] || return 1
-    if awk '/:[0-9]+:[0-9]+: warning: / && !/\/checkouts\// { found = 1 } END { exit !found }' "$log"; then
+    if awk '/:[0-9]+:[0-9]+: warning: / && !/\.build[^\/]*\/checkouts\// { found = 1 } END { exit !found }' "$log"; then
         echo 'A warning counts as an error.'
         return 1
     fi

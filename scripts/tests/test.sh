@@ -19,7 +19,7 @@ cat >"$work/bin/swift" <<'FAKE'
 [ "$1" = --version ] && echo 'Swift version 6.3.1' && exit
 call="${0##*/} $*"
 echo "$call [$REDISLOCK_NODES ${PGSSLMODE-}]" >>"$ROOT/calls"
-case $call in *"${CALL:-none}"*) echo "$SAYS" && exit "$ENDS" ;; esac
+case $call in *"${CALL:-no call}"*) echo "$SAYS" && exit "$ENDS" ;; esac
 FAKE
 chmod +x "$work/bin/swift"
 for script in scripts/{check,lint,check-readme,check-docs,simulate,tests/some.sh} Tests/Compatibility/api; do

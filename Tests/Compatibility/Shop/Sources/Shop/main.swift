@@ -5,9 +5,15 @@ import Reservations
 import ReservationsPostgreSQL
 import ReservationsSQLite
 
+// A hang is a failure.
+alarm(300)
+
 let node = ProcessInfo.processInfo.environment["REDISLOCK_NODES"] ?? ""
-let locks = try RedisLocks(.node(node))
-let rival = try RedisLocks(.node(node))
+// It runs at low priority, beside other tests.
+var patient = RedisLocks.Configuration()
+(patient.ttl, patient.nodeTimeout, patient.connectTimeout) = (.seconds(60), .seconds(15), .seconds(20))
+let locks = try RedisLocks(.node(node), configuration: patient)
+let rival = try RedisLocks(.node(node), configuration: patient)
 let lease = try await locks.acquire("seat:A12")
 print("a second holder:", try await rival.acquireIfAvailable("seat:A12") == nil ? "refused" : "granted")
 try await lease.release()

@@ -14,14 +14,19 @@ build_released() { Tests/Compatibility/mixed-fleet --build; }
 build_install() { Tests/Compatibility/install; }
 
 build_workers() {
-    local how=("$(optimized_folder .)" -c release)
-    # The trait of the packages that follow in the same folder.
-    if [[ -n ${REDIS_LOCKS_BUILD_ONCE-} ]]; then how+=(--traits TLS); fi
-    build "${how[@]}" --product lock-worker && build "${how[@]}" --product reservation-worker
+    local trait=()
+    # That of the packages that follow in the same folder.
+    if [[ -n ${REDIS_LOCKS_BUILD_ONCE-} ]]; then trait=(--traits TLS); fi
+    optimize . --product lock-worker ${trait[@]+"${trait[@]}"} && optimize . --product reservation-worker ${trait[@]+"${trait[@]}"}
 }
-build_redislock() { build "$(optimized_folder Examples)" -c release --package-path Examples --product redislock; }
-build_service() { build "$(optimized_folder Examples)" -c release --package-path Examples; }
-build_harness() { build "$(optimized_folder Benchmarks)" -c release --package-path Benchmarks --build-tests; }
+build_redislock() { optimize Examples --product redislock; }
+build_service() { optimize Examples; }
+build_harness() { optimize Benchmarks --build-tests; }
+
+# optimize PACKAGE ARGUMENT...: plans anew, or SwiftPM may follow the plan of the package that was in the folder before.
+optimize() {
+    build "$(optimized_folder "$1")" -c release --package-path "$1" --disable-build-manifest-caching "${@:2}"
+}
 
 # optimized_folder PACKAGE: not .build, which SwiftPM would lock while tests run from there. One for all where nothing is kept (.ci/run):
 # what they have in common is then optimized once, but a second run would build much again, for a folder keeps only what its last

@@ -64,12 +64,6 @@ require_swift() {
     esac
 }
 
-# Where nothing is kept (.ci/run), no editor needs an index and no debugger the types: unoptimized builds are a third faster then.
-build_flags=()
-if [[ -n ${REDIS_LOCKS_BUILD_ONCE-} ]]; then
-    build_flags=(--disable-index-store -debug-info-format none -Xswiftc -gline-tables-only)
-fi
-
 # swift_build ARGUMENT...: `swift build`, which does not go on when a signal has ended the script.
 swift_build() {
     local status=0
@@ -82,7 +76,7 @@ swift_build() {
         trap - INT QUIT
         # Sent to the whole group, these would end it alone, and leave its compilers.
         trap '' TERM HUP
-        exec swift build "$@" ${build_flags[@]+"${build_flags[@]}"}
+        exec swift build "$@"
     ) <&0 &
     wait "$!" || status=$?
     trap - INT TERM HUP

@@ -1,4 +1,4 @@
-# shellcheck shell=bash disable=SC2154 # the variables are those of lib.sh and phases.sh
+# shellcheck shell=bash disable=SC2154 # the variables are those of phases.sh
 # For scripts/test: what its phases need is built once, by one job that runs ahead of them at low priority. Tests wait for servers
 # and timers most of the time, and leave it the processors.
 
@@ -41,7 +41,7 @@ build() {
     local folder=$1 log=$logs/build status=0
     shift
     repeat_warnings "$folder"
-    swift build --scratch-path "$folder" "$@" ${build_flags[@]+"${build_flags[@]}"} >"$log" 2>&1 || status=$?
+    swift build --scratch-path "$folder" "$@" >"$log" 2>&1 || status=$?
     cat "$log"
     [[ $status -eq 0 ]] || return 1
     if awk '/:[0-9]+:[0-9]+: warning: / && !/\.build[^\/]*\/checkouts\// { found = 1 } END { exit !found }' "$log"; then

@@ -38,8 +38,9 @@ package struct AcquireMachine: ~Copyable {
 
     private let times: LockTimes
     private let majority: Int
-    /// Whether a refusal ends the wait.
-    private let isLast: Bool
+    /// From then on a refusal ends the wait, and even a hopeless attempt waits for late answers: they may show that the holder is not
+    /// the obstacle, or that the vote was split between several waiters, and is worth another try.
+    package var budgetEnd: Instant?
     private var start: Instant
     /// Each node is in one of these three sets, or has a loss.
     private var pending: NodeSet
@@ -61,11 +62,9 @@ package struct AcquireMachine: ~Copyable {
     /// Until then a refusal is followed by a look at the name, which tells for how long it is held.
     package var looksUntil: Instant?
 
-    /// - Parameter isLast: whether a refusal ends the wait. Then even a hopeless attempt waits for late answers: if one
-    ///   of them is a grant, the vote was split between several waiters, and it is worth another try.
-    package init(nodes: Int, terms: LockTerms, start: Instant, isLast: Bool = false) {
+    package init(nodes: Int, terms: LockTerms, start: Instant, budgetEnd: Instant? = nil) {
         times = terms.times
-        self.isLast = isLast
+        self.budgetEnd = budgetEnd
         majority = nodes / 2 + 1
         self.start = start
         pending = NodeSet(all: nodes)
@@ -157,7 +156,7 @@ package struct AcquireMachine: ~Copyable {
             if case .contended = reason {
                 // Whoever has to wait needs to know for how long.
                 if isVague, looksUntil.map({ now >= $0 }) ?? true { return .askAgain }
-                if isLast, pending > 0, won + passed == 0 { return .wait }
+                if let budgetEnd, now >= budgetEnd, pending > 0, won + passed == 0 { return .wait }
             }
             return refuse(reason)
         }

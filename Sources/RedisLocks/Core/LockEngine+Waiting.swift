@@ -140,6 +140,7 @@ extension LockEngine {
         waiter.inherit(predecessor)
         waiter.attempts = predecessor.attempts
         attempt.heir = waiter
+        attempt.machine.budgetEnd = waiter.budgetEnd
         if attempt.machine.looksUntil != nil { attempt.machine.looksUntil = waiter.budgetEnd }
         setAttempt(attempt, of: waiter)
         return true
@@ -155,8 +156,7 @@ extension LockEngine {
         request.block = block(for: waiter)
         let isProbablyFree = isProbablyFree(for: waiter)
         request.isProbablyFree = isProbablyFree
-        var machine = AcquireMachine(
-            nodes: nodes.count, terms: terms, start: start, isLast: start >= waiter.budgetEnd)
+        var machine = AcquireMachine(nodes: nodes.count, terms: terms, start: start, budgetEnd: waiter.budgetEnd)
         // After a notification: all but one of those who were told lose, and shall not ask twice for that.
         if isProbablyFree, waiter.attempts > 1, isTold { machine.looksUntil = waiter.budgetEnd }
         let attempt = Attempt(request: request, machine: machine, now: start, nodes: nodes.count, of: waiter, in: self)

@@ -119,7 +119,7 @@ struct AcquireMachineTests {
 
     @Test("The last attempt is not refused before the last node has said whether it granted the lock")
     func lastRefusal() {
-        var machine = AcquireMachine(nodes: 3, terms: terms, start: start, isLast: true)
+        var machine = AcquireMachine(nodes: 3, terms: terms, start: start, budgetEnd: start)
         _ = machine.acquireAnswered(by: 0, with: .reply(.held(remaining: 90)), at: at(1))
         expect(machine.acquireAnswered(by: 1, with: .reply(.held(remaining: 90)), at: at(1)), is: .wait)
         let action = machine.acquireAnswered(by: 2, with: .reply(.granted(top: 7)), at: at(2))

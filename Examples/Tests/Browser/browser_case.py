@@ -67,6 +67,19 @@ class BrowserCase(unittest.TestCase):
         page.context.add_init_script("""for (const name of ['localStorage', 'sessionStorage'])
             Object.defineProperty(window, name, { get() { throw new DOMException('forbidden', 'SecurityError'); } });""")
 
+    def send_together(self, pages, url):
+        """Holds back the next such request of each page until all have made theirs."""
+        asked = []
+
+        def hold(route):
+            asked.append(route)
+            if len(asked) == len(pages):
+                for held in asked:
+                    held.continue_()
+
+        for page in pages:
+            page.route(url, hold, times=1)
+
     def expect_live(self, page):
         expect(page.locator("#live")).to_have_class(re.compile("on"))
         expect(self.seat(page, "A1")).to_be_visible()

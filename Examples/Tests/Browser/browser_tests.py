@@ -54,10 +54,10 @@ class Buying(BrowserCase):
 
     def test_two_browsers_race_for_one_seat(self):
         pages = [self.open(), self.open()]
-        # Both before either can see what the other does.
-        clicks = "document.querySelector('#map [data-seat=\"D6\"]').click()"
+        # Neither request leaves before both are made: a page that sees the seat taken does not ask for it.
+        self.send_together(pages, "**/v1/reservations")
         for page in pages:
-            page.evaluate(f"void setTimeout(() => {clicks}, 50)")
+            self.seat(page, "D6").click()
         notices = [page.locator(".notice") for page in pages]
         expect(pages[0].locator(".hold").or_(notices[0]).first).to_be_visible()
         expect(pages[1].locator(".hold").or_(notices[1]).first).to_be_visible()

@@ -82,8 +82,8 @@ package struct RedisPreamble: Sendable {
 
     /// Tries again later where the server is a replica: after a failover, an address leads to the old master for a while. A server that
     /// does not tell its role is accepted.
-    package static let masterOnly = RedisPreamble(commands: [RedisCommand("ROLE")]) { replies in
-        guard replies.first?.array?.first?.string == "slave" else { return nil }
+    package static let masterOnly = RedisPreamble(commands: ServerInfo.roleCommands) { replies in
+        guard ServerInfo(replies).role == "slave" else { return nil }
         return RedisError(.connectFailed, "The server is a replica; its address must lead to the master.")
     }
 }

@@ -21,6 +21,18 @@ package final class RedisScript: Sendable, Hashable {
     /// What puts the script into the server's cache; normally part of a ``Preamble``.
     package var loadCommand: RedisCommand { RedisCommand("SCRIPT", "LOAD", source) }
 
+    /// The refusal of a command inside this script, with the command's name: Redis tells only its line.
+    package func explained(_ error: RedisServerError) -> RedisServerError {
+        let lines = source.split(separator: "\n", omittingEmptySubsequences: false)
+        guard error.deniesCommand, let place = error.message.firstMatch(of: #/@user_script: ?(\d+)/#),
+            let number = Int(place.1), lines.indices.contains(number - 1)
+        else { return error }
+        let commands = lines[number - 1].matches(of: #/call\('(\w+)'/#).map { String($0.1) }
+        guard !commands.isEmpty else { return error }
+        return RedisServerError(
+            "NOPERM \(commands.joined(separator: " or ")) is refused inside a script, and cannot be done without")
+    }
+
     package static func == (left: RedisScript, right: RedisScript) -> Bool { left.sha1 == right.sha1 }
 
     package func hash(into hasher: inout Hasher) { hasher.combine(sha1) }

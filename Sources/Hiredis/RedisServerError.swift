@@ -77,7 +77,17 @@ package struct RedisServerError: Error, Sendable, Equatable, CustomStringConvert
         if misconfigurations.contains(where: message.hasPrefix) { return .misconfigured }
         // Inside scripts, and wrapped by older servers.
         let denials = ["The user executing the script", "ACL failure in script"]
-        return denials.contains(where: message.contains) ? .misconfigured : .ambiguous
+        return deniesCommand || denials.contains(where: message.contains) ? .misconfigured : .ambiguous
+    }
+
+    /// Whether this server, or this user, has no such command, also inside a script.
+    package var deniesCommand: Bool {
+        guard code == "ERR" || code == "NOPERM" else { return false }
+        let denials = [
+            "unknown command", "unknown subcommand", "no permissions to run", "can't run this command",
+            "command called from", "is not allowed", "command is not supported",
+        ]
+        return denials.contains(where: message.lowercased().contains)
     }
 
     /// Whether the server refused who we are, rather than what we asked.

@@ -113,7 +113,7 @@ extension LockError {
                     + "\"\(LockName.sequenceKey)\", \"\(LockName.lanesKey)\" or \"\(LockName.bootKey)\"; "
                     + "choose another name, or delete that. \(reason)"
             } else if ["NOPERM", "can't run this command", "ACL failure in script"].contains(where: reason.contains) {
-                "The server's user may not do what locks need; give it the rights that \"Operations\" in the documentation lists. "
+                "The server, or its user, may not do what locks need; give it the rights that \"Operations\" in the documentation lists. "
                     + reason
             } else if reason.contains("CROSSSLOT") {
                 "A Redis Cluster can lock only one name at a time, and only with the restart guard off. \(reason)"

@@ -8,9 +8,9 @@ extension RedisLockNode {
         _ name: LockName, tokens: TokenStore?, deadline: Instant, _ completion: @escaping (NodeResponse) -> Void
     ) {
         // Only the handshake tells whether it is a cluster, and which process.
-        if facts.runID.isEmpty {
+        if !facts.isKnown {
             return submit(RedisCommand("PING"), deadline: deadline) { response in
-                guard case .reply = response, !self.facts.runID.isEmpty else { return completion(response) }
+                guard case .reply = response, self.facts.isKnown else { return completion(response) }
                 self.inspect(name, tokens: tokens, deadline: deadline, completion)
             } decode: {
                 ScriptReply.ping($0)

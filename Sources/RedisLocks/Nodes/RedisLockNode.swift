@@ -27,7 +27,7 @@ final class RedisLockNode: LockNode {
     @exclusivity(unchecked) var spareAcquires = Spares<PlainAcquire>()
     @exclusivity(unchecked) var spareLooks = Spares<Look>()
     private var wasReady = false
-    private var toldCaveat: String?
+    private var toldCaveats: [String] = []
     /// The last refusal that was logged: later requests try the node again, and are refused for the same reason.
     private var toldRefusal: String?
     /// Why there has been no connection since the last one; `nil` while there is one, or nobody needs it.
@@ -51,33 +51,13 @@ final class RedisLockNode: LockNode {
     ) throws(RedisError) {
         self.reactor = reactor
         self.proposal = proposal
-        let label = "\(identity.url)"
-        self.label = label
+        label = "\(identity.url)"
         isDurable = identity.isDurable
         isAlone = identity.isAlone
         let facts = FactsCell()
         self.facts = facts
         roleChecked = reactor.now
-        let allowsEviction = configuration.unsafeAllowEviction
-        // Tries the scripts' commands on a missing key: some users may take locks, but not renew or release them.
-        let probe = "{redis-locks:may}:fence"
-        let permissions = [RedisCommand("PEXPIRE", probe, "1"), RedisCommand("DEL", probe)]
-        let commands = ServerFacts.commands + permissions + ScriptRun.scripts.map(\.loadCommand)
-        let optional = ServerFacts.commands.count..<(ServerFacts.commands.count + permissions.count)
-        let preamble = RedisPreamble(commands: commands) { replies in
-            let refusals = replies.enumerated().lazy.compactMap { index, reply in
-                reply.serverError.flatMap { optional.contains(index) && !$0.isAboutCommand ? nil : $0 }
-            }
-            if let refusal = refusals.first {
-                return RedisError.refusal(of: "the set-up of a lock node", by: label, refusal)
-            }
-            let parsed = ServerFacts.parse(Array(replies.prefix(ServerFacts.commands.count)))
-            facts.set(parsed)
-            let flaw = parsed.flaw(allowsEviction: allowsEviction, isDurable: identity.isDurable)
-            return (flaw ?? Self.doubleVote(parsed, of: identity) ?? Self.clusterAmongOthers(parsed, identity)).map {
-                RedisError(.refused, "\(label) \($0).", isPermanent: !parsed.mayChange)
-            }
-        }
+        let preamble = NodeSetUp(identity, configuration: configuration, facts: facts).preamble
         url = identity.url
         var connectionConfiguration = Self.connectionConfiguration(configuration)
         connectionConfiguration.lookup = lookup
@@ -88,18 +68,6 @@ final class RedisLockNode: LockNode {
         connection = try RedisConnection(
             url: identity.url, configuration: connectionConfiguration, reactor: reactor, preamble: preamble)
         connection.onHealthChange = { health in self.healthChanged(health) }
-    }
-
-    /// Names share fencing tokens there, which a cluster would want to have in one slot with each of them.
-    private static func clusterAmongOthers(_ facts: ServerFacts, _ identity: NodeIdentity) -> String? {
-        facts.isCluster && !identity.isAlone
-            ? "is a Redis Cluster; one of several nodes must be a server by itself" : nil
-    }
-
-    private static func doubleVote(_ facts: ServerFacts, of identity: NodeIdentity) -> String? {
-        identity.processes.claim(facts.runID, for: identity.index).map {
-            "is the same server as node \($0 + 1) of the list; a quorum needs independent ones"
-        }
     }
 
     /// Checks what can be checked without a connection.
@@ -273,14 +241,14 @@ final class RedisLockNode: LockNode {
         switch health {
         case .ready:
             wasReady = true
-            takesPlainCommands = facts.takesPlainCommands(isLone: isAlone)
+            takesPlainCommands = facts.all.takesPlainCommands(isLone: isAlone)
             plainTrials = PlainTrials()
             toldRefusal = nil
             roleChecked = reactor.now
             onEvent?(.connected)
-            let caveat = facts.caveat
-            if let caveat, caveat != toldCaveat { onEvent?(.caveat(caveat)) }
-            toldCaveat = caveat
+            let caveats = facts.all.caveats
+            for caveat in caveats where !toldCaveats.contains(caveat) { onEvent?(.caveat(caveat)) }
+            toldCaveats = caveats
         case .refused(let error): refused(error)
         case .backingOff(_, let error) where error.code == .refused: refused(error)
         case .backingOff(_, let error) where wasReady:
@@ -302,13 +270,12 @@ final class RedisLockNode: LockNode {
 
     /// Asks for it from time to time, when an answer may be that of a replica.
     func checkRole() {
-        guard reactor.now - roleChecked >= Self.roleInterval else { return }
+        guard reactor.now - roleChecked >= Self.roleInterval, let command = facts.all.info.roleCommand else { return }
         roleChecked = reactor.now
         // Short, for while the oldest request has time, a connection that has gone silent is not replaced.
         let deadline = reactor.now + connectionConfiguration.stallBound / 4
-        connection.submit(RedisCommand("ROLE"), deadline: deadline) { result in
-            guard case .success(.array(let elements)) = result, let role = elements.first?.string, role != "master"
-            else {
+        connection.submit(command, deadline: deadline) { result in
+            guard case .success(let reply) = result, let role = ServerInfo([reply]).role, role != "master" else {
                 return
             }
             self.connection.replaceConnection(because: RedisError(.connectionLost, "\(self.label) is a \(role) now."))
@@ -363,10 +330,4 @@ extension NodeFailure.Effect {
         case .misconfigured: self = .permanent
         }
     }
-}
-
-extension RedisServerError {
-    /// Whether it says that this user or server has no such command. That a server cannot write now, or that the user may use other
-    /// keys, is nothing against it.
-    fileprivate var isAboutCommand: Bool { outcome == .misconfigured && message.contains(" command") }
 }

@@ -110,6 +110,14 @@ final class ScriptRun {
 
     // MARK: The answer
 
+    private var script: RedisScript {
+        switch call {
+        case .acquire: Self.acquire
+        case .extend: Self.extend
+        case .release: Self.release
+        }
+    }
+
     /// `nil` for what the script does not say.
     private func reply(in value: RedisValue) -> NodeReply? {
         switch call {
@@ -123,6 +131,8 @@ final class ScriptRun {
         if case .success(let value) = result, let time = ScriptReply.serverTime(value) {
             node.noteReading(ClockReading(server: time, sent: sent, received: node.connection.lastArrival))
         }
+        var result = result
+        if case .success(.error(let error)) = result { result = .success(.error(script.explained(error))) }
         let response = node.response(to: result) { reply(in: $0) }
         if case .reply(.held) = response { node.checkRole() }
         if case .success(.error(let error)) = result, error.code == "MOVED" { node.checkRole() }

@@ -3,53 +3,21 @@ import Synchronization
 
 /// What a server says about itself when we connect, and whether it can be a lock node.
 struct ServerFacts: Equatable {
-    var version = ""
+    let info: ServerInfo
+
+    /// What ``parse(_:)`` wants to see the replies of. A server may refuse any of them.
+    static let commands =
+        ["server", "memory", "persistence"].map { RedisCommand("INFO", $0) } + ServerInfo.roleCommands
+
+    static func parse(_ replies: [RedisValue]) -> ServerFacts { ServerFacts(info: ServerInfo(replies)) }
+
+    var version: String { info["redis_version"] ?? "" }
     /// Changes with every start of the server process.
-    var runID = ""
-    /// `standalone`, `sentinel` or `cluster`.
-    var mode = ""
-    var role = ""
-    /// Bytes; 0 means no limit.
-    var memoryLimit: Int64 = 0
-    var evictionPolicy = ""
-    /// Whether there is an append-only file; `nil` where the server does not say.
-    var hasAppendOnlyFile: Bool?
-
-    /// What ``parse(_:)`` wants to see the replies of.
-    static let commands = [
-        RedisCommand("INFO", "server"), RedisCommand("INFO", "memory"), RedisCommand("INFO", "persistence"),
-        RedisCommand("ROLE"),
-    ]
-
-    /// Reads the replies to ``commands``. What they do not say keeps its default.
-    static func parse(_ replies: [RedisValue]) -> ServerFacts {
-        var facts = ServerFacts()
-        for reply in replies {
-            if case .array(let elements) = reply, let role = elements.first?.string {
-                facts.role = role
-            } else if let text = reply.string {
-                facts.read(text)
-            }
-        }
-        return facts
-    }
-
-    private mutating func read(_ info: String) {
-        for line in info.split(whereSeparator: \.isNewline) {
-            guard let colon = line.firstIndex(of: ":") else { continue }
-            let value = String(line[line.index(after: colon)...])
-            switch line[..<colon] {
-            case "redis_version": version = value
-            case "run_id": runID = value
-            // Valkey calls it so.
-            case "redis_mode", "server_mode": mode = value
-            case "maxmemory": memoryLimit = Int64(value) ?? 0
-            case "maxmemory_policy": evictionPolicy = value
-            case "aof_enabled": hasAppendOnlyFile = value != "0"
-            default: break
-            }
-        }
-    }
+    var runID: String { info["run_id"] ?? "" }
+    /// `standalone`, `sentinel` or `cluster`. Valkey has its own name for it.
+    private var mode: String? { info["redis_mode"] ?? info["server_mode"] }
+    /// `nil` where the server does not say.
+    private var hasAppendOnlyFile: Bool? { info["aof_enabled"].map { $0 != "0" } }
 
     /// What the names of this server process' lanes begin with, if all clients have the restart guard on, or all off: see ACQUIRE.
     func lanePrefix(isGuarded: Bool) -> [UInt8] {
@@ -67,29 +35,41 @@ struct ServerFacts: Equatable {
     }
 
     /// What its operator should know, although it may serve.
-    var caveat: String? {
-        hasAppendOnlyFile == false
-            ? "has no append-only file: a restart forgets locks that are held, and exclusion with them" : nil
+    var caveats: [String] {
+        var caveats: [String] = []
+        if hasAppendOnlyFile == false {
+            caveats.append("has no append-only file: a restart forgets locks that are held, and exclusion with them")
+        }
+        if info.eviction == .unknown {
+            caveats.append("does not tell in INFO whether it may evict keys: see to `maxmemory-policy noeviction`")
+        }
+        return caveats
     }
 
     /// Whether a flaw may pass without anybody changing a setting: during a failover an address may lead to a replica,
     /// which is about to become the master, or to be replaced by it.
-    var mayChange: Bool { role == "slave" }
+    var mayChange: Bool { info.role == "slave" }
 
     /// Why this server must not be trusted with locks; `nil` when it may.
-    func flaw(allowsEviction: Bool, isDurable: Bool) -> String? {
-        if runID.isEmpty || version.isEmpty {
-            return "does not say its version and run_id in INFO; is it a Redis server?"
+    ///
+    /// - Parameter needsRunID: whether it is one of several, or under the restart guard.
+    func flaw(allowsEviction: Bool, isDurable: Bool, needsRunID: Bool) -> String? {
+        if mode == "sentinel" || info.role == "sentinel" {
+            return "is a Sentinel, which keeps no locks; use an address that always leads to the master"
+        }
+        if needsRunID && runID.isEmpty {
+            return
+                "does not tell its run_id, by which Redlock and the restart guard know a server; allow INFO, or use one "
+                + "node without the restart guard"
         }
         if let major = version.split(separator: ".").first.flatMap({ Int($0) }), major < 5 {
             return "is Redis \(version); 5.0 or later is needed, 6.2 or later recommended"
         }
-        if role != "master" {
-            return "is a \(role.isEmpty ? "server without a role" : role), not a master; connect to the master"
-        }
-        if memoryLimit > 0 && evictionPolicy != "noeviction" && !allowsEviction {
-            return "may evict keys (maxmemory-policy \(evictionPolicy)), locks and fencing tokens among them; set "
-                + "`maxmemory-policy noeviction`"
+        if let role = info.role, role != "master" { return "is a \(role), not a master; connect to the master" }
+        if case .possible(let settings) = info.eviction, !allowsEviction {
+            return
+                "may evict keys (\(settings)), locks and fencing tokens among them; set `maxmemory-policy noeviction`, "
+                + "or accept two holders by `unsafeAllowEviction`"
         }
         if isDurable && hasAppendOnlyFile == false {
             return "is said to be durable, but has no append-only file; set `appendonly yes` and `appendfsync always`"
@@ -100,18 +80,31 @@ struct ServerFacts: Equatable {
 
 /// What the last handshake learnt of the server. Written by the handshake's verdict, which may run anywhere.
 final class FactsCell: Sendable {
-    private let facts = Mutex(ServerFacts())
-    private let prefixes = Mutex<(guarded: [UInt8], unguarded: [UInt8])>(([], []))
+    private struct Fields {
+        var facts = ServerFacts.parse([])
+        var isKnown = false
+        /// Each request needs some of these.
+        var runID = ""
+        var isCluster = false
+        var prefixes: (guarded: [UInt8], unguarded: [UInt8]) = ([], [])
+    }
+
+    private let fields = Mutex(Fields())
 
     func set(_ new: ServerFacts) {
-        facts.withLock { $0 = new }
-        prefixes.withLock { $0 = (new.lanePrefix(isGuarded: true), new.lanePrefix(isGuarded: false)) }
+        let prefixes = (new.lanePrefix(isGuarded: true), new.lanePrefix(isGuarded: false))
+        fields.withLock {
+            $0 = Fields(facts: new, isKnown: true, runID: new.runID, isCluster: new.isCluster, prefixes: prefixes)
+        }
     }
 
     /// See ``ServerFacts/lanePrefix(isGuarded:)``.
-    func lanePrefix(isGuarded: Bool) -> [UInt8] { prefixes.withLock { isGuarded ? $0.guarded : $0.unguarded } }
-    var runID: String { facts.withLock { $0.runID } }
-    var caveat: String? { facts.withLock { $0.caveat } }
-    var isCluster: Bool { facts.withLock { $0.isCluster } }
-    func takesPlainCommands(isLone: Bool) -> Bool { facts.withLock { $0.takesPlainCommands(isLone: isLone) } }
+    func lanePrefix(isGuarded: Bool) -> [UInt8] {
+        fields.withLock { isGuarded ? $0.prefixes.guarded : $0.prefixes.unguarded }
+    }
+    /// Whether there has been a handshake.
+    var isKnown: Bool { fields.withLock { $0.isKnown } }
+    var runID: String { fields.withLock { $0.runID } }
+    var isCluster: Bool { fields.withLock { $0.isCluster } }
+    var all: ServerFacts { fields.withLock { $0.facts } }
 }

@@ -9,7 +9,7 @@ import Synchronization
 /// no request is lost. An append-only file makes that rare. There are no consumer groups: the position of a partition
 /// is kept in the store, with the decisions. Streams are trimmed by position (`XTRIM MINID`), never by length.
 ///
-/// The server must not evict keys (`maxmemory-policy noeviction`).
+/// The server should not evict keys (`maxmemory-policy noeviction`); the log warns of one that may.
 public final class RedisStreamQueue: ReservationQueue {
     /// How the queue uses its server.
     public struct Configuration: Sendable {
@@ -60,7 +60,8 @@ public final class RedisStreamQueue: ReservationQueue {
         do throws(RedisError) {
             self.url = try RedisURL(url)
             client = try RedisClient(
-                url: self.url, configuration: Self.connection(configuration), preamble: .masterOnly, reactor: reactor)
+                url: self.url, configuration: Self.connection(configuration), preamble: .queue(warning: logger),
+                reactor: reactor)
         } catch {
             reactor.stop()
             throw QueueError(.misconfigured, error.message)

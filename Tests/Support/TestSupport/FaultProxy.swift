@@ -51,6 +51,8 @@ package final class FaultProxy: Sendable {
         case drop
         /// A request goes to the server twice; the second reply is swallowed.
         case duplicate
+        /// Passes with that text made unreadable, as the fields of `INFO` that some providers leave out.
+        case hide(String)
         /// Swallowed, and the connection is closed on both sides.
         case cut
         /// As ``cut``, with RST instead of FIN.

@@ -27,6 +27,8 @@ package final class RedisTestServer: Sendable {
         package var maxMemoryPolicy: String?
         /// Starts as a replica of this server. Only of one without a password, unless `masterauth` is configured below.
         package var replicaOf: RedisTestServer?
+        /// Runs as a Sentinel that watches nobody.
+        package var isSentinel = false
         /// A library that is loaded before all others, and the environment that it needs: ``ClockShim``. Without blanks.
         var preload: (library: String, environment: [String])?
         /// Further lines of `redis.conf`, such as `"notify-keyspace-events KEA"`. They come last and win.
@@ -286,6 +288,7 @@ extension RedisTestServer {
 
     private static func launch(_ supervisor: ProcessSupervisor, _ options: Options, port: UInt16) throws {
         var command = ["redis-server", "\(supervisor.folder)/redis.conf", "--port", "\(port)"]
+        if options.isSentinel { command.append("--sentinel") }
         if options.tls != nil { command += ["--tls-port", "\(tlsPort(beside: port))"] }
         if let preload = options.preload {
             // `env` becomes the server: the process id is the same.
@@ -307,9 +310,8 @@ extension RedisTestServer {
                 throw TestSupportError("redis-server ended with status \(status):\n\(log)")
             }
             // Only the log tells our server from a stranger's on the same port.
-            guard try POSIX.readFile("\(supervisor.folder)/log").contains("Ready to accept connections") else {
-                continue
-            }
+            let greeting = options.isSentinel ? "Sentinel ID is" : "Ready to accept connections"
+            guard try POSIX.readFile("\(supervisor.folder)/log").contains(greeting) else { continue }
             guard let client = try? RESPClient(port: port), let reply = try? client.send(["PING"]) else { continue }
             if case .error(let message) = reply, message.hasPrefix("LOADING") { continue }
             return .ready

@@ -1,0 +1,42 @@
+/// What a server says of itself in `INFO` and `ROLE`. Managed servers and proxies leave out fields, and refuse either command.
+package struct ServerInfo: Sendable, Equatable {
+    package enum Eviction: Sendable, Equatable {
+        case never
+        /// With the settings that say so, as far as they are told.
+        case possible(String)
+        case unknown
+    }
+
+    private var fields: [String: String] = [:]
+    private var answerToRole: String?
+
+    /// Reads replies to `INFO` and `ROLE`, in any order. Refusals say nothing.
+    package init(_ replies: some Sequence<RedisValue>) {
+        for reply in replies where reply.serverError == nil {
+            if let elements = reply.array { answerToRole = elements.first?.string }
+            for line in reply.string?.split(whereSeparator: \.isNewline) ?? [] {
+                guard let colon = line.firstIndex(of: ":") else { continue }
+                fields[String(line[..<colon])] = String(line[colon...].dropFirst())
+            }
+        }
+    }
+
+    package subscript(field: String) -> String? { fields[field] }
+
+    /// Either tells the role.
+    package static let roleCommands = [RedisCommand("ROLE"), RedisCommand("INFO", "replication")]
+
+    /// `master`, `slave` or `sentinel`.
+    package var role: String? { answerToRole ?? fields["role"] }
+
+    /// The command that has told the role, to ask again.
+    package var roleCommand: RedisCommand? { role.map { _ in Self.roleCommands[answerToRole == nil ? 1 : 0] } }
+
+    /// By `INFO memory`. A limit that is not told may be there.
+    package var eviction: Eviction {
+        let (limit, policy) = (fields["maxmemory"], fields["maxmemory_policy"])
+        if limit == "0" || policy == "noeviction" { return .never }
+        if limit == nil && policy == nil { return .unknown }
+        return .possible("maxmemory \(limit ?? "not told"), maxmemory-policy \(policy ?? "not told")")
+    }
+}

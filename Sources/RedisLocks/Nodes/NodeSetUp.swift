@@ -1,0 +1,58 @@
+import Hiredis
+
+/// What is asked on each new connection to a lock node, and whether the answers let it serve.
+struct NodeSetUp: Sendable {
+    private let identity: NodeIdentity
+    private let allowsEviction: Bool
+    private let needsRunID: Bool
+    private let facts: FactsCell
+
+    /// The scripts' commands, tried on a missing key: some users may take locks, but not renew or release them.
+    private static let probes = [
+        RedisCommand("PEXPIRE", "{redis-locks:may}:fence", "1"), RedisCommand("DEL", "{redis-locks:may}:fence"),
+    ]
+
+    /// - Parameter facts: gets what the server says of itself.
+    init(_ identity: NodeIdentity, configuration: RedisLocks.Configuration, facts: FactsCell) {
+        self.identity = identity
+        self.facts = facts
+        allowsEviction = configuration.unsafeAllowEviction
+        needsRunID = !identity.isAlone || configuration.restartGuard == .on
+    }
+
+    var preamble: RedisPreamble {
+        RedisPreamble(commands: ServerFacts.commands + Self.probes + ScriptRun.scripts.map(\.loadCommand)) {
+            verdict(on: $0)
+        }
+    }
+
+    private func verdict(on replies: [RedisValue]) -> RedisError? {
+        let (told, rest) = (replies.prefix(ServerFacts.commands.count), replies.dropFirst(ServerFacts.commands.count))
+        let (probed, loaded) = (rest.prefix(Self.probes.count), rest.dropFirst(Self.probes.count))
+        // The facts say what cannot be done without INFO and ROLE. Without SCRIPT LOAD, scripts are sent by EVAL.
+        if let error = (told + loaded).compactMap(\.serverError).first(where: { !$0.deniesCommand }) {
+            return refusal(error)
+        }
+        let parsed = ServerFacts.parse(Array(told))
+        facts.set(parsed)
+        let flaw = parsed.flaw(allowsEviction: allowsEviction, isDurable: identity.isDurable, needsRunID: needsRunID)
+        if let flaw = flaw ?? flawAmongOthers(parsed) {
+            return RedisError(.refused, "\(identity.url) \(flaw).", isPermanent: !parsed.mayChange)
+        }
+        // That a server cannot write now, or that the user may use other keys, is nothing against it.
+        return probed.compactMap(\.serverError).first(where: \.deniesCommand).map(refusal)
+    }
+
+    private func refusal(_ error: RedisServerError) -> RedisError {
+        .refusal(of: "the set-up of a lock node", by: "\(identity.url)", error)
+    }
+
+    private func flawAmongOthers(_ facts: ServerFacts) -> String? {
+        guard !identity.isAlone else { return nil }
+        if let other = identity.processes.claim(facts.runID, for: identity.index) {
+            return "is the same server as node \(other + 1) of the list; a quorum needs independent ones"
+        }
+        // Names share fencing tokens there, which a cluster would want to have in one slot with each of them.
+        return facts.isCluster ? "is a Redis Cluster; one of several nodes must be a server by itself" : nil
+    }
+}

@@ -1,0 +1,20 @@
+import Hiredis
+import Logging
+import Synchronization
+
+extension RedisPreamble {
+    /// Wants a master, and warns once of one that may evict. That is no reason to refuse it: the store has every request.
+    static func queue(warning logger: Logger) -> RedisPreamble {
+        let hasWarned = Atomic(false)
+        return RedisPreamble(commands: masterOnly.commands + [RedisCommand("INFO", "memory")]) { replies in
+            if case .possible(let settings) = ServerInfo(replies).eviction,
+                !hasWarned.exchange(true, ordering: .relaxed)
+            {
+                logger.warning(
+                    "The queue's server may evict keys, and buyers lose their places then; set `maxmemory-policy noeviction`",
+                    metadata: ["settings": "\(settings)"])
+            }
+            return masterOnly.verify(replies)
+        }
+    }
+}

@@ -67,6 +67,13 @@ extension RedisLocks {
         /// Clocks are compared by the times in earlier answers; no decision waits for a comparison.
         public var maximumClockSkew: Duration = .seconds(1)
 
+        /// How far ahead of the nodes' clocks a token that a store has seen may be, for tokens to be raised past it: 0 ... 100 years.
+        /// Default 7 days.
+        ///
+        /// A raise is for good, and moves the tokens of other names, too. So a greater one is taken for a damaged row: it is logged, and
+        /// that row goes on refusing writes. See <doc:Fencing>.
+        public var maximumTokenLead: Duration = .seconds(7 * 86_400)
+
         /// How many tasks of this process may wait for locks at the same time: 1 ... 1,000,000. Default 10,000.
         public var maximumWaiters = 10_000
 

@@ -34,6 +34,9 @@ extension RedisLocks.Configuration {
         try require(
             maximumClockSkew >= .milliseconds(10) && maximumClockSkew <= Self.guardMargin,
             "`maximumClockSkew` is \(maximumClockSkew.inSeconds); it must be from 10 ms to 1 s.")
+        try require(
+            maximumTokenLead >= .zero && maximumTokenLead <= .seconds(100 * 366 * 86_400),
+            "`maximumTokenLead` is \(maximumTokenLead.inSeconds); it must be from 0 to 100 years.")
         _ = try terms(names: [], ttl: nil, nodes: nodes)
     }
 

@@ -264,7 +264,19 @@ public final class RedisLocks: Service, Sendable {
 
     /// For stores that refuse a valid lease, because they have seen a greater token: later leases on its names get greater ones.
     package func raiseTokens(of lease: RedisLockLease, above seen: Int64) async {
-        await core.engine.raiseTokens(of: lease.grant, to: seen)
+        var metadata: Logger.Metadata = ["names": .array(lease.names.map { .string($0) }), "seen": "\(seen)"]
+        switch await core.engine.raiseTokens(of: lease.grant, to: seen, limit: core.configuration.maximumTokenLead) {
+        case .needless: break
+        case .refused:
+            core.observer.log(
+                .error,
+                "A store has seen a fencing token far ahead of the clocks: correct its fence, or raise `maximumTokenLead`",
+                metadata)
+        case .asked(let top, let confirmations):
+            metadata["confirmations"] = "\(confirmations)"
+            metadata["fencing_token"] = "\(top)"
+            core.observer.log(.warning, "Fencing tokens raised", metadata)
+        }
     }
 
     // MARK: For operators

@@ -56,9 +56,9 @@ package struct ClockWatch: ~Copyable {
 
     static func canCompare(_ nodes: Int) -> Bool { nodes >= fewestNodes }
 
-    /// Where no vote depends on the clocks, a jump is only told to the log: a look now and then is enough for that.
+    /// Of a lone node's clock only a jump is told to the log: a look now and then is enough for that.
     func isWorthALook(at reading: ClockReading, of node: Int) -> Bool {
-        guard !Self.canCompare(offsets.count), let last = offsets[node] else { return true }
+        guard offsets.count == 1, let last = offsets[node] else { return true }
         return reading.received >= last.at + .seconds(1)
     }
 
@@ -112,16 +112,25 @@ package struct ClockWatch: ~Copyable {
         swap(&changing, &offsets)
     }
 
-    /// What the nodes' clocks show now, in microseconds: their median, and rather too little than too much. `nil` before they have told.
+    /// What the nodes' clocks show now, in microseconds: their median, and too little rather than too much, for a token that is ahead
+    /// of them may be forgotten. `nil` before a majority has told.
     func time(at now: Instant) -> Int64? {
         let known = offsets.count { $0 != nil }
+        guard known >= majority else { return nil }
         // Asked for with each lock: to sort them would take memory.
-        for case let candidate? in offsets {
-            let less = offsets.count { $0.map { $0.best < candidate.best } ?? false }
-            let equal = offsets.count { $0.map { $0.best == candidate.best } ?? false }
-            if (less..<less + equal).contains((known - 1) / 2) { return microseconds(now) + candidate.best }
+        for case let offset? in offsets {
+            let candidate = least(offset, at: now)
+            let less = offsets.count { $0.map { least($0, at: now) < candidate } ?? false }
+            let equal = offsets.count { $0.map { least($0, at: now) == candidate } ?? false }
+            if (less..<less + equal).contains((known - 1) / 2) { return microseconds(now) + candidate }
         }
         return nil
+    }
+
+    /// Our clock may have run ahead since the node's was read: for hours, if nobody wanted a lock.
+    private func least(_ offset: Offset, at now: Instant) -> Int64 {
+        if Mutant.isOn(.driftSinceReadingIgnored) { return offset.best }
+        return offset.best - Int64(driftFactor * Double(max(now.nanoseconds(since: offset.at), 0) / 1000))
     }
 
     /// How far the node's clock is certainly off the others' median, if that is too far for its vote to count.

@@ -1,5 +1,12 @@
 import Reactor
 
+/// What came of a store's wish for greater tokens.
+enum TokenRaise {
+    case needless
+    case refused
+    case asked(top: Int64, confirmations: Int)
+}
+
 /// Raising fencing tokens that are behind those given out before.
 ///
 /// A server that lost its data starts again from its clock. If that clock was ahead before, stores have seen greater tokens, and refuse
@@ -10,24 +17,28 @@ extension LockEngine {
     ///
     /// Never down. Names that share a lane with these get greater tokens, too, and on a lone server all do. The lease itself keeps its
     /// token, and is not passed on any more.
-    func raiseTokens(of grant: Grant, to seen: Int64) async {
-        // A number that no clock can have produced is ignored: it would use up all tokens there are.
-        guard seen > grant.state.token, seen < Self.greatestToken else { return }
+    ///
+    /// - Parameter limit: how far `seen` may be ahead of the clocks. One bad row must not move all tokens for good.
+    func raiseTokens(of grant: Grant, to seen: Int64, limit: Duration) async -> TokenRaise {
+        guard seen > grant.state.token else { return .needless }
         recallRelays(of: grant.state.names)
-        guard let lease = leases[grant.id], lease.state.status(at: now) == .held else { return }
+        guard let lease = leases[grant.id], lease.state.status(at: now) == .held else { return .needless }
         lease.isBehind = true
         // By the clock, not by what was seen: two sets of nodes for one row would drive each other on for ever.
         let clock = await latestClock(lease)
         // New tokens are never behind the clock; of several nodes, behind the median of their clocks. If that is past what was seen, an
         // old holder was refused, which is what tokens are for. To raise them then would make them fall when the server next loses its data.
         let next = nodes.count > 1 ? clocks.time(at: now) ?? 0 : clock
-        guard seen >= next else { return }
-        let top = max(seen, min(seen, clock) + Self.unseen)
-        _ = await askAll { node, answer in
+        guard seen >= next else { return .needless }
+        // The second bound is for any limit: a number that no clock can have produced would use up all tokens there are.
+        guard seen - clock <= limit.inMicroseconds, seen < Self.greatestToken else { return .refused }
+        let top = max(seen, min(seen, clock) + min(Self.unseen, limit.inMicroseconds))
+        let answers = await askAll { node, answer in
             node.send(
                 raise(lease.terms, to: top, at: node), deadline: now + lease.terms.times.nodeTimeout, completion: answer
             )
         }
+        return .asked(top: top, confirmations: answers.count { $0.failure == nil })
     }
 
     /// Takes no name: one that is free again may have been somebody else's meanwhile.

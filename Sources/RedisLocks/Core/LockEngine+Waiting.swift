@@ -180,7 +180,9 @@ extension LockEngine {
     /// The last fencing token of a block, for several nodes.
     private func proposedTop(for attempt: Attempt, _ terms: LockTerms) -> Int64 {
         let lead = Proposals.lead(inRound: attempt.round, took: attempt.took, times: terms.times)
-        return proposals.next(attempt.request.block, for: terms.names, at: clocks.time(at: now), lead: lead)
+        return proposals.next(
+            attempt.request.block, for: terms.names, at: clocks.time(at: now), lead: lead,
+            covered: terms.times.coveredLead)
     }
 
     /// A node that took the name and no token may have been emptied. Then its quarantine begins now, and not with the next lock.

@@ -77,6 +77,8 @@ package enum Mutant: String, CaseIterable, Sendable {
     case handOffTimeIgnored
     /// Releases at a bare majority only.
     case releaseAtMajorityOnly
+    /// Proposes tokens by an old look at the nodes' clocks, as if its own had not run ahead since.
+    case driftSinceReadingIgnored
 
     #if REDIS_LOCKS_MUTANTS
         /// The one that is in effect. Guard: set between schedules, by whoever runs them, one at a time.

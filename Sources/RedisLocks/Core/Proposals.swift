@@ -26,9 +26,11 @@ package struct Proposals {
     /// - Parameters:
     ///   - time: what the nodes' clocks show now, in microseconds; `nil` while it is unknown.
     ///   - lead: by how much the block is to be ahead of them, because others were faster in the names' lanes.
+    ///   - covered: how far this client's own count may be ahead of them: see ``LockTimes/coveredLead``.
     package mutating func next(
-        _ block: Int64, for names: [LockName], at time: Int64?, lead: Duration = .zero
+        _ block: Int64, for names: [LockName], at time: Int64?, lead: Duration = .zero, covered: Duration? = nil
     ) -> Int64 {
+        if let time, let covered { last = min(last, time + covered.inMicroseconds) }
         let time = time ?? 0
         last = max(last, time + nanoseconds / 1000) + block
         var top = max(last, time + lead.inMicroseconds + block)
@@ -76,7 +78,7 @@ package struct Proposals {
 
 extension LockTimes {
     /// How far a lane may be ahead of the clocks, for a node that forgets it to be past it when it votes again; `nil` without the guard.
-    fileprivate var coveredLead: Duration? {
+    var coveredLead: Duration? {
         guardTime.map { max($0 - RedisLocks.Configuration.guardBeyondLeases, .zero) }
     }
 }

@@ -52,7 +52,7 @@ if T >= 9007199254740991 then return redis.error_reply('EXHAUSTED fencing tokens
 if T > 0 then
   -- A lane keeps the last token that was accepted for its names, and accepts only greater ones. The lanes are the members of a sorted
   -- set, named after the server process: so who takes a name by plain commands finds none where this process does not vote yet.
-  -- They begin at what the process before has kept, or a second behind the clock, which the guard has brought past all that was lost.
+  -- Each begins at what the process before has kept in it, or a second behind the clock, which the guard has brought past all that was lost.
   -- Those that a client without the guard makes have another name: for the others they are no sign that the process votes.
   local process, last = string.sub(ARGV[6], 1, 16) .. ':', 0
   if guard == 0 and not redis.call('ZSCORE', tokens, process .. ARGV[8]) then process = string.sub(ARGV[6], 17, 32) .. ':' end
@@ -60,9 +60,13 @@ if T > 0 then
     local accepted = tonumber(redis.call('ZSCORE', tokens, process .. ARGV[i]) or '')
     if not accepted then
       local old = redis.call('ZRANGE', tokens, 0, -1, 'WITHSCORES')
-      accepted = math.max(us - math.min(guard, 1000) * 1000, tonumber(old[#old] or 0))
-      local lanes, first = {}, string.format('%.0f', accepted)
-      for lane = 0, 1023 do lanes[2 * lane + 1], lanes[2 * lane + 2] = first, process .. lane end
+      local floor, kept, lanes = us - math.min(guard, 1000) * 1000, {}, {}
+      for j = 1, #old, 2 do kept[string.match(old[j], '%d*$')] = old[j + 1] end   -- ascending: the greatest stays
+      for lane = 0, 1023 do
+        local first = math.max(floor, tonumber(kept[tostring(lane)] or old[#old] or 0))
+        lanes[2 * lane + 1], lanes[2 * lane + 2] = string.format('%.0f', first), process .. lane
+      end
+      accepted = tonumber(lanes[2 * ARGV[i] + 1])
       redis.call('ZADD', tokens, unpack(lanes))
       for i = 1, #old, 2 do
         if string.sub(old[i], 1, #process) ~= process then redis.call('ZREM', tokens, old[i]) end

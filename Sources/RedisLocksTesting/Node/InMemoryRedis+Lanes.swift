@@ -71,8 +71,12 @@ extension InMemoryRedis {
         var process = Lanes.process(runID, isGuarded: true)
         if request.guardTime == 0, kept?.process != process { process = Lanes.process(runID, isGuarded: false) }
         let lag = min(request.guardTime, 1000) * 1000
-        var lanes = Lanes(process: process, first: max(now.microseconds - lag, kept?.last ?? 0))
-        if let kept, kept.process == process { lanes = kept }
+        var lanes = Lanes(process: process, first: max(now.microseconds - lag, kept?.first ?? 0))
+        if let kept, kept.process == process {
+            lanes = kept
+        } else {
+            for (lane, token) in kept?.raised ?? [:] where token > lanes.first { lanes[lane] = token }
+        }
         let last = names.map { lanes[$0.lane] }.max() ?? lanes[0]
         let isAccepted = Self.accepts(request, behind: last)
         if isAccepted { for name in names { lanes[name.lane] = request.top } }

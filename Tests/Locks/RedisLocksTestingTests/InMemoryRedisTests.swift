@@ -69,7 +69,7 @@ struct InMemoryRedisTests {
 
         redis.runID = Array(String(repeating: "2", count: 40).utf8)
         let kept = acquire(
-            [other], owner, top: later(5_000).microseconds, guardTime: 5_000, isDurable: true, at: later(5_500))
+            [name], owner, top: later(5_000).microseconds, guardTime: 5_000, isDurable: true, at: later(5_500))
         #expect(kept == .reply(.passed(top: later(5_000).microseconds + 1)), "it has kept what it knew")
         redis.runID = Array(String(repeating: "3", count: 40).utf8)
         let volatile = acquire([name], owner, guardTime: 5_000, at: later(6_000))

@@ -16,6 +16,12 @@ struct ProposalsTests {
         #expect(proposals.next(1, for: names, at: 2000) == 2001)
     }
 
+    @Test("come back from a time that was wrong, to what the restart guard covers")
+    mutating func wrongTime() {
+        #expect(proposals.next(1, for: names, at: 9_000_000, covered: .seconds(1)) == 9_000_001)
+        #expect(proposals.next(1, for: names, at: 1000, covered: .seconds(1)) == 1_001_001)
+    }
+
     @Test("are the time at which the nodes read them, by the fastest answer of late")
     mutating func travel() {
         proposals.answered(after: .milliseconds(16))

@@ -105,7 +105,7 @@ struct FenceTests {
     func countersBehind() async throws {
         try await LockTestBed.with { bed in
             let row = Row()
-            try row.add(1, under: 4_000_000_000_000_000)
+            try await bed.locks.withFence("row") { try row.add(1, under: $0 + 3_600_000_000) }
             let runs = Tally()
             try await bed.locks.withFence("row") { token in
                 runs.add()

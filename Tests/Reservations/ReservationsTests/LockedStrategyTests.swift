@@ -65,7 +65,9 @@ struct LockedStrategyTests {
 
     @Test("A row whose fence is far ahead of all clocks is followed step by step, and not driven on")
     func farAhead() async throws {
-        try await LockTestBed.with { bed in
+        var configuration = RedisLocks.Configuration()
+        configuration.maximumTokenLead = .seconds(100 * 365 * 86_400)
+        try await LockTestBed.with(configuration: configuration) { bed in
             let store = InMemoryReservationStore()
             try await store.stockShirts(2)
             let seen: Int64 = 4_000_000_000_000_000

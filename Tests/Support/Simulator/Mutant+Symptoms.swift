@@ -7,7 +7,7 @@ extension Mutant {
     package var symptoms: Set<Violation.Kind> {
         switch self {
         case .tokenOfMinority, .timeoutCountsAsVote, .anyTokenAccepted, .equalTokenAccepted, .handOffReusesToken,
-            .handOffWithoutEnd:
+            .handOffWithoutEnd, .driftSinceReadingIgnored:
             [.equalTokens, .invertedTokens]
         case .validityFromLastReply, .extensionFromLastReply, .deleteWithoutCompare, .quarantineFromUptime,
             .clockStepIgnored,

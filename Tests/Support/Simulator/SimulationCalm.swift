@@ -65,6 +65,7 @@ final class SimulationCalm: @unchecked Sendable {
         waitForNodes()
         jumpAllClocks()
         releaseAll()
+        idleAndForget()
         world.drain()
     }
 
@@ -179,6 +180,25 @@ final class SimulationCalm: @unchecked Sendable {
             report(
                 .lossToldLate, "\(hold.client.label) still believes at \(world.now) in clocks that have jumped.", hold)
         }
+    }
+
+    /// A client whose clock runs fast takes a lock after hours without a word from the nodes. Then all of them forget its token.
+    private func idleAndForget() {
+        let byRate = clients.sorted { $0.clock.fastness < $1.clock.fastness }
+        guard world.servers.count > 1, let guardTime = world.plan.catalogue.guardTime, let slowest = byRate.first,
+            let fastest = byRate.last
+        else { return }
+        // Over hours, the nodes would drift further apart than the fleet tolerates.
+        for server in world.servers { server.clock.setFastness(0, at: world.now) }
+        forgetJumps()
+        lookAtClocks(fastest)
+        world.drain(until: world.now + 2 * 3600 * 1_000_000_000)
+        lookAtClocks(fastest)
+        for server in world.servers { world.flush(server) }
+        take(slowest, wait: 0)
+        releaseAll()
+        world.drain(until: world.now + 2 * guardTime)
+        lookAtClocks(slowest)
     }
 
     /// Until nobody is distrusted any more for what its clock did.

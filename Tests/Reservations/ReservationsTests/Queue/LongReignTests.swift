@@ -1,3 +1,4 @@
+import Foundation
 import InMemoryLogging
 import Logging
 import RedisLocks
@@ -53,7 +54,7 @@ struct LongReignTests {
         let store = InMemoryReservationStore()
         try await store.stock(.counted("shirt"), 9)
         _ = try await store.preparePartitions(1)
-        _ = try await store.takePartition(0, token: 4_000_000_000_000_000)
+        _ = try await store.takePartition(0, token: Int64(Date().timeIntervalSince1970 + 3600) * 1_000_000)
         try await withQueueRig(store: store, { $0.partitions = 1 }) { rig, _ in
             let outcome = try await rig.outcome(of: "ann")
             #expect(outcome == "held")

@@ -11,6 +11,8 @@
 // could be written.
 static inline int redis_locks_tls_set_up(SSL_CTX *context) {
     (void)SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION);
+    // The system may want more.
+    if (SSL_CTX_get_min_proto_version(context) >= TLS1_2_VERSION) return 1;
     return (int)SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
 }
 

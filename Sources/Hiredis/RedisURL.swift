@@ -3,6 +3,7 @@
 /// - `redis://[user[:password]@]host[:port][/db]`, IPv6 hosts in brackets; port 6379 and database 0 by default.
 /// - `rediss://` in the same form: encrypted by TLS. The server's certificate must be valid, and made out to the host.
 ///   `?cacert=FILE` names the authorities to trust instead of the system's; `cert=FILE&key=FILE` say who we are.
+/// - Other clients' `?db=N`, `ssl=true` and `ssl_...` are understood: see ``RedisURLQuery``.
 /// - `unix://[user[:password]@]/path/to.sock[?db=N]`.
 /// - A user part without a colon is a user without a password; `:password@` is a password without a user. Everything
 ///   but the port may be percent-encoded.
@@ -76,6 +77,6 @@ package struct RedisURL: Sendable, Hashable, CustomStringConvertible, CustomRefl
         throw RedisError(
             .insecureCredentials,
             "The password for \(location) would cross the network unencrypted; use rediss:// or a unix socket, or set "
-                + "unsafeAllowPlaintextPasswords if that network is trusted.")
+                + "`unsafeAllowPlaintextPasswords` if that network is trusted.")
     }
 }

@@ -1,9 +1,13 @@
 /// Takes a URL apart. Never quotes what it was given, except parts that cannot hold a secret.
 struct RedisURLParser {
-    private let text: String
+    private let text: Substring
 
+    /// Without what a file of secrets or of variables leaves around it.
     init(_ text: String) {
-        self.text = text
+        var text = text.drop { $0.isWhitespace || $0 == "\u{FEFF}" }
+        while text.last?.isWhitespace == true { text.removeLast() }
+        let isQuoted = text.count > 1 && text.first == text.last && (text.first == "\"" || text.first == "'")
+        self.text = isQuoted ? text.dropFirst().dropLast() : text
     }
 
     /// `sun_path` holds 104 bytes on macOS, 108 on Linux, the final zero included.
@@ -11,66 +15,78 @@ struct RedisURLParser {
 
     func parse() throws(RedisError) -> RedisURL {
         guard let separator = text.firstRange(of: "://") else {
-            throw invalid("has no scheme; write redis://host:port or unix:///path")
+            throw .invalidURL("has no scheme; write redis://host:port or unix:///path")
         }
-        let rest = text[separator.upperBound...]
+        let pieces = text[separator.upperBound...].split(separator: "?", maxSplits: 1, omittingEmptySubsequences: false)
+        let (rest, parameters) = (pieces[0], pieces.count > 1 ? pieces[1] : "")
         switch text[..<separator.lowerBound].lowercased() {
-        case "redis", "valkey": return try parseTCP(rest)
-        case "unix", "redis+unix", "redis+socket": return try parseUnix(rest)
-        case "rediss", "valkeys":
-            let pieces = rest.split(separator: "?", maxSplits: 1, omittingEmptySubsequences: false)
-            return try parseTCP(pieces[0], tls: tls(pieces.count > 1 ? pieces[1] : ""))
-        default: throw invalid("has an unknown scheme; use redis://, rediss:// or unix://")
+        case "redis", "valkey": return try parseTCP(rest, query(parameters), isSecure: false)
+        case "rediss", "valkeys": return try parseTCP(rest, query(parameters), isSecure: true)
+        case "unix", "redis+unix", "redis+socket": return try parseUnix(rest, query(parameters))
+        default: throw .invalidURL("has an unknown scheme; use redis://, rediss:// or unix://")
         }
     }
 
-    private func parseTCP(_ rest: Substring, tls: TLSContext? = nil) throws(RedisError) -> RedisURL {
-        guard !rest.contains("?") && !rest.contains("#") else {
-            throw invalid("has a query or fragment that it has no use for")
+    private func query(_ parameters: Substring) throws(RedisError) -> RedisURLQuery {
+        var query = RedisURLQuery()
+        for parameter in parameters.split(separator: "&") {
+            let pieces = parameter.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+            try query.add(pieces[0], pieces.count > 1 ? decode(pieces[1], "query") : "")
+        }
+        return query
+    }
+
+    private func parseTCP(_ rest: Substring, _ query: RedisURLQuery, isSecure: Bool) throws(RedisError) -> RedisURL {
+        guard !rest.contains("#") else {
+            throw .invalidURL("has a #, which ends a URL; in a password, percent-encode it as %23")
         }
         let authorityEnd = rest.lastIndex(of: "@").map { rest[$0...].firstIndex(of: "/") ?? rest.endIndex }
         let slash = authorityEnd ?? rest.firstIndex(of: "/") ?? rest.endIndex
         let (user, password, address) = try credentials(in: rest[..<slash])
         let (host, port) = try hostAndPort(address)
         let path = rest[slash...].dropFirst()
-        let database = path.isEmpty ? 0 : try number(path, "database", in: 0...1_000_000)
-        return RedisURL(
-            endpoint: .tcp(host: host, port: port), user: user, password: password, database: database, tls: tls)
+        return try url(
+            .tcp(host: host, port: port), user: user, password: password, database: path.isEmpty ? nil : String(path),
+            query, tls: tls(query, isSecure: isSecure))
     }
 
-    private func tls(_ query: Substring) throws(RedisError) -> TLSContext {
-        var files = TLSFiles()
-        for parameter in query.isEmpty ? [] : query.split(separator: "&", omittingEmptySubsequences: false) {
-            let pieces = parameter.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-            let file = pieces.count > 1 ? try decode(pieces[1], "query") : ""
-            switch pieces[0] {
-            case "cacert": files.authorities = file
-            case "cert": files.certificate = file
-            case "key": files.key = file
-            default: throw invalid("has a query parameter other than cacert, cert and key")
-            }
-            guard !file.isEmpty else { throw invalid("has a \(pieces[0]) that names no file") }
+    private func tls(_ query: RedisURLQuery, isSecure: Bool) throws(RedisError) -> TLSContext? {
+        guard !isSecure || query.isEncrypted != false else {
+            throw .invalidURL("has both rediss:// and ssl=false; write redis:// for no encryption, or leave ssl out")
         }
-        guard (files.certificate == nil) == (files.key == nil) else {
-            throw invalid("has only one of cert and key; a certificate needs its key")
+        guard isSecure || query.isEncrypted == true else {
+            if query.needsTLS { throw .invalidURL("has settings of TLS, but would not encrypt; write rediss://") }
+            return nil
         }
-        return try TLSContext(files)
+        guard (query.files.certificate == nil) == (query.files.key == nil) else {
+            throw .invalidURL("has only one of cert and key; a certificate needs its key")
+        }
+        return try TLSContext(query.files)
     }
 
-    private func parseUnix(_ rest: Substring) throws(RedisError) -> RedisURL {
-        let pieces = rest.split(separator: "?", maxSplits: 1, omittingEmptySubsequences: false)
-        let (user, password, encodedPath) = try credentials(in: pieces[0])
+    private func parseUnix(_ rest: Substring, _ query: RedisURLQuery) throws(RedisError) -> RedisURL {
+        let (user, password, encodedPath) = try credentials(in: rest)
         let path = try decode(encodedPath, "path")
-        guard path.hasPrefix("/") else { throw invalid("has no absolute path; write unix:///path/to.sock") }
+        guard path.hasPrefix("/") else { throw .invalidURL("has no absolute path; write unix:///path/to.sock") }
         guard path.utf8.count <= Self.maximumPathLength else {
-            throw invalid("has a socket path longer than \(Self.maximumPathLength) bytes")
+            throw .invalidURL("has a socket path longer than \(Self.maximumPathLength) bytes")
         }
-        var database = 0
-        for parameter in pieces.count > 1 ? pieces[1].split(separator: "&") : [] {
-            guard parameter.hasPrefix("db=") else { throw invalid("has a query parameter other than db") }
-            database = try number(parameter.dropFirst(3), "database", in: 0...1_000_000)
+        guard query.isEncrypted != true, !query.needsTLS else {
+            throw .invalidURL("asks for TLS, which a unix socket does not have; leave that out")
         }
-        return RedisURL(endpoint: .unix(path: path), user: user, password: password, database: database)
+        return try url(.unix(path: path), user: user, password: password, database: nil, query, tls: nil)
+    }
+
+    /// With what the query says of the database.
+    private func url(
+        _ endpoint: RedisURL.Endpoint, user: String?, password: String?, database: String?, _ query: RedisURLQuery,
+        tls: TLSContext?
+    ) throws(RedisError) -> RedisURL {
+        var database = database
+        try RedisURLQuery.set(&database, to: query.database, "databases")
+        return RedisURL(
+            endpoint: endpoint, user: user, password: password,
+            database: try number((database ?? "0")[...], "database", in: 0...1_000_000), tls: tls)
     }
 
     private func credentials(
@@ -82,7 +98,7 @@ struct RedisURLParser {
         let user = try decode(pieces[0], "user")
         let password = pieces.count > 1 ? try decode(pieces[1], "password") : nil
         guard user.isEmpty || password != nil else {
-            throw invalid("has a user but no password; write user:password@ or :password@")
+            throw .invalidURL("has a user but no password; write user:password@ or :password@")
         }
         let rest = authority[authority.index(after: at)...]
         return (user.isEmpty ? nil : user, password?.isEmpty == true && user.isEmpty ? nil : password, rest)
@@ -92,19 +108,23 @@ struct RedisURLParser {
         let host: String
         let rest: Substring
         if address.hasPrefix("[") {
-            guard let bracket = address.firstIndex(of: "]") else { throw invalid("has a host with no closing bracket") }
+            guard let bracket = address.firstIndex(of: "]") else {
+                throw .invalidURL("has a host with no closing bracket")
+            }
             host = try decode(address[..<bracket].dropFirst(), "host")
-            guard host.contains(":") else { throw invalid("has brackets around a host that is no IPv6 address") }
+            guard host.contains(":") else { throw .invalidURL("has brackets around a host that is no IPv6 address") }
             rest = address[bracket...].dropFirst()
         } else {
             let colon = address.firstIndex(of: ":") ?? address.endIndex
             host = try decode(address[..<colon], "host")
             rest = address[colon...]
         }
-        guard !host.isEmpty else { throw invalid("has no host") }
-        guard host.utf8.allSatisfy({ $0 > 0x20 && $0 != 0x7F }) else { throw invalid("has a host with odd characters") }
+        guard !host.isEmpty else { throw .invalidURL("has no host") }
+        guard host.utf8.allSatisfy({ $0 > 0x20 && $0 != 0x7F }) else {
+            throw .invalidURL("has a host with odd characters")
+        }
         guard !rest.isEmpty else { return (host, 6379) }
-        guard rest.hasPrefix(":") else { throw invalid("has something between its host and its port") }
+        guard rest.hasPrefix(":") else { throw .invalidURL("has something between its host and its port") }
         return (host, try number(rest.dropFirst(), "port", in: 1...65_535))
     }
 
@@ -113,7 +133,7 @@ struct RedisURLParser {
     ) throws(RedisError) -> Int {
         guard let value = Int(digits), range.contains(value), digits.utf8.allSatisfy({ $0 >= 0x30 && $0 <= 0x39 })
         else {
-            throw invalid("has a \(part) that is no number from \(range.lowerBound) to \(range.upperBound)")
+            throw .invalidURL("has a \(part) that is no number from \(range.lowerBound) to \(range.upperBound)")
         }
         return value
     }
@@ -128,17 +148,13 @@ struct RedisURLParser {
             }
             guard rest.count >= 2, let digits = String(rest.prefix(2)), let value = UInt8(digits, radix: 16),
                 digits.first != "+"
-            else { throw invalid("has a broken percent-encoding in its \(part)") }
+            else { throw .invalidURL("has a broken percent-encoding in its \(part)") }
             bytes.append(value)
             rest = rest.dropFirst(2)
         }
         guard let decoded = String(validating: bytes, as: UTF8.self), !decoded.utf8.contains(0) else {
-            throw invalid("has a \(part) that is no UTF-8 text")
+            throw .invalidURL("has a \(part) that is no UTF-8 text")
         }
         return decoded
-    }
-
-    private func invalid(_ trouble: String) -> RedisError {
-        RedisError(.invalidURL, "The Redis URL \(trouble).")
     }
 }

@@ -140,8 +140,13 @@ struct TLSPeer {
         private func failure() -> TLSFailure {
             let verdict = SSL_get_verify_result(ssl)
             if verdict != CLong(X509_V_OK), let text = X509_verify_cert_error_string(verdict) {
+                let strangers = [
+                    X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY, X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE,
+                    X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN, X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT,
+                ]
+                let hint = strangers.contains(CInt(verdict)) ? "; name its authority in the URL by ?cacert=FILE" : ""
                 return TLSFailure(
-                    reason: "its certificate is not accepted (\(String(cString: text)))", isPermanent: true)
+                    reason: "its certificate is not accepted (\(String(cString: text)))\(hint)", isPermanent: true)
             }
             return TLSFailure(reason: TLSContext.lastError(), isPermanent: isPermanent(ERR_peek_last_error()))
         }

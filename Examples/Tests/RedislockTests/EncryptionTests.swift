@@ -24,6 +24,24 @@ struct EncryptionTests {
         }
     }
 
+    @Test("keeps to a system that wants TLS 1.3")
+    func systemMinimum() async throws {
+        var options = RedisTestServer.Options()
+        options.tls = RedisTestServer.TLS()
+        options.configuration = ["tls-protocols TLSv1.2"]
+        try await RedisTestServer.with(options) { server in
+            let file = "\(server.folder)/openssl.cnf"
+            for (minimum, status) in [("TLSv1.2", 0 as Int32), ("TLSv1.3", 78)] {
+                let lines = ["openssl_conf = a", "[a]", "ssl_conf = b", "[b]", "system_default = c", "[c]"]
+                try writeText((lines + ["MinProtocol = \(minimum)\n"]).joined(separator: "\n"), to: file)
+                let result = try await Tool.run(
+                    "run", "--node", server.tlsURL(host: "127.0.0.1"), "--key", "job", "--", "true",
+                    environment: ["OPENSSL_CONF": file])
+                #expect(result.status == status, "\(result.errors)")
+            }
+        }
+    }
+
     // Of the library; it stands here because this package is always built with TLS.
     @Test("a release wakes a waiter")
     func release() async throws {

@@ -23,6 +23,12 @@ struct RedisURLTests {
             ("unix:///run/redis.sock", RedisURL(endpoint: .unix(path: "/run/redis.sock"))),
             ("unix:///run/a@b.sock", RedisURL(endpoint: .unix(path: "/run/a@b.sock"))),
             ("unix:///a%20b?db=3", RedisURL(endpoint: .unix(path: "/a b"), database: 3)),
+            (" redis://h:7\r\n", RedisURL(endpoint: .tcp(host: "h", port: 7))),
+            ("\u{FEFF}\"redis://h:7\"\n", RedisURL(endpoint: .tcp(host: "h", port: 7))),
+            ("unix:///s\n", RedisURL(endpoint: .unix(path: "/s"))),
+            ("redis://h?db=1", RedisURL(endpoint: .tcp(host: "h", port: 6379), database: 1)),
+            ("redis://h/1?db=1&ssl=False", RedisURL(endpoint: .tcp(host: "h", port: 6379), database: 1)),
+            ("redis://h/?", RedisURL(endpoint: .tcp(host: "h", port: 6379))),
             ("unix://u:p@/s", RedisURL(endpoint: .unix(path: "/s"), user: "u", password: "p")),
         ])
     func parts(_ text: String, _ url: RedisURL) throws {
@@ -37,10 +43,16 @@ struct RedisURLTests {
             ("redis://h:", "port"), ("redis://h:+1", "port"), ("redis://h/x", "database"), ("redis://h/-1", "database"),
             ("redis://h/1/2", "database"), ("redis://u:ge%zzheim@h", "password"), ("redis://u:geheim%2@h", "password"),
             ("redis://u%ff:geheim@h", "user"), ("redis://geheim@h", "password"), ("redis://[::1", "bracket"),
-            ("redis://[h]:1", "brackets"), ("redis://[::1]x", "between"), ("redis://h?db=1", "query"),
+            ("redis://[h]:1", "brackets"), ("redis://[::1]x", "between"), ("redis://h/2?db=1", "two"),
             ("redis://a b", "host"), ("unix://relative", "path"), ("unix://", "path"), ("unix:///s?x=1", "query"),
             ("unix:///s?db=x", "database"), ("unix:///a%00b", "path"),
             ("unix:///" + String(repeating: "x", count: 200), "path"), ("", "scheme"),
+            ("redis://:ge#geheim@h", "%23"), ("redis://:ge?geheim@h", "%3F"), ("redis://h?password=geheim", "@host"),
+            // Encryption that is asked for is never left out, nor is a check of the certificate.
+            ("rediss://h?ssl=false", "ssl=false"), ("redis://h?ssl=geheim", "true or false"),
+            ("redis://h?cacert=/ca.pem", "rediss://"), ("redis://h?ssl_cert_reqs=required", "rediss://"),
+            ("rediss://h?ssl_cert_reqs=none", "cacert="), ("rediss://h?ssl_check_hostname=false", "cacert="),
+            ("unix:///s?ssl=true", "socket"), ("redis://h?ssl=true&tls=false", "two"),
         ])
     func badParts(_ text: String, _ part: String) {
         let error = #expect(throws: RedisError.self) { try RedisURL(text) }

@@ -30,6 +30,25 @@ import Testing
             }
         }
 
+        @Test("the spellings of other clients encrypt, too")
+        func spellings() async throws {
+            try await withServer { server in
+                let query = "ssl=True&ssl_cert_reqs=CERT_REQUIRED&ssl_ca_certs=\(server.authority)&db=1"
+                try await withClient("redis://127.0.0.1:\(server.tlsPort)?\(query)") { client in
+                    let reply = try await client.command("PING")
+                    #expect(reply == .status("PONG"))
+                }
+            }
+        }
+
+        @Test("a certificate of an authority that is not known is refused, with how to name it")
+        func privateAuthority() async throws {
+            try await withServer { server in
+                let error = try await refusal(of: "rediss://127.0.0.1:\(server.tlsPort)")
+                #expect(error?.message.contains("?cacert=") == true, "\(error?.message ?? "accepted")")
+            }
+        }
+
         @Test("the dot that ends a full name is no part of the name in the certificate")
         func fullName() async throws {
             try await withServer { server in
@@ -180,7 +199,7 @@ import Testing
                     ("\(ours)&key=/nowhere/key.pem", "No such file"),
                     ("\(ours)&key=\(server.certificate)", "without a password"),
                     ("\(ours)&key=\(server.authorityKey)", "does not belong"),
-                    (ours, "only one of cert and key"), ("cacert=", "names no file"), ("ca=x", "other than cacert"),
+                    (ours, "only one of cert and key"), ("cacert=", "names no file"), ("ca=x", "query parameter"),
                 ] {
                     let error = #expect(throws: RedisError.self) { try RedisURL(server.tlsURL(parameters)) }
                     #expect(error?.code == .invalidURL)

@@ -1,0 +1,64 @@
+/// The parameters of a URL, in our spelling and in those of other clients. Never quotes one: it may be the rest of a password.
+struct RedisURLQuery {
+    private(set) var database: String?
+    /// `nil` where the query does not say.
+    private(set) var isEncrypted: Bool?
+    private(set) var files = TLSFiles()
+    private var asksForVerification = false
+
+    /// Whether it has a parameter that only makes sense with TLS.
+    var needsTLS: Bool { asksForVerification || files != TLSFiles() }
+
+    /// - Parameter value: percent-decoded.
+    mutating func add(_ name: Substring, _ value: String) throws(RedisError) {
+        switch name.lowercased() {
+        case "db", "database": try Self.set(&database, to: value, "databases")
+        case "username", "password": throw .invalidURL("has credentials in its query; write them as user:password@host")
+        case "ssl", "tls": try Self.set(&isEncrypted, to: Self.truth(of: value), "values of ssl")
+        case "cacert", "ssl_ca_certs": try Self.set(&files.authorities, to: Self.file(value, "cacert"), "cacerts")
+        case "cert", "ssl_certfile": try Self.set(&files.certificate, to: Self.file(value, "cert"), "certs")
+        case "key", "ssl_keyfile": try Self.set(&files.key, to: Self.file(value, "key"), "keys")
+        case "ssl_cert_reqs": try verify(["required", "cert_required"].contains(value.lowercased()))
+        case "ssl_check_hostname": try verify(Self.truth(of: value))
+        default:
+            throw .invalidURL(
+                "has a query parameter other than db, ssl, cacert, cert and key; leave it out, or if "
+                    + "the ? belongs to the password, write it as %3F")
+        }
+    }
+
+    /// One part of a URL may be given twice, if both say the same.
+    static func set<Value: Equatable>(_ part: inout Value?, to value: Value?, _ plural: String) throws(RedisError) {
+        guard let value else { return }
+        guard part == nil || part == value else { throw .invalidURL("has two different \(plural); leave one out") }
+        part = value
+    }
+
+    private mutating func verify(_ isWanted: Bool) throws(RedisError) {
+        guard isWanted else {
+            throw .invalidURL(
+                "asks not to check the server's certificate, which is always checked; leave that out, and name a private "
+                    + "authority, or the certificate itself, by cacert=FILE")
+        }
+        asksForVerification = true
+    }
+
+    private static func truth(of value: String) throws(RedisError) -> Bool {
+        switch value.lowercased() {
+        case "true", "yes", "1": true
+        case "false", "no", "0": false
+        default: throw .invalidURL("has a query parameter that must be true or false")
+        }
+    }
+
+    private static func file(_ value: String, _ name: String) throws(RedisError) -> String {
+        guard !value.isEmpty else { throw .invalidURL("has a \(name) that names no file") }
+        return value
+    }
+}
+
+extension RedisError {
+    static func invalidURL(_ trouble: String) -> RedisError {
+        RedisError(.invalidURL, "The Redis URL \(trouble).")
+    }
+}

@@ -4,8 +4,6 @@ import CHiredis
     import Darwin
 #elseif canImport(Glibc)
     import Glibc
-#elseif canImport(Musl)
-    import Musl
 #endif
 
 /// Whom an encrypted connection must reach.

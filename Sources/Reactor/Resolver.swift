@@ -2,8 +2,6 @@
     import Darwin
 #elseif canImport(Glibc)
     import Glibc
-#elseif canImport(Musl)
-    import Musl
 #endif
 
 /// Turns host names into addresses, off the Reactor: `getaddrinfo` blocks, for as long as it likes.

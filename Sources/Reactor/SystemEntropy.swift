@@ -2,8 +2,6 @@
     import Darwin
 #elseif canImport(Glibc)
     import Glibc
-#elseif canImport(Musl)
-    import Musl
 #endif
 
 /// The system's random numbers, a page at a time: the standard library's generator asks the kernel for each eight bytes.
@@ -26,6 +24,12 @@ package struct SystemEntropy: RandomNumberGenerator {
     }
 
     private static func fill(_ page: UnsafeMutableRawBufferPointer) -> Bool {
-        page.baseAddress.map { getentropy($0, page.count) == 0 } ?? false
+        #if canImport(Darwin)
+            // `getentropy` is declared in a header that the module may not have.
+            arc4random_buf(page.baseAddress, page.count)
+            return true
+        #else
+            return page.baseAddress.map { getentropy($0, page.count) == 0 } ?? false
+        #endif
     }
 }

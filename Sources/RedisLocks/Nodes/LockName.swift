@@ -2,8 +2,6 @@
     import Darwin
 #elseif canImport(Glibc)
     import Glibc
-#elseif canImport(Musl)
-    import Musl
 #endif
 
 /// A name that can be locked, checked. Compared by its bytes: `String` would merge names that Redis keeps apart.

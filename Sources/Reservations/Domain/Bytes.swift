@@ -2,8 +2,6 @@
     import Darwin
 #elseif canImport(Glibc)
     import Glibc
-#elseif canImport(Musl)
-    import Musl
 #endif
 
 /// Texts that name something (items, holders, keys) are compared by their bytes, as databases compare them: `String` holds the

@@ -4,8 +4,6 @@ import CLibPQ
     import Darwin
 #elseif canImport(Glibc)
     import Glibc
-#elseif canImport(Musl)
-    import Musl
 #endif
 
 /// Where the server is and how to log in, as a URL or as `keyword=value` pairs say it.

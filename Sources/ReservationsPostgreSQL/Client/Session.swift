@@ -5,8 +5,6 @@ import Reactor
     import Darwin
 #elseif canImport(Glibc)
     import Glibc
-#elseif canImport(Musl)
-    import Musl
 #endif
 
 /// What a session runs in one round trip.

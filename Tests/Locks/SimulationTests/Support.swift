@@ -4,8 +4,6 @@ import TestSupport
     import Darwin
 #elseif canImport(Glibc)
     import Glibc
-#elseif canImport(Musl)
-    import Musl
 #endif
 
 /// A small file of ours.

@@ -2,8 +2,6 @@
     @_exported import Darwin
 #elseif canImport(Glibc)
     @_exported import Glibc
-#elseif canImport(Musl)
-    @_exported import Musl
 #endif
 
 /// A test fixture could not do what the test asked of it.

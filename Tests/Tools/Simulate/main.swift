@@ -6,8 +6,6 @@ import Simulator
     import Darwin
 #elseif canImport(Glibc)
     import Glibc
-#elseif canImport(Musl)
-    import Musl
 #endif
 
 /// A small file of ours.

@@ -70,6 +70,9 @@ package final class RedisConnection {
     /// When the reply that is being told had arrived at the latest.
     package var lastArrival: Instant { connector.readyLink?.lastRead ?? reactor.now }
 
+    /// `nil` while there is no connection.
+    package private(set) var roundTrip: RoundTrip?
+
     /// The present link, for tests.
     var link: Link? { connector.currentLink }
 
@@ -225,6 +228,7 @@ package final class RedisConnection {
         guard let request = queue.oldestSent else { return connector.replace(afterUnasked: value) }
         guard let value = request.answer(with: value) else { return }
         connector.confirmHealthy()
+        if let sentAt = request.sentAt { roundTrip?.record(lastArrival - sentAt) }
         queue.removeOldestSent()
         if case .error(let error) = value, error.code == "NOSCRIPT", request.script != nil, !request.isBySource,
             !request.isAbandoned
@@ -243,7 +247,7 @@ package final class RedisConnection {
     }
 
     private func lose(_ error: RedisError) {
-        regainedScripts = nil
+        (regainedScripts, roundTrip) = (nil, nil)
         fail(queue.takeSent(), with: error.told(sent: true))
         if case .refused = connector.health { failUnsent(with: error) }
         settle()
@@ -365,7 +369,10 @@ package final class RedisConnection {
 extension RedisConnection: ConnectorOwner {
     var wantsConnection: Bool { !isClosing && isWanted() || queue.hasUnsent }
 
-    func connectorIsReady() { sendWaiting() }
+    func connectorIsReady() {
+        roundTrip = RoundTrip(handshake: connector.latency)
+        sendWaiting()
+    }
 
     func connectorDidReceive(_ value: RedisValue) { receive(value) }
 

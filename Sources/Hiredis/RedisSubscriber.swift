@@ -50,20 +50,22 @@ package final class RedisSubscriber {
     }
 
     private let configuration: RedisConfiguration
-    private let probeInterval: Duration
+    private var probes: ProbeSchedule
     private let reactor: Reactor
     private let connector: Connector
 
     /// Mostly one or a few, so they are compared: to hash a name for each message would take longer.
     private var channels: [Channel] = []
     private var lastID: UInt64 = 0
-    private var timer: TimerID?
+    private var timer: (id: TimerID, deadline: Instant)?
     private var hasHeard = false
     private var isProbing = false
     private var isClosed = false
 
     /// Told each change of ``health``.
     package var onHealthChange: ((RedisHealth) -> Void)?
+    /// Told when a probe got no answer, before the connection is replaced.
+    package var onSilence: ((RedisError) -> Void)?
 
     /// - Parameters:
     ///   - preamble: as for ``RedisConnection``; the place for `CLIENT TRACKING`'s partner to ask for its id.
@@ -84,7 +86,7 @@ package final class RedisSubscriber {
         }
         self.configuration = configuration
         self.reactor = reactor
-        self.probeInterval = probeInterval
+        probes = ProbeSchedule(usual: probeInterval)
         connector = Connector(
             url: url, configuration: configuration, preamble: preamble, reactor: reactor,
             resolver: Resolver(reactor: reactor, lookup: configuration.lookup))
@@ -242,9 +244,19 @@ package final class RedisSubscriber {
 
     // MARK: Liveness
 
+    /// Probes more often until `end`, if the network allows: silence then shows within three times `interval`.
+    package func probe(every interval: Duration, until end: Instant) {
+        let shortest = configuration.longestSilence(toRequestWith: .zero, latency: connector.latency)
+        probes.need(max(interval, shortest), until: end, at: reactor.now)
+        scheduleProbe()
+    }
+
     private func scheduleProbe() {
-        guard timer == nil, !channels.isEmpty else { return }
-        timer = reactor.schedule(at: reactor.now + probeInterval) { [weak self] in self?.probe() }
+        let now = reactor.now
+        let deadline = now + probes.interval(at: now)
+        guard !channels.isEmpty, timer.map({ deadline < $0.deadline }) ?? true else { return }
+        cancelTimer()
+        timer = (reactor.schedule(at: deadline) { [weak self] in self?.probe() }, deadline)
     }
 
     private func probe() {
@@ -255,14 +267,15 @@ package final class RedisSubscriber {
             _ = connector.demand(by: self)
             return
         }
-        if hasHeard {
+        // After this process stood still, the answer may lie unread.
+        if hasHeard || connector.mustReadFirst() {
             hasHeard = false
             isProbing = false
         } else if isProbing {
             isProbing = false
-            connector.replace(
-                because: RedisError(
-                    .connectionLost, "\(connector.location) was silent for \(probeInterval) after a probe."))
+            let error = RedisError(.connectionLost, "\(connector.location) was silent after a probe.")
+            onSilence?(error)
+            connector.replace(because: error)
         } else if let channel = channels.first {
             isProbing = true
             sendSubscribe(channel.name)
@@ -270,7 +283,7 @@ package final class RedisSubscriber {
     }
 
     private func cancelTimer() {
-        if let timer { reactor.cancel(timer) }
+        if let timer { reactor.cancel(timer.id) }
         timer = nil
     }
 }

@@ -26,8 +26,11 @@ extension RedisLocks {
         /// `nil`, the default, is half of the ttl.
         public var minimumValidity: Duration?
 
-        /// How long one request to one node may take. `nil`, the default, is a twentieth of the ttl, at least 50 ms, at most
-        /// 1 s and at most a quarter of the ttl. Must be less than ``minimumValidity`` and than a third of the ttl.
+        /// How long one request to one node may take: less than ``minimumValidity`` and than a third of the ttl.
+        ///
+        /// `nil`, the default, is a twentieth of the ttl, at least 50 ms, at most 1 s and at most a quarter of the ttl. A node that is
+        /// further away gets three times its measured round trip, as far as the lease can then still be renewed: 0.31 of the ttl by
+        /// default. Where a majority takes longer than that, or than a time that is set here, nobody is asked for the lock.
         public var nodeTimeout: Duration?
 
         /// The longest that a lease is held, renewals included: ttl ... 1 year. `nil` means no limit. Default 1 h.

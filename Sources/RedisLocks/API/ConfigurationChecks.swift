@@ -91,7 +91,7 @@ extension RedisLocks.Configuration {
         }
         let times = LockTimes(
             ttl: ttl, drift: drift, minimumValidity: minimumValidity, nodeTimeout: nodeTimeout,
-            earlyWarning: earlyWarning, maximumHold: maximumHold,
+            isNodeTimeoutFixed: self.nodeTimeout != nil, earlyWarning: earlyWarning, maximumHold: maximumHold,
             guardTime: guardTime(nodes: nodes))
         return LockTerms(names: names, times: times)
     }

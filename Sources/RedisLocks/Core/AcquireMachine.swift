@@ -23,6 +23,8 @@ package struct AcquireMachine: ~Copyable {
         case fencingUnavailable
         /// Granted, but with too little validity left.
         case late
+        /// Not asked: the answers of a majority would come too late.
+        case tooFar(roundTrip: Duration)
     }
 
     /// An answer that is no vote for us.

@@ -34,6 +34,16 @@ extension LockError {
                 + "process or a slow network, or use a longer ttl.", names: names, nodes: waiter.reports)
     }
 
+    static func tooFar(_ waiter: Waiter, roundTrip: Duration) -> LockError {
+        let (names, times) = (waiter.terms.nameStrings, waiter.terms.times)
+        return LockError(
+            .quorumUnreachable,
+            "The lock \(names.quoted) was not asked for: answers take \(roundTrip.inSeconds), and with its ttl of "
+                + "\(times.ttl.inSeconds) they must come within \(times.longestNodeTimeout.inSeconds); "
+                + (times.isNodeTimeoutFixed ? "raise `nodeTimeout`, or leave it unset." : "use a longer ttl."),
+            names: names, nodes: waiter.reports)
+    }
+
     static func unreachable(_ waiter: Waiter, at now: Instant) -> LockError {
         let names = waiter.terms.nameStrings
         if let abstention = abstention(waiter.reports) {

@@ -49,6 +49,31 @@ extension LockEngine {
         }
     }
 
+    /// Whether a majority may answer in time.
+    func isInReach(_ times: LockTimes) -> Bool { nodes.count(where: times.isOutOfReach) <= (nodes.count - 1) / 2 }
+
+    /// Pings in place of an attempt, whose grants would be of no use, and would keep others out.
+    func measureDistance(for waiter: Waiter) {
+        let times = waiter.terms.times
+        let far = nodes.indices.filter { times.isOutOfReach(nodes[$0]) }
+        let roundTrip = far.compactMap { nodes[$0].roundTrip?.recent }.min() ?? .zero
+        waiter.notes.outlook = nil
+        waiter.notes.refusal = .tooFar(roundTrip: roundTrip)
+        for index in far { waiter.notes.note(.timedOut, of: index, labels: labels) }
+        let answers = makeAnswers()
+        for index in far {
+            nodes[index].send(.ping, deadline: now + times.longestNodeTimeout) { response in
+                self.heard(response, from: index)
+                answers.add(response, from: index)
+                guard answers.responses.count == far.count, self.line.contains(waiter) else { return }
+                if self.isInReach(times) { return self.attempt(waiter) }
+                let distant = self.nodes.count { $0.roundTrip?.hasAlwaysExceeded(times.longestNodeTimeout) == true }
+                let isHopeless = distant > (self.nodes.count - 1) / 2 || self.now >= waiter.budgetEnd
+                if isHopeless { self.giveUp(waiter) } else { self.backOff(waiter, hint: nil) }
+            }
+        }
+    }
+
     /// The nodes' addresses, without credentials.
     package func nodeLabels() -> [String] {
         if !isClosing { openNodes() }

@@ -60,7 +60,7 @@ extension LockEngine {
         let outlook = Outlook(nodes: 1, watched: [0])
         waiter.notes.outlook = outlook
         let asked = now
-        let deadline = asked + waiter.terms.times.nodeTimeout
+        let deadline = asked + waiter.terms.times.timeout(at: nodes[0])
         rest(waiter, .waitUntil(deadline), hint: nil)
         nodes[0].send(.look(waiter.terms.names[0]), deadline: deadline) { response in
             outlook.looked(at: 0, response, now: self.now)
@@ -85,6 +85,7 @@ extension LockEngine {
         case .tryNow: tryAgain(waiter)
         case .waitUntil(let expiry):
             waiter.notes.backOffs = 0
+            for node in nodes { node.checkSilence(within: waiter.budgetEnd - waiter.started, until: waiter.budgetEnd) }
             // One millisecond past the expiry: before it, the key is still there.
             var end = min(expiry + BackOff.shortest, waiter.budgetEnd)
             if Mutant.isOn(.toldWithoutTimer) { end = waiter.budgetEnd }
@@ -136,7 +137,8 @@ extension LockEngine {
     func tryLate(_ waiter: Waiter, after attempt: Attempt) {
         waiter.notes.lateTries += 1
         let longest = max(now - attempt.sent, .microseconds(Self.spread)) * (1 << waiter.notes.lateTries)
-        let range = 0...min(longest, waiter.terms.times.nodeTimeout).inMicroseconds
+        let timeout = nodes.map(waiter.terms.times.timeout).max() ?? .zero
+        let range = 0...min(longest, timeout).inMicroseconds
         schedule(waiter, at: now + .microseconds(Int64.random(in: range, using: &generator)), to: .attempt)
     }
 

@@ -35,7 +35,8 @@ extension LockEngine {
         let top = max(seen, min(seen, clock) + min(Self.unseen, limit.inMicroseconds))
         let answers = await askAll { node, answer in
             node.send(
-                raise(lease.terms, to: top, at: node), deadline: now + lease.terms.times.nodeTimeout, completion: answer
+                raise(lease.terms, to: top, at: node), deadline: now + lease.terms.times.timeout(at: node),
+                completion: answer
             )
         }
         return .asked(top: top, confirmations: answers.count { $0.failure == nil })
@@ -56,7 +57,7 @@ extension LockEngine {
         if let latest = told.max() { return latest }
         let look = NodeRequest.inspect(lease.terms.names[0], tokens: nil)
         let answers = await askAll { node, answer in
-            node.send(look, deadline: now + lease.terms.times.nodeTimeout, completion: answer)
+            node.send(look, deadline: now + lease.terms.times.timeout(at: node), completion: answer)
         }
         return (answers.compactMap { $0.inspection?.now }.max() ?? 0) * 1000
     }

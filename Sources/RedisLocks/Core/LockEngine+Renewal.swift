@@ -9,11 +9,13 @@ extension LockEngine {
         let renewal = Renewal(lease, nodes: nodes.count, start: now, in: self)
         let request = NodeRequest.extend(
             names: lease.terms.names, owner: lease.owner, ttl: lease.terms.times.ttl.milliseconds)
-        var limit = min(now + lease.terms.times.nodeTimeout, lease.state.deadline)
-        if Mutant.isOn(.lateExtendAccepted) || Mutant.isOn(.lostLeaseResurrected) {
-            limit = now + lease.terms.times.nodeTimeout
+        for (index, node) in nodes.enumerated() {
+            var limit = renewal.start + lease.terms.times.timeout(at: node)
+            if !Mutant.isOn(.lateExtendAccepted), !Mutant.isOn(.lostLeaseResurrected) {
+                limit = min(limit, lease.state.deadline)
+            }
+            node.send(request, deadline: limit, to: renewal, tag: index)
         }
-        for (index, node) in nodes.enumerated() { node.send(request, deadline: limit, to: renewal, tag: index) }
     }
 
     fileprivate func extendAnswered(_ renewal: Renewal, by index: Int, with response: NodeResponse) {
@@ -95,7 +97,7 @@ extension LockEngine {
         request.block = lease.block
         if nodes.count > 1 { request.top = lease.top }
         lease.unanswered[index] = nil
-        node.send(.acquire(request), deadline: now + lease.terms.times.nodeTimeout) { response in
+        node.send(.acquire(request), deadline: now + lease.terms.times.timeout(at: node)) { response in
             self.heard(response, from: index)
             lease.planting.remove(index)
             if response.failure?.effect == .ambiguous { lease.unanswered[index] = .ambiguous }

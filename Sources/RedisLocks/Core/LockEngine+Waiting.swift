@@ -67,6 +67,7 @@ extension LockEngine {
         case .contended where Mutant.isOn(.blamesNodes): fail(waiter, .unreachable(waiter, at: now))
         case .unreachable: fail(waiter, .unreachable(waiter, at: now))
         case .late: fail(waiter, .late(waiter))
+        case .tooFar(let roundTrip): fail(waiter, .tooFar(waiter, roundTrip: roundTrip))
         case .fencingUnavailable: fail(waiter, .noFencing(waiter))
         case .misconfigured: fail(waiter, .refusedByNodes(waiter))
         case .contended where waiter.lacksMajority: fail(waiter, .unreachable(waiter, at: now))
@@ -78,6 +79,7 @@ extension LockEngine {
     /// The first waiter in line asks for all behind it: it knows whether the lock or the nodes are the problem.
     private func neverAsked(_ waiter: Waiter) -> LockError {
         let heads = waiter.terms.names.lazy.compactMap { self.line.first(for: $0) }.compactMap { self.line.waiter($0) }
+        for case .tooFar(let roundTrip)? in heads.map(\.refusal) { return .tooFar(waiter, roundTrip: roundTrip) }
         guard let head = heads.first(where: { $0.refusal == .unreachable || self.isCutOff(waiter, behind: $0) }) else {
             return .stillHeld(waiter, at: now, heldHere: true)
         }
@@ -150,6 +152,7 @@ extension LockEngine {
 
     func attempt(_ waiter: Waiter) {
         guard waiter.attempt == nil else { return }
+        guard isInReach(waiter.terms.times) else { return measureDistance(for: waiter) }
         waiter.attempts &+= 1
         let (terms, start) = (waiter.terms, now)
         var request = AcquireRequest(terms, owner: OwnerID(using: &generator))
@@ -169,10 +172,10 @@ extension LockEngine {
 
     private func send(_ attempt: Attempt, of waiter: Waiter) {
         if nodes.count > 1 { attempt.request.top = proposedTop(for: attempt, waiter.terms) }
-        let deadline = attempt.sent + waiter.terms.times.nodeTimeout
         for (index, node) in nodes.enumerated() {
             var request = attempt.request(to: node)
             if nodes.count > 1, !voters.contains(index) { request.isProbablyFree = false }
+            let deadline = attempt.sent + waiter.terms.times.timeout(at: node)
             node.send(.acquire(request), deadline: deadline, to: attempt, tag: attempt.tag(of: index))
         }
     }
@@ -188,7 +191,7 @@ extension LockEngine {
     /// A node that took the name and no token may have been emptied. Then its quarantine begins now, and not with the next lock.
     private func startQuarantine(at index: Int, _ terms: LockTerms) {
         guard nodes.count > 1, let guardTime = terms.times.guardTime else { return }
-        askToVote(nodes[index], guardTime: guardTime, deadline: now + terms.times.nodeTimeout)
+        askToVote(nodes[index], guardTime: guardTime, deadline: now + terms.times.timeout(at: nodes[index]))
     }
 
     func acquireAnswered(_ attempt: Attempt, by index: Int, with response: NodeResponse) {

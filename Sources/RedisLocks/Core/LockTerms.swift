@@ -1,3 +1,4 @@
+import Hiredis
 import Reactor
 
 /// What a request for locks asks for: the names, and the checked settings.
@@ -44,7 +45,10 @@ package struct LockTimes: Sendable, Equatable {
     package var ttl: Duration
     package var drift: Duration
     package var minimumValidity: Duration
+    /// The least time for an answer.
     package var nodeTimeout: Duration
+    /// Whether the user has set it: then it does not follow the round trip.
+    package var isNodeTimeoutFixed = false
     package var earlyWarning: Duration
     package var maximumHold: Duration?
     /// How long a node abstains that may have forgotten what it granted; `nil` when the restart guard is off.
@@ -52,6 +56,23 @@ package struct LockTimes: Sendable, Equatable {
 
     /// Renewal is tried after this much of the ttl, give or take a tenth of it.
     package var renewalInterval: Duration { .milliseconds(ttl.milliseconds / 3) }
+
+    /// The most time for an answer: a later grant would have too little validity, or its renewal would come after the deadline.
+    var longestNodeTimeout: Duration {
+        if isNodeTimeoutFixed { return nodeTimeout }
+        return max(nodeTimeout, min(ttl - drift - minimumValidity, (ttl - drift - ttl * 11 / 30) / 2))
+    }
+
+    /// How long a request to that node may take.
+    func timeout(at node: any LockNode) -> Duration {
+        guard let recent = node.roundTrip?.recent, recent * 3 > nodeTimeout else { return nodeTimeout }
+        return min(recent * 3, longestNodeTimeout)
+    }
+
+    /// Whether the node's answers have lately come too late to be of use.
+    func isOutOfReach(_ node: any LockNode) -> Bool {
+        node.roundTrip.map { $0.recent > nodeTimeout && $0.recent > longestNodeTimeout } ?? false
+    }
 
     /// Whether a lease is about to be renewed of which the nodes have so much left.
     func isRenewalDue(remaining: Duration) -> Bool {

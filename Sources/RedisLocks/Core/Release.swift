@@ -64,8 +64,9 @@ final class Release: NodeCaller {
     private func send(to index: Int, at now: Instant, retriesLeft: Int, in engine: isolated LockEngine) {
         guard engine.nodes.indices.contains(index) else { return settle(index, .silent, in: engine) }
         let request = NodeRequest.release(names: lease.terms.names, owner: lease.owner)
-        engine.nodes[index].send(
-            request, deadline: now + lease.terms.times.nodeTimeout, to: self, tag: retriesLeft << 8 | index)
+        let node = engine.nodes[index]
+        node.send(
+            request, deadline: now + lease.terms.times.timeout(at: node), to: self, tag: retriesLeft << 8 | index)
     }
 
     func answered(_ response: NodeResponse, tag: Int) {

@@ -1,3 +1,4 @@
+import Hiredis
 import Reactor
 
 /// One Redis master as the lock engine sees it: a Redis server, or one that lives in memory.
@@ -28,6 +29,12 @@ package protocol LockNode: AnyObject {
 
     /// Asks the node to tell of changes, or not to bother any more. It takes effect when `onChange` says so.
     func setWatched(_ isWatched: Bool)
+
+    /// Somebody counts on being told, for a wait of that length: a connection that has gone silent must be found out within it.
+    func checkSilence(within wait: Duration, until end: Instant)
+
+    /// How long its answers take; `nil` where that is not known.
+    var roundTrip: RoundTrip? { get }
 
     /// Whether a tracked ACQUIRE, or a look, that is sent now makes the node tell when its names change.
     var isWatching: Bool { get }
@@ -88,6 +95,8 @@ extension LockNode {
         set {}
     }
     package func setWatched(_ isWatched: Bool) {}
+    package func checkSilence(within wait: Duration, until end: Instant) {}
+    package var roundTrip: RoundTrip? { nil }
     package var isWatching: Bool { false }
     package var onChange: ((NodeChange) -> Void)? {
         get { nil }

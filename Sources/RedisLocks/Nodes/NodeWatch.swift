@@ -73,6 +73,10 @@ final class NodeWatch {
             url: url, configuration: configuration, reactor: reactor, preamble: preamble,
             probeInterval: Self.retryInterval)
         commands.onTrackingRefused = { [weak self] refusal in self?.trackingRefused(refusal.message) }
+        // What has silenced one connection has likely silenced both. One with requests under way finds that out by their deadlines.
+        subscriber.onSilence = { [weak commands] error in
+            if commands?.pendingCount == 0 { commands?.replaceConnection(because: error) }
+        }
         subscriber.onHealthChange = { [weak self] health in
             switch health {
             case .backingOff(_, let error): self?.broke(error.message)
@@ -89,6 +93,9 @@ final class NodeWatch {
         cancelTimer()
         if subscription == nil { subscribe() } else { begin() }
     }
+
+    /// Finds silence within three eighths of the wait, which leaves time to connect and to ask.
+    func checkSilence(within wait: Duration, until end: Instant) { subscriber.probe(every: wait / 8, until: end) }
 
     private func subscribe() {
         isSuspect = false

@@ -206,6 +206,10 @@ final class RedisLockNode: LockNode {
         watch?.setWanted(isWatched)
     }
 
+    func checkSilence(within wait: Duration, until end: Instant) { watch?.checkSilence(within: wait, until: end) }
+
+    var roundTrip: RoundTrip? { connection.roundTrip }
+
     private func makeWatch() {
         // This does not fail in practice: the node's own connection has accepted the same URL and settings.
         let watch: NodeWatch

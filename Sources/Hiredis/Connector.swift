@@ -1,21 +1,6 @@
 import Reactor
 
-/// Whoever needs a connection kept up. Called on the Reactor.
-protocol ConnectorOwner: AnyObject {
-    /// Whether a lost connection should be replaced.
-    var wantsConnection: Bool { get }
-    /// The handshake is done.
-    func connectorIsReady()
-    /// Something came in on the ready connection.
-    func connectorDidReceive(_ value: RedisValue)
-    /// The ready connection is gone.
-    func connectorDidLose(_ error: RedisError)
-    /// An attempt failed; the health says what follows.
-    func connectorDidFail(_ error: RedisError)
-    func connectorHealthDidChange(_ health: RedisHealth)
-}
-
-/// The life of one connection: resolve, try the addresses, shake hands, and again after a back-off.
+/// The life of one connection: get credentials, resolve, try the addresses, shake hands, and again after a back-off.
 ///
 /// Belongs to the Reactor. It and its owner refer to each other until ``close(by:)``.
 final class Connector: LinkDelegate {
@@ -34,12 +19,15 @@ final class Connector: LinkDelegate {
     private static let maximumAddresses = 8
 
     let location: String
-    private let url: RedisURL
+    /// With the credentials of the present attempt.
+    private var url: RedisURL
+    private let defaultUser: String?
     private let configuration: RedisConfiguration
     private let preamble: RedisPreamble
     private let reactor: Reactor
     private let resolver: Resolver
     private var question: Resolver.Question?
+    private var credentialsRequest: CredentialsRequest?
     /// Set by the first ``demand(by:)``: an owner that never asked for a connection need not be closed.
     private var owner: (any ConnectorOwner)?
 
@@ -69,6 +57,7 @@ final class Connector: LinkDelegate {
         resolver: Resolver
     ) {
         self.url = url
+        defaultUser = url.user
         self.configuration = configuration
         self.preamble = preamble
         self.reactor = reactor
@@ -146,7 +135,7 @@ final class Connector: LinkDelegate {
     func release() {
         if case .closed = state { return }
         currentLink?.close()
-        abandonLookup()
+        abandonQuestions()
         cancelTimer()
         state = .idle
         setHealth(.idle)
@@ -156,7 +145,7 @@ final class Connector: LinkDelegate {
         if case .closed = state { return }
         self.owner = owner
         currentLink?.close()
-        abandonLookup()
+        abandonQuestions()
         cancelTimer()
         state = .closed
         setHealth(.closed)
@@ -169,6 +158,24 @@ final class Connector: LinkDelegate {
         setHealth(.connecting)
         lastError = nil
         attemptDeadline = reactor.now + configuration.connectTimeout
+        guard let provider = configuration.credentials else { return findAddresses() }
+        state = .resolving
+        setTimer(at: attemptDeadline) { [location] in
+            RedisError(
+                .connectTimedOut, "The provider of credentials for \(location) took longer than `connectTimeout`.")
+        }
+        credentialsRequest = CredentialsRequest(provider, location: location, reactor: reactor) { result in
+            switch result {
+            case .success(let credentials):
+                self.url.user = credentials.user ?? self.defaultUser
+                self.url.password = credentials.password
+                self.findAddresses()
+            case .failure(let error): self.fail(error)
+            }
+        }
+    }
+
+    private func findAddresses() {
         switch url.endpoint {
         case .unix(let path): tryAddresses([.unix(path: path)])
         case .tcp(let host, let port) where Resolver.isNumeric(host):
@@ -180,9 +187,10 @@ final class Connector: LinkDelegate {
         }
     }
 
-    private func abandonLookup() {
+    private func abandonQuestions() {
         if let question { resolver.abandon(question) }
         question = nil
+        credentialsRequest.take()?.abandon()
     }
 
     private func resolved(_ result: Result<[String], Resolver.LookupFailure>?, port: Int) {
@@ -221,7 +229,7 @@ final class Connector: LinkDelegate {
         setTimer(at: reactor.now + share) { [location, configuration] in
             RedisError(
                 .connectTimedOut,
-                "\(location) did not answer within \(configuration.connectTimeout) (connectTimeout)\(hint).")
+                "\(location) did not answer within \(configuration.connectTimeout) (`connectTimeout`)\(hint).")
         }
         do throws(RedisError) {
             try link.connect(to: address, keepalive: configuration.keepalive)
@@ -241,7 +249,7 @@ final class Connector: LinkDelegate {
 
     private func fail(_ error: RedisError) {
         cancelTimer()
-        abandonLookup()
+        abandonQuestions()
         addresses = []
         enterBackOff(after: error)
         owner?.connectorDidFail(error)

@@ -26,6 +26,8 @@ package struct RedisConfiguration: Sendable {
     package var keepalive: Duration = .seconds(15)
     /// Lets a password cross a network unencrypted. Anyone on the path can read it, and use it.
     package var unsafeAllowPlaintextPasswords = false
+    /// Asked for each connection, in place of the URL's password.
+    package var credentials: RedisCredentials.Provider?
     /// Finds a host's addresses; tests have their own.
     package var lookup: Resolver.Lookup = Resolver.systemLookup
 

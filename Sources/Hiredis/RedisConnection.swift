@@ -51,7 +51,7 @@ package final class RedisConnection {
         resolver: Resolver
     ) throws(RedisError) {
         try configuration.validate()
-        try url.checkCredentials(unsafeAllowPlaintextPasswords: configuration.unsafeAllowPlaintextPasswords)
+        try url.checkCredentials(for: configuration)
         self.configuration = configuration
         self.reactor = reactor
         connector = Connector(

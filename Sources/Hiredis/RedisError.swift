@@ -82,7 +82,7 @@ package struct RedisError: Error, Sendable, Equatable, CustomStringConvertible {
         if error.isAuthenticationFailure {
             return RedisError(
                 .authenticationFailed,
-                "\(server) refused \(step): \(words). Check the user and the password in the URL.", serverError: error)
+                "\(server) refused \(step): \(words). Check the user and the password.", serverError: error)
         }
         if error.outcome == .misconfigured {
             return RedisError(.refused, "\(server) refused \(step): \(words).", serverError: error)

@@ -80,7 +80,7 @@ package final class RedisSubscriber {
         probeInterval: Duration = .seconds(10)
     ) throws(RedisError) {
         try configuration.validate()
-        try url.checkCredentials(unsafeAllowPlaintextPasswords: configuration.unsafeAllowPlaintextPasswords)
+        try url.checkCredentials(for: configuration)
         guard probeInterval > .zero else {
             throw RedisError(.invalidURL, "probeInterval is \(probeInterval); it must be longer than zero.")
         }

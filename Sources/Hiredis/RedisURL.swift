@@ -5,7 +5,7 @@
 ///   `?cacert=FILE` names the authorities to trust instead of the system's; `cert=FILE&key=FILE` say who we are.
 /// - Other clients' `?db=N`, `ssl=true` and `ssl_...` are understood: see ``RedisURLQuery``.
 /// - `unix://[user[:password]@]/path/to.sock[?db=N]`.
-/// - A user part without a colon is a user without a password; `:password@` is a password without a user. Everything
+/// - A user part without a colon is a user whose password comes from elsewhere; `:password@` is a password without a user. Everything
 ///   but the port may be percent-encoded.
 package struct RedisURL: Sendable, Hashable, CustomStringConvertible, CustomReflectable {
     package enum Endpoint: Sendable, Hashable {
@@ -14,8 +14,8 @@ package struct RedisURL: Sendable, Hashable, CustomStringConvertible, CustomRefl
     }
 
     package let endpoint: Endpoint
-    package let user: String?
-    package let password: String?
+    package internal(set) var user: String?
+    package internal(set) var password: String?
     package let database: Int
     /// What encrypts the connection; `nil`: nothing does.
     package let tls: TLSContext?
@@ -71,9 +71,13 @@ package struct RedisURL: Sendable, Hashable, CustomStringConvertible, CustomRefl
         }
     }
 
-    /// Refuses to send a password over a network in the clear, unless told that it may.
-    package func checkCredentials(unsafeAllowPlaintextPasswords: Bool) throws(RedisError) {
-        guard password != nil, !isLocal, tls == nil, !unsafeAllowPlaintextPasswords else { return }
+    /// Refuses a user without a password, and to send a password over a network in the clear, unless told that it may.
+    package func checkCredentials(for configuration: RedisConfiguration) throws(RedisError) {
+        let hasPassword = password != nil || configuration.credentials != nil
+        guard user == nil || hasPassword else {
+            throw .invalidURL("has a user but no password; write user:password@ or :password@, or set `credentials`")
+        }
+        guard hasPassword, !isLocal, tls == nil, !configuration.unsafeAllowPlaintextPasswords else { return }
         throw RedisError(
             .insecureCredentials,
             "The password for \(location) would cross the network unencrypted; use rediss:// or a unix socket, or set "

@@ -97,9 +97,6 @@ struct RedisURLParser {
         let pieces = authority[..<at].split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
         let user = try decode(pieces[0], "user")
         let password = pieces.count > 1 ? try decode(pieces[1], "password") : nil
-        guard user.isEmpty || password != nil else {
-            throw .invalidURL("has a user but no password; write user:password@ or :password@")
-        }
         let rest = authority[authority.index(after: at)...]
         return (user.isEmpty ? nil : user, password?.isEmpty == true && user.isEmpty ? nil : password, rest)
     }

@@ -130,6 +130,12 @@ extension RedisLocks {
         /// What the server lists in `CLIENT LIST`. No spaces. Default `redis-locks`.
         public var clientName = "redis-locks"
 
+        /// For passwords that change, such as a cloud's tokens: asked for each new connection, in place of the URL's password. Default `nil`.
+        ///
+        /// It must answer within ``connectTimeout``, so keep a token until it is about to expire. If it throws or is late, the client
+        /// asks again after a back-off. Of its error only the type is shown.
+        public var credentials: Credentials.Provider?
+
         /// Allows a password to be sent without encryption to a host that is not this machine. Default `false`.
         public var unsafeAllowPlaintextPasswords = false
 

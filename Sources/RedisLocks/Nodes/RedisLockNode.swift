@@ -79,7 +79,7 @@ final class RedisLockNode: LockNode {
         do throws(RedisError) {
             for (index, node) in nodes.nodes.enumerated() {
                 let url = try RedisURL(node.url)
-                try url.checkCredentials(unsafeAllowPlaintextPasswords: configuration.unsafeAllowPlaintextPasswords)
+                try url.checkCredentials(for: connectionConfiguration(configuration))
                 if let twin = identities.first(where: { $0.url.location == url.location }) {
                     throw RedisError(
                         .invalidURL,
@@ -119,6 +119,7 @@ final class RedisLockNode: LockNode {
         var result = RedisConfiguration()
         result.connectTimeout = configuration.connectTimeout
         result.clientName = configuration.clientName
+        result.credentials = configuration.credentials.map(RedisLocks.Credentials.forConnections)
         result.reusesReplies = true
         result.unsafeAllowPlaintextPasswords = configuration.unsafeAllowPlaintextPasswords
         // One command for each waiter and each lease, and some to spare: the waiters' limit is the one that users meet.

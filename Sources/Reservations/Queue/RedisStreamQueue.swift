@@ -1,6 +1,7 @@
 import Hiredis
 import Logging
 import Reactor
+import RedisLocks
 import Synchronization
 
 /// A queue on Redis Streams (Redis 6.2 or newer): one stream for each partition, on one server.
@@ -18,6 +19,8 @@ public final class RedisStreamQueue: ReservationQueue {
         public var prefix = "rsv:q:"
         /// How long a command may take: 10 ms ... 60 s. Default 2 s.
         public var timeout: Duration = .seconds(2)
+        /// For passwords that change: asked for each new connection, as the lock client's is, and given 2 s. Default `nil`.
+        public var credentials: RedisLocks.Credentials.Provider?
         /// Allows a password to be sent without encryption to a host that is not this machine. Default `false`.
         public var unsafeAllowPlaintextPasswords = false
 
@@ -74,6 +77,7 @@ public final class RedisStreamQueue: ReservationQueue {
         var connection = RedisConfiguration()
         connection.clientName = "reservation-queue"
         connection.unsafeAllowPlaintextPasswords = configuration.unsafeAllowPlaintextPasswords
+        connection.credentials = configuration.credentials.map(RedisLocks.Credentials.forConnections)
         // Our entries are small. But an entry that another program wrote into a stream must be read to get past it, and
         // one reply may have hundreds of them.
         connection.limits.bulkBytes = 1 << 20

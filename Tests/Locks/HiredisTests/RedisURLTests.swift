@@ -42,7 +42,7 @@ struct RedisURLTests {
             ("redis://u:geheim@h:x", "port"), ("redis://u:geheim@h:0", "port"), ("redis://h:65536", "port"),
             ("redis://h:", "port"), ("redis://h:+1", "port"), ("redis://h/x", "database"), ("redis://h/-1", "database"),
             ("redis://h/1/2", "database"), ("redis://u:ge%zzheim@h", "password"), ("redis://u:geheim%2@h", "password"),
-            ("redis://u%ff:geheim@h", "user"), ("redis://geheim@h", "password"), ("redis://[::1", "bracket"),
+            ("redis://u%ff:geheim@h", "user"), ("redis://[::1", "bracket"),
             ("redis://[h]:1", "brackets"), ("redis://[::1]x", "between"), ("redis://h/2?db=1", "two"),
             ("redis://a b", "host"), ("unix://relative", "path"), ("unix://", "path"), ("unix:///s?x=1", "query"),
             ("unix:///s?db=x", "database"), ("unix:///a%00b", "path"),
@@ -84,9 +84,11 @@ struct RedisURLTests {
         ])
     func plaintextPasswords(_ text: String, _ isAllowed: Bool) throws {
         let url = try RedisURL(text)
-        let refusal = Result { try url.checkCredentials(unsafeAllowPlaintextPasswords: false) }
+        let refusal = Result { try url.checkCredentials(for: RedisConfiguration()) }
         let isRefused = (try? refusal.get()) == nil
         #expect(isRefused != isAllowed)
-        #expect(throws: Never.self) { try url.checkCredentials(unsafeAllowPlaintextPasswords: true) }
+        var allowing = RedisConfiguration()
+        allowing.unsafeAllowPlaintextPasswords = true
+        #expect(throws: Never.self) { try url.checkCredentials(for: allowing) }
     }
 }

@@ -211,7 +211,7 @@ import Testing
         @Test("a password may cross a network when it is encrypted, and is not printed")
         func passwords() throws {
             let url = try RedisURL("rediss://nutzer:geheim@redis.example/2")
-            try url.checkCredentials(unsafeAllowPlaintextPasswords: false)
+            try url.checkCredentials(for: RedisConfiguration())
             #expect("\(url)" == "rediss://***@redis.example:6379/2")
             let error = #expect(throws: RedisError.self) { try RedisURL("rediss://:geh?eim=%zz@localhost") }
             #expect(error?.message.contains("eim") == false)

@@ -195,7 +195,7 @@ struct QuorumRefusalTests {
         let line = try String(contentsOf: file, encoding: .utf8).split(separator: "\n").first {
             $0.hasPrefix("ACL SETUSER")
         }
-        let words = try #require(line).split(separator: " ").dropFirst(2).filter { $0 != missing }
+        let words = try (#require(line) + " +pexpiretime").split(separator: " ").dropFirst(2).filter { $0 != missing }
         return words.joined(separator: " ").replacing(">PASSWORD", with: ">hush-hush")
     }
 

@@ -1,0 +1,14 @@
+/// Whoever needs a connection kept up. Called on the Reactor.
+protocol ConnectorOwner: AnyObject {
+    /// Whether a lost connection should be replaced.
+    var wantsConnection: Bool { get }
+    /// The handshake is done.
+    func connectorIsReady()
+    /// Something came in on the ready connection.
+    func connectorDidReceive(_ value: RedisValue)
+    /// The ready connection is gone.
+    func connectorDidLose(_ error: RedisError)
+    /// An attempt failed; the health says what follows.
+    func connectorDidFail(_ error: RedisError)
+    func connectorHealthDidChange(_ health: RedisHealth)
+}

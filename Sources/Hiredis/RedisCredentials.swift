@@ -1,0 +1,45 @@
+import Reactor
+
+/// Who we are on one connection. Without a user, the URL's is meant.
+package struct RedisCredentials: Sendable {
+    /// Gets the server's host and port, or its path.
+    package typealias Provider = @Sendable (_ location: String) async throws -> RedisCredentials
+
+    let user: String?
+    let password: String
+
+    package init(user: String?, password: String) {
+        self.user = user
+        self.password = password
+    }
+}
+
+/// One question to a provider of credentials, which runs in a task of its own. Guard: all else happens on the Reactor.
+final class CredentialsRequest: @unchecked Sendable {
+    private var completion: ((Result<RedisCredentials, RedisError>) -> Void)?
+    private var task: Task<Void, Never>?
+
+    init(
+        _ provider: @escaping RedisCredentials.Provider, location: String, reactor: Reactor,
+        completion: @escaping (Result<RedisCredentials, RedisError>) -> Void
+    ) {
+        self.completion = completion
+        task = Task.detached {
+            let result: Result<RedisCredentials, RedisError>
+            do {
+                result = .success(try await provider(location))
+            } catch {
+                // Only its type: the text of such an error may have a secret.
+                let sentence = "The provider of credentials for \(location) has thrown \(type(of: error))."
+                result = .failure(RedisError(.connectFailed, sentence))
+            }
+            reactor.execute { self.completion.take()?(result) }
+        }
+    }
+
+    /// Cancelling runs the provider's handlers, which must not happen on the Reactor.
+    func abandon() {
+        guard completion.take() != nil, let task else { return }
+        Task.detached { task.cancel() }
+    }
+}

@@ -1,6 +1,6 @@
 /// Why a lock operation did not succeed.
 ///
-/// "Somebody else holds it" is not an error: ``RedisLocks/withLockIfAvailable(_:ttl:release:_:)-(String,_,_,_)``
+/// "Somebody else holds it" is not an error: ``RedisLocks/withLockIfAvailable(_:ttl:release:isolation:_:)-(String,_,_,_,_)``
 /// answers `nil`.
 public struct LockError: Error, Sendable {
     /// What kind of failure it is. New cases may come: always have a `default`.
@@ -82,6 +82,9 @@ public struct LockError: Error, Sendable {
     public var nodes: [NodeReport] { details.nodes }
     /// The error of the `withLock` body, when it threw one of its own besides losing its lease.
     public var bodyError: (any Error)? { details.bodyError }
+
+    /// The same as `description`. Of `any Error`, Foundation shows this text only in programs that link the module `Reservations`.
+    public var localizedDescription: String { description }
 
     /// Apart, so that an error is one word: each task that waits keeps room for several that it may get.
     private let details: Details

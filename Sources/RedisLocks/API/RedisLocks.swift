@@ -150,8 +150,9 @@ public final class RedisLocks: Service, Sendable {
     /// it has ended, and throws. A body that ignores cancellation goes on working without the lock: check
     /// ``Lease/isValid`` before effects, and let the store check ``Lease/fencingToken``.
     ///
-    /// `body` runs in a child task: when the caller is cancelled, so is `body`, and the lock is released when it has ended. Locks
-    /// are not reentrant: to ask for a name inside its own body is an error.
+    /// `body` is isolated like its caller, and may use whatever the caller may. It runs in a child task: when the caller is cancelled,
+    /// so is `body`, and the lock is released when it has ended. A lost lease cancels only `body`. Locks are
+    /// not reentrant: to ask for a name inside its own body is an error.
     ///
     /// - Parameters:
     ///   - name: 1 to 512 bytes of UTF-8 without control characters and braces, not ending in `:fence`, and not beginning with
@@ -159,20 +160,22 @@ public final class RedisLocks: Service, Sendable {
     ///   - ttl: how long a crashed holder blocks others; ``Configuration/ttl`` by default.
     ///   - wait: how long to wait for it; ``Configuration/wait`` by default.
     ///   - release: whether to wait for the servers' answer to the release; see ``ReleaseMode``.
+    ///   - isolation: the caller's actor, on which `body` runs.
     ///   - body: what to do under the lock.
     /// - Returns: what `body` returns.
     /// - Throws: what `body` throws; `CancellationError` when the task was cancelled while waiting; ``LockError`` with
     ///   ``LockError/Code/waitTimedOut``, ``LockError/Code/quorumUnreachable``, ``LockError/Code/leaseLost(_:)``,
     ///   ``LockError/Code/misconfigured``, ``LockError/Code/fencingUnavailable``, ``LockError/Code/reentrant``,
     ///   ``LockError/Code/overloaded`` or ``LockError/Code/closed``.
-    public func withLock<Result: Sendable>(
+    public func withLock<Result>(
         _ name: String,
         ttl: Duration? = nil,
         wait: Wait? = nil,
         release: ReleaseMode = .confirmed,
-        _ body: @escaping @Sendable (Lease) async throws -> Result
+        isolation: isolated (any Actor)? = #isolation,
+        _ body: nonisolated(nonsending) (Lease) async throws -> Result
     ) async throws -> Result {
-        try await core.withLock(core.request(name, ttl: ttl, wait: wait, hasBody: true), release: release, body)
+        try await run(body, under: core.request(name, ttl: ttl, wait: wait, hasBody: true), release: release)
     }
 
     /// Waits for all of `names` at once, runs `body` under them, and releases them.
@@ -180,15 +183,27 @@ public final class RedisLocks: Service, Sendable {
     /// All or nothing: no name is held while another is waited for, so two callers cannot wait for each other, unless they ask for
     /// more inside their bodies (<doc:Waiting>). There is one fencing token for the set, greater than every token of every member.
     ///
-    /// See ``withLock(_:ttl:wait:release:_:)-(String,_,_,_,_)`` for everything else.
-    public func withLock<Result: Sendable>(
-        _ names: [String],
+    /// See ``withLock(_:ttl:wait:release:isolation:_:)-(String,_,_,_,_,_)`` for everything else.
+    public func withLock<Result>(
+        _ names: some Collection<String>,
         ttl: Duration? = nil,
         wait: Wait? = nil,
         release: ReleaseMode = .confirmed,
-        _ body: @escaping @Sendable (Lease) async throws -> Result
+        isolation: isolated (any Actor)? = #isolation,
+        _ body: nonisolated(nonsending) (Lease) async throws -> Result
     ) async throws -> Result {
-        try await core.withLock(core.request(names, ttl: ttl, wait: wait, hasBody: true), release: release, body)
+        try await run(body, under: core.request(Array(names), ttl: ttl, wait: wait, hasBody: true), release: release)
+    }
+
+    private func run<Result>(
+        _ body: LockBody<Result>.Closure, under request: Waiter, release: ReleaseMode,
+        isolation: isolated (any Actor)? = #isolation
+    ) async throws -> Result {
+        let result = try await LockBody.lend(body, isolation: isolation) { @Sendable [core] in
+            try await core.withLock(request, release: release, $0, mayBeHeld: false)
+        }
+        guard let result else { preconditionFailure("A lock was held, and its body has not run.") }
+        return result
     }
 
     /// Runs `body` under the lock `name` if that is free. Otherwise returns `nil` and does not run `body`.
@@ -197,38 +212,36 @@ public final class RedisLocks: Service, Sendable {
     /// answers. Of several callers that ask at the same instant, one gets the lock, even with several nodes: see
     /// ``Wait/upTo(_:)`` for how long that may take.
     ///
-    /// - Throws: as ``withLock(_:ttl:wait:release:_:)-(String,_,_,_,_)``, but never ``LockError/Code/waitTimedOut``.
+    /// - Throws: as ``withLock(_:ttl:wait:release:isolation:_:)-(String,_,_,_,_,_)``, but never ``LockError/Code/waitTimedOut``.
     @discardableResult
-    public func withLockIfAvailable<Result: Sendable>(
+    public func withLockIfAvailable<Result>(
         _ name: String,
         ttl: Duration? = nil,
         release: ReleaseMode = .confirmed,
-        _ body: @escaping @Sendable (Lease) async throws -> Result
+        isolation: isolated (any Actor)? = #isolation,
+        _ body: nonisolated(nonsending) (Lease) async throws -> Result
     ) async throws -> Result? {
         try await withLockIfAvailable([name], ttl: ttl, release: release, body)
     }
 
     /// Runs `body` under all of `names` if all are free. Otherwise returns `nil` and does not run `body`.
     ///
-    /// See ``withLockIfAvailable(_:ttl:release:_:)-(String,_,_,_)`` for everything else.
+    /// See ``withLockIfAvailable(_:ttl:release:isolation:_:)-(String,_,_,_,_)`` for everything else.
     @discardableResult
-    public func withLockIfAvailable<Result: Sendable>(
-        _ names: [String],
+    public func withLockIfAvailable<Result>(
+        _ names: some Collection<String>,
         ttl: Duration? = nil,
         release: ReleaseMode = .confirmed,
-        _ body: @escaping @Sendable (Lease) async throws -> Result
+        isolation: isolated (any Actor)? = #isolation,
+        _ body: nonisolated(nonsending) (Lease) async throws -> Result
     ) async throws -> Result? {
-        let lease: Lease?
-        do {
-            lease = try await core.acquireIfAvailable(names, ttl: ttl, hasBody: true)
-        } catch {
-            throw error.asUntyped
+        let request = try core.request(Array(names), ttl: ttl, wait: .zero, hasBody: true)
+        return try await LockBody.lend(body, isolation: isolation) { @Sendable [core] in
+            try await core.withLock(request, release: release, $0, mayBeHeld: true)
         }
-        guard let lease else { return nil }
-        return try await core.hold(lease, release: release, body)
     }
 
-    /// Waits for the lock `name` and takes it. Prefer ``withLock(_:ttl:wait:release:_:)-(String,_,_,_,_)``, which cannot forget to
+    /// Waits for the lock `name` and takes it. Prefer ``withLock(_:ttl:wait:release:isolation:_:)-(String,_,_,_,_,_)``, which cannot forget to
     /// release it.
     ///
     /// The lease is renewed until it is released, for up to ``Configuration/maximumHold``, 1 h by default; then it is
@@ -246,9 +259,16 @@ public final class RedisLocks: Service, Sendable {
         try await core.acquire(core.request(names, ttl: ttl, wait: wait, hasBody: false))
     }
 
+    /// The same for a `Set`, or any other collection of names.
+    public func acquire(
+        _ names: some Collection<String>, ttl: Duration? = nil, wait: Wait? = nil
+    ) async throws(LockError) -> Lease {
+        try await acquire(Array(names), ttl: ttl, wait: wait)
+    }
+
     /// Takes the lock `name` if it is free; `nil` if somebody else holds it.
     ///
-    /// See ``withLockIfAvailable(_:ttl:release:_:)-(String,_,_,_)`` for who that may be, and what is waited for.
+    /// See ``withLockIfAvailable(_:ttl:release:isolation:_:)-(String,_,_,_,_)`` for who that may be, and what is waited for.
     ///
     /// - Throws: as ``acquire(_:ttl:wait:)-(String,_,_)``, but never ``LockError/Code/waitTimedOut``.
     public func acquireIfAvailable(_ name: String, ttl: Duration? = nil) async throws(LockError) -> Lease? {
@@ -259,7 +279,14 @@ public final class RedisLocks: Service, Sendable {
     ///
     /// - Throws: as ``acquireIfAvailable(_:ttl:)-(String,_)``.
     public func acquireIfAvailable(_ names: [String], ttl: Duration? = nil) async throws(LockError) -> Lease? {
-        try await core.acquireIfAvailable(names, ttl: ttl, hasBody: false)
+        try await core.acquireIfAvailable(names, ttl: ttl)
+    }
+
+    /// The same for a `Set`, or any other collection of names.
+    public func acquireIfAvailable(
+        _ names: some Collection<String>, ttl: Duration? = nil
+    ) async throws(LockError) -> Lease? {
+        try await acquireIfAvailable(Array(names), ttl: ttl)
     }
 
     /// For stores that refuse a valid lease, because they have seen a greater token: later leases on its names get greater ones.

@@ -16,5 +16,21 @@ public struct Wait: Sendable, Hashable {
         Wait(budget: min(max(duration, .zero), longest))
     }
 
+    /// Short for ``upTo(_:)`` with seconds.
+    public static func seconds(_ seconds: some BinaryInteger) -> Wait { .seconds(Double(seconds)) }
+
+    /// Short for ``upTo(_:)`` with seconds and their fractions. What is not a number means one try.
+    public static func seconds(_ seconds: Double) -> Wait {
+        .upTo(.seconds(seconds > 0 ? min(seconds, Double(longest.components.seconds)) : 0))
+    }
+
+    /// Short for ``upTo(_:)`` with milliseconds.
+    public static func milliseconds(_ milliseconds: some BinaryInteger) -> Wait {
+        .upTo(.milliseconds(Int64(clamping: milliseconds)))
+    }
+
+    /// One try.
+    public static var zero: Wait { .upTo(.zero) }
+
     private static let longest: Duration = .seconds(366 * 86_400)
 }

@@ -116,51 +116,33 @@ final class LockCore: Sendable {
     }
 
     /// `nil` when somebody else holds it.
-    func acquireIfAvailable(_ names: [String], ttl: Duration?, hasBody: Bool) async throws(LockError) -> Lease? {
+    func acquireIfAvailable(_ names: [String], ttl: Duration?) async throws(LockError) -> Lease? {
         do {
-            return try await acquire(request(names, ttl: ttl, wait: .upTo(.zero), hasBody: hasBody))
+            return try await acquire(request(names, ttl: ttl, wait: .zero, hasBody: false))
         } catch  where error.code == .waitTimedOut {
             return nil
         }
     }
 
-    @inline(__always)  // One frame less for each task that waits.
-    func withLock<Result: Sendable>(
-        _ request: Waiter, release: ReleaseMode, _ body: @escaping @Sendable (Lease) async throws -> Result
-    ) async throws -> Result {
+    /// Not isolated: the caller's actor is needed for the body alone, so a busy one does not delay the release.
+    func withLock(_ request: Waiter, release: ReleaseMode, _ body: LockBody<some Any>, mayBeHeld: Bool) async throws {
         let lease: Lease
         do {
             lease = try await acquire(request)
         } catch {
+            if mayBeHeld, error.code == .waitTimedOut { return }
             throw error.asUntyped
         }
-        return try await hold(lease, release: release, body)
-    }
-
-    /// Runs `body` in a child task that is cancelled when the lease is lost, then releases.
-    func hold<Result: Sendable>(
-        _ lease: Lease, release: ReleaseMode, _ body: @escaping @Sendable (Lease) async throws -> Result
-    ) async throws -> Result {
-        // What lies between here and the body need not know the type: it would have to ask for its properties at each step.
-        //
-        // Guard: written by the child task, which has ended by the time it is read.
-        nonisolated(unsafe) let result = UnsafeMutablePointer<Result>.allocate(capacity: 1)
-        defer { result.deallocate() }
         do {
-            try await run(under: lease) { result.initialize(to: try await body(lease)) }
+            try await run(under: lease) { try await body.run(under: lease) }
         } catch {
             try await end(lease, release, bodyError: error)
             throw error
         }
-        do {
-            try await end(lease, release, bodyError: nil)
-        } catch {
-            result.deinitialize(count: 1)
-            throw error
-        }
-        return result.move()
+        try await end(lease, release, bodyError: nil)
     }
 
+    /// Runs `body` in a child task that is cancelled when the lease is lost.
     private func run(under lease: Lease, _ body: @escaping @Sendable () async throws -> Void) async throws {
         try await withThrowingDiscardingTaskGroup { group in
             group.addTaskOnThisThread {

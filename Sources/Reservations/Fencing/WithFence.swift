@@ -1,6 +1,5 @@
 import Metrics
 import RedisLocks
-import Synchronization
 
 extension RedisLocks {
     /// Runs `body` under the lock with its fencing token, and anew with another lease when the row refused the token.
@@ -26,21 +25,24 @@ extension RedisLocks {
     ///   - ttl: how long a crashed process blocks the name.
     ///   - wait: how long to wait for the lock, each time.
     ///   - attempts: how often the body may be run, at least once.
+    ///   - isolation: the caller's actor, on which `body` runs.
     ///   - body: reads and writes under the token. It must commit before it returns, and throw ``StaleFence`` when its
     ///     statement changed no row because of the fence.
     /// - Throws: what `withLock` and `body` throw; ``StaleFence`` when the last attempt was refused as well.
-    public func withFence<Result: Sendable>(
+    public func withFence<Result>(
         _ name: String, ttl: Duration? = nil, wait: Wait? = nil, attempts: Int = 3,
-        _ body: @escaping @Sendable (Int64) async throws -> Result
+        isolation: isolated (any Actor)? = #isolation,
+        _ body: nonisolated(nonsending) (Int64) async throws -> Result
     ) async throws -> Result {
         var attempt = 1
         while true {
-            let answer = Answer<Result>()
+            // What the body has returned, whatever comes of its lease.
+            var answer: Result?
             do {
                 return try await withLock(name, ttl: ttl, wait: wait) { lease in
                     do {
                         let result = try await body(lease.fencingToken)
-                        answer.result.withLock { $0 = result }
+                        answer = .some(result)
                         return result
                     } catch let stale as StaleFence {
                         // Were the tokens behind, each further try would be refused as well.
@@ -49,7 +51,7 @@ extension RedisLocks {
                     }
                 }
             } catch {
-                if let result = answer.result.withLock({ $0 }) { return result }
+                if let answer { return answer }
                 guard let stale = error as? StaleFence ?? (error as? LockError)?.bodyError as? StaleFence else {
                     throw error
                 }
@@ -59,9 +61,13 @@ extension RedisLocks {
             attempt += 1
         }
     }
-}
 
-/// What a body has returned, whatever comes of its lease.
-private final class Answer<Result: Sendable>: Sendable {
-    let result = Mutex<Result?>(nil)
+    /// The same as the form with `isolation`, for a body that is isolated to no actor.
+    @_disfavoredOverload
+    public func withFence<Result: Sendable>(
+        _ name: String, ttl: Duration? = nil, wait: Wait? = nil, attempts: Int = 3,
+        _ body: @escaping @Sendable (Int64) async throws -> Result
+    ) async throws -> Result {
+        try await withFence(name, ttl: ttl, wait: wait, attempts: attempts, isolation: nil, body)
+    }
 }

@@ -1,0 +1,35 @@
+import RedisLocks
+
+#if canImport(FoundationEssentials)
+    import FoundationEssentials
+#else
+    import Foundation
+#endif
+
+// Without these, `localizedDescription` is "The operation could not be completed".
+
+extension ReservationError: LocalizedError {
+    /// The same as `description`.
+    public var errorDescription: String? { description }
+}
+
+extension StoreError: LocalizedError {
+    /// The same as `description`.
+    public var errorDescription: String? { description }
+}
+
+extension QueueError: LocalizedError {
+    /// The same as `description`.
+    public var errorDescription: String? { description }
+}
+
+extension StaleFence: LocalizedError {
+    /// The same as `description`.
+    public var errorDescription: String? { description }
+}
+
+// Here, for the lock library does not import Foundation.
+extension LockError: LocalizedError {
+    /// The same as `description`.
+    public var errorDescription: String? { description }
+}

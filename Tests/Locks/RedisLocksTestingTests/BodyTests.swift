@@ -1,0 +1,125 @@
+import RedisLocks
+import RedisLocksTesting
+import Testing
+
+private final class Unshared {
+    var count = 0
+}
+
+/// As a program may have written it, to replace the client in its tests.
+private protocol Locking {
+    func withLock<Result: Sendable>(
+        _ name: String, ttl: Duration?, wait: Wait?, release: ReleaseMode,
+        _ body: @escaping @Sendable (Lease) async throws -> Result
+    ) async throws -> Result
+}
+
+extension RedisLocks: Locking {}
+
+@Suite("A body like any other closure", .timeLimit(.minutes(5)))
+struct BodyTests {
+    private actor Account {
+        private(set) var balance = 0
+
+        func pay(_ locks: RedisLocks) async throws {
+            try await locks.withLock("account") { _ in
+                await Task.yield()
+                preconditionIsolated()
+                balance += 1
+            }
+            try await locks.withLockIfAvailable(["account", "other"]) { _ in balance += 10 }
+        }
+
+        /// A closure that does not name the actor does not know it by itself.
+        func isolation(under locks: RedisLocks) async throws -> Bool {
+            try await locks.withLock("account") { _ in Self.current() } === self
+        }
+
+        private static func current(_ actor: isolated (any Actor)? = #isolation) -> (any Actor)? { actor }
+
+        func outliveLoss(_ bed: LockTestBed) async -> (error: LockError?, isCallerCancelled: Bool) {
+            do {
+                try await bed.locks.withLock("account") { _ in
+                    await bed.loseLease("account")
+                    for await _ in AsyncStream<Never>(Never.self, { _ in }) {}
+                    balance = Task.isCancelled ? -1 : 1
+                }
+                return (nil, Task.isCancelled)
+            } catch {
+                return (error as? LockError, Task.isCancelled)
+            }
+        }
+    }
+
+    @Test("changes a local variable, calls a closure that does not escape, and returns what is not Sendable")
+    func local() async throws {
+        @Sendable func count(under locks: RedisLocks, by step: () -> Int) async throws -> Int {
+            var sum = 0
+            let object = Unshared()
+            let same = try await locks.withLock("job") { _ in
+                sum += step()
+                object.count += 10
+                return object
+            }
+            return sum + same.count + object.count
+        }
+        try await LockTestBed.with { bed async throws in #expect(try await count(under: bed.locks) { 1 } == 21) }
+    }
+
+    @Test("runs on its caller's actor, and changes its state")
+    func actor() async throws {
+        try await LockTestBed.with { bed in
+            let account = Account()
+            try await account.pay(bed.locks)
+            #expect(await account.balance == 11)
+            #expect(try await account.isolation(under: bed.locks))
+        }
+    }
+
+    @Test("is cancelled by a lost lease, and its caller is not")
+    func loss() async throws {
+        try await LockTestBed.with { bed in
+            let account = Account()
+            let (error, isCallerCancelled) = await account.outliveLoss(bed)
+            #expect(error?.code == .leaseLost(.taken) && !isCallerCancelled)
+            #expect(await account.balance == -1)
+        }
+    }
+
+    @Test("may return nil, which is not taken for a lock that was held")
+    func optional() async throws {
+        try await LockTestBed.with { bed async throws in
+            #expect(try await bed.locks.withLock("job") { _ in Int?.none } == nil)
+            #expect(try await bed.locks.withLockIfAvailable("job") { _ in Int?.none } == .some(nil))
+        }
+    }
+
+    @Test("is still taken as Sendable by a reference to the method, and through a protocol")
+    func sendable() async throws {
+        try await LockTestBed.with { bed async throws in
+            let method: (String, Duration?, ReleaseMode, @escaping @Sendable (Lease) -> Int) async throws -> Int? =
+                bed.locks.withLockIfAvailable(_:ttl:release:_:)
+            #expect(try await method("job", nil, .confirmed) { _ in 1 } == 1)
+            let locking: any Locking = bed.locks
+            #expect(try await locking.withLock("job", ttl: nil, wait: nil, release: .confirmed) { _ in 2 } == 2)
+        }
+    }
+
+    @Test("Names may be a set")
+    func set() async throws {
+        try await LockTestBed.with { bed in
+            let names: Set = ["a", "b"]
+            #expect(try await bed.locks.withLock(names, wait: .seconds(2)) { Set($0.names) } == names)
+            let lease = try await bed.locks.acquire(names)
+            #expect(try await bed.locks.acquireIfAvailable(names) == nil)
+            try await lease.release()
+        }
+    }
+
+    @Test("A wait is written like a duration, and no number is too odd for it")
+    func wait() {
+        let waits: [Wait] = [.seconds(2), .seconds(0.5), .milliseconds(30), .zero, .seconds(-1), .seconds(Double.nan)]
+        #expect(waits == [2000, 500, 30, 0, 0, 0].map { .upTo(.milliseconds($0)) })
+        #expect(Wait.seconds(Double.infinity) == .milliseconds(UInt64.max))
+    }
+}

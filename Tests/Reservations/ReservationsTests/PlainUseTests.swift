@@ -1,0 +1,28 @@
+import Foundation
+import RedisLocks
+import RedisLocksTesting
+import Reservations
+import Testing
+
+@Suite("What people write without thinking twice", .timeLimit(.minutes(5)))
+struct PlainUseTests {
+    @Test("A fenced body changes a local variable, each time that it runs")
+    func fence() async throws {
+        try await LockTestBed.with { bed in
+            var tokens: [Int64] = []
+            try await bed.locks.withFence("row") { token in
+                tokens.append(token)
+                if tokens.count == 1 { throw StaleFence(token: token) }
+            }
+            #expect(tokens.count == 2 && tokens == tokens.sorted())
+        }
+    }
+
+    @Test("The localized description of an error is its sentence")
+    func localized() {
+        let errors: [any Error] = [
+            LockError(.closed, "Gone."), StaleFence(token: 1), QueueError(.misconfigured, "Wrong."),
+        ]
+        for error in errors { #expect(error.localizedDescription == "\(error)") }
+    }
+}

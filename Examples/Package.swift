@@ -27,6 +27,7 @@ let package = Package(
             name: "RedislockKit",
             dependencies: [
                 "CSpawn",
+                .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "RedisLocks", package: "swift-redis-locks"),
                 .product(name: "Subprocess", package: "swift-subprocess"),

@@ -1,4 +1,4 @@
-/// A duration as people type it: a number and one of `ms`, `s`, `m`, `h`.
+/// A duration as people type it: seconds, or numbers with units.
 package enum DurationArgument {
     /// Why a text is not a duration.
     package struct Failure: Error, CustomStringConvertible {
@@ -8,37 +8,36 @@ package enum DurationArgument {
     /// Longer ones are mistakes; nothing below can overflow within it.
     package static let maximumHours = 10_000
 
-    private static let units: [(suffix: String, nanoseconds: Int64)] = [
-        ("ms", 1_000_000), ("s", 1_000_000_000), ("m", 60_000_000_000), ("h", 3_600_000_000_000),
+    /// The greatest first, as they must be written.
+    private static let units: [(names: [String], milliseconds: Int128)] = [
+        (["d"], 86_400_000), (["h"], 3_600_000), (["m", "min"], 60_000), (["s", "sec"], 1000), (["ms"], 1),
     ]
 
-    /// Reads `500ms`, `0.5s`, `10s`, `2m`, `1h`; a fraction may have up to nine digits.
+    /// Reads `5`, `0.5s`, `500 ms`, `1m30s`, in either case; a fraction may have up to nine digits.
     package static func parse(_ text: String) throws(Failure) -> Duration {
-        let number = text.prefix { $0.isASCII && ($0.isNumber || $0 == ".") }
-        let suffix = text[number.endIndex...]
-        guard !number.isEmpty, let unit = units.first(where: { $0.suffix == suffix }) else {
-            throw Failure(description: "a duration is a number and a unit: 500ms, 0.5s, 10s, 2m or 1h")
-        }
-        let parts = number.split(separator: ".", omittingEmptySubsequences: false)
-        guard parts.count <= 2, parts.allSatisfy({ !$0.isEmpty }), let whole = Int64(parts[0]) else {
-            throw Failure(description: "\(number) is not a number")
-        }
-        let limit = Int64(maximumHours) * 3_600_000_000_000
-        guard whole <= limit / unit.nanoseconds else {
+        var rest = text.lowercased()[...].trimmed
+        // As flock and sleep have it.
+        if rest.wholeMatch(of: #/[0-9.]+/#) != nil { rest += "s" }
+        var nanoseconds: Int128 = 0
+        var allowed = units[...]
+        repeat {
+            guard let part = rest.prefixMatch(of: #/([0-9]{0,20})(?:\.([0-9]{1,9}))?\s*([a-z]+)\s*/#),
+                let billionths = billionths(part.1, part.2),
+                let unit = allowed.firstIndex(where: { $0.names.contains(String(part.3)) })
+            else { throw Failure(description: "a duration is written 5 (seconds), 0.5s, 500ms, 2m, 1m30s or 1h") }
+            nanoseconds += billionths * units[unit].milliseconds / 1000
+            (rest, allowed) = (rest[part.range.upperBound...], units[(unit + 1)...])
+        } while !rest.isEmpty
+        guard nanoseconds <= Int128(maximumHours) * 3_600_000_000_000 else {
             throw Failure(description: "durations end at \(maximumHours)h")
         }
-        var nanoseconds = whole * unit.nanoseconds
-        if parts.count == 2 {
-            guard parts[1].count <= 9, let fraction = Int64(parts[1]) else {
-                throw Failure(description: "a fraction has at most nine digits")
-            }
-            var scale: Int64 = 1
-            for _ in parts[1] { scale *= 10 }
-            // The fraction is below 10^9 and the unit below 10^13: their product would not fit when multiplied first.
-            nanoseconds += fraction * (unit.nanoseconds / 1_000_000) / scale * 1_000_000
-            nanoseconds += (fraction * (unit.nanoseconds / 1_000_000) % scale) * 1_000_000 / scale
-        }
-        return .nanoseconds(nanoseconds)
+        return .nanoseconds(Int64(nanoseconds))
+    }
+
+    private static func billionths(_ whole: Substring, _ fraction: Substring?) -> Int128? {
+        let fraction = fraction ?? ""
+        guard !whole.isEmpty || !fraction.isEmpty else { return nil }
+        return Int128(String(whole) + String(fraction) + String(repeating: "0", count: 9 - fraction.count))
     }
 }
 

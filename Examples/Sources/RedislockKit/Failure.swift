@@ -8,20 +8,17 @@ package struct Failure: Error, Sendable, Equatable {
     package init(_ status: ExitStatus, _ sentence: String) {
         self.status = status
         // One line, whatever a server or a path contains.
-        self.sentence = String(sentence.map { $0.isNewline ? " " : $0 })
+        let line = String(sentence.map { $0.isNewline ? " " : $0 })
+        self.sentence = Self.flags.reduce(line) { $0.replacing("`\($1.key)`", with: $1.value) }
     }
 
-    /// Why no client could be made.
-    package init(construction error: LockError) {
-        let failure = Failure(error)
-        self.init(construction: failure.status, failure.sentence)
-    }
-
-    package init(construction status: ExitStatus, _ sentence: String) {
-        // The library names its own option, which nobody can set from here.
-        let hint = sentence.contains("unencrypted") ? " (here: --unsafe-plaintext-password)" : ""
-        self.init(status, sentence + hint)
-    }
+    /// The library names its own settings, which nobody can set from here.
+    private static let flags = [
+        "unsafeAllowPlaintextPasswords": "--unsafe-plaintext-password",
+        "unsafeAllowEviction": "--unsafe-allow-eviction",
+        "nodeTimeout": "--node-timeout", "connectTimeout": "--connect-timeout", "driftFactor": "--drift-factor",
+        "maximumTTL": "--maximum-ttl", "maximumTokenLead": "--maximum-token-lead",
+    ]
 
     /// What a failed lock operation means for the exit status.
     package init(_ error: LockError) {

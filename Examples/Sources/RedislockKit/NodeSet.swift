@@ -8,6 +8,12 @@ package struct NodeSet: Sendable {
     package var areDurable = false
     package var maximumTTL: Duration = .seconds(60)
     package var restartGuard = RedisLocks.Configuration.RestartGuard.automatic
+    package var allowsEviction = false
+    // `nil` leaves the library's default.
+    package var driftFactor: Double?
+    package var nodeTimeout: Duration?
+    package var connectTimeout: Duration?
+    package var maximumTokenLead: Duration?
 
     package init(_ urls: [String]) {
         self.urls = urls
@@ -37,6 +43,11 @@ package struct NodeSet: Sendable {
         configuration.restartGuard = restartGuard
         configuration.clientName = "redislock"
         configuration.unsafeAllowPlaintextPasswords = allowsPlaintextPassword
+        configuration.unsafeAllowEviction = allowsEviction
+        configuration.nodeTimeout = nodeTimeout
+        if let driftFactor { configuration.driftFactor = driftFactor }
+        if let connectTimeout { configuration.connectTimeout = connectTimeout }
+        if let maximumTokenLead { configuration.maximumTokenLead = maximumTokenLead }
         return configuration
     }
 
@@ -45,11 +56,15 @@ package struct NodeSet: Sendable {
         urls.map { url in url.map { $0 == "," ? "%2C" : String($0) }.joined() }.joined(separator: ",")
     }
 
-    /// The options that another `redislock run` needs to be of the same fleet.
-    var arguments: [String] {
+    /// The options that another process of either program needs to be of the same fleet.
+    package var arguments: [String] {
         var arguments = ["--maximum-ttl", "\(maximumTTL.wholeMilliseconds)ms"]
         if allowsPlaintextPassword { arguments.append("--unsafe-plaintext-password") }
         if areDurable { arguments.append("--durable") }
+        if allowsEviction { arguments.append("--unsafe-allow-eviction") }
+        if let driftFactor { arguments += ["--drift-factor", "\(driftFactor)"] }
+        if let connectTimeout { arguments += ["--connect-timeout", "\(connectTimeout.wholeMilliseconds)ms"] }
+        // Not the node timeout: that process has a ttl of its own, which it may not fit.
         switch restartGuard {
         case .automatic: break
         case .on: arguments.append("--restart-guard")

@@ -85,7 +85,7 @@ package struct OneShot: Sendable {
         do {
             locks = try RedisLocks(nodes.lockNodes, configuration: nodes.configuration(), logger: logger)
         } catch {
-            let failure = Failure(construction: error)
+            let failure = Failure(error)
             return (failure.status, failure.sentence)
         }
         let result: Answer

@@ -81,7 +81,7 @@ package final class Shop: Sendable {
             return try RedisStreamQueue(url, configuration: configuration)
         } catch {
             // No server was asked: what is wrong was typed.
-            throw Failure(construction: .usage, error.message)
+            throw Failure(.usage, error.message)
         }
     }
 

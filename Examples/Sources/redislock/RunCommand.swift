@@ -5,7 +5,10 @@ struct RunCommand: Operation {
     static let configuration = CommandConfiguration(
         commandName: "run",
         abstract: "Runs a command while holding a lock.",
-        usage: "redislock run [options] --key <key> -- <command> [<argument> ...]",
+        usage: """
+            redislock run [options] --key <key> -- <command> [<argument> ...]
+            redislock run [options] --key <key> -c <line>
+            """,
         discussion: """
             Waits for the lock, runs the command, keeps the lock alive while it runs and
             releases it when it ends. Standard input, output and error, other open files
@@ -27,7 +30,7 @@ struct RunCommand: Operation {
               redislock init        (once, while they are new)
               redislock run --key deploy -- ./deploy
 
-            DURATIONS are written 500ms, 0.5s, 10s, 2m, 1h.
+            DURATIONS are written 5 (seconds), 0.5s, 500ms, 2m, 1m30s, 1h.
 
             THE COMMAND'S ENVIRONMENT
               REDISLOCK_KEY            The lock's name.
@@ -102,12 +105,21 @@ struct RunCommand: Operation {
     var ttl = Duration.seconds(10)
 
     @Option(
+        name: [.customShort("w"), .customLong("wait"), .customLong("timeout")],
         help: ArgumentHelp(
             "How long to wait for the lock, or for Redis to answer; default 30s. 0s tries once, and gives a Redis that cannot "
                 + "be reached two seconds.", valueName: "duration"),
         transform: duration
     )
-    var wait = Duration.seconds(30)
+    var patience: Duration?
+
+    @Flag(name: [.customShort("n"), .customLong("nonblock")], help: "Do not wait: the same as --wait 0.")
+    var triesOnce = false
+
+    @Flag(name: [.customShort("x"), .customLong("exclusive")], help: "The lock is exclusive, as it is in any case.")
+    var isExclusive = false
+
+    private var wait: Duration { triesOnce ? .zero : patience ?? .seconds(30) }
 
     @Option(
         help: ArgumentHelp(
@@ -136,10 +148,16 @@ struct RunCommand: Operation {
     var minimumHold = Duration.zero
 
     @Option(
+        name: [.customShort("E"), .long],
         help: ArgumentHelp(
             "The exit status when somebody else holds the lock, from 0 to 255; nothing is printed then.",
             valueName: "status"))
     var conflictExitCode: UInt8?
+
+    @Option(
+        name: [.customShort("c"), .customLong("command")],
+        help: ArgumentHelp("A line for $SHELL, or /bin/sh, in place of a command after --.", valueName: "line"))
+    var shellLine: String?
 
     @OptionGroup var fleet: FleetOptions
     @OptionGroup var log: VerboseFlag
@@ -156,7 +174,15 @@ struct RunCommand: Operation {
         guard wait <= .seconds(365 * 86_400) else {
             throw ValidationError("--wait must be at most a year, 8760h")
         }
-        guard !command.isEmpty else {
+        guard !triesOnce || patience == nil else { throw ValidationError("-n and --wait exclude each other") }
+        guard shellLine == nil || command.isEmpty else {
+            throw ValidationError("there can be one command only: after -c, or after --")
+        }
+        // The parser has replaced the bytes that are no UTF-8.
+        guard shellLine?.unicodeScalars.contains("\u{FFFD}") != true else {
+            throw ValidationError("the line after -c is no UTF-8 text: write -- sh -c and the line")
+        }
+        guard shellLine != nil || !command.isEmpty else {
             throw ValidationError("no command given: write -- and the command after the options")
         }
         if let maximumHold, !(ttl...Duration.seconds(366 * 86_400)).contains(maximumHold) {
@@ -170,7 +196,9 @@ struct RunCommand: Operation {
 
     func prepare() throws -> Job {
         // The parser's strings are UTF-8; the command gets the bytes that were typed.
-        guard let line = CommandLineBytes(afterTerminatorOf: CommandLine.unsafeArgv, count: CommandLine.argc) else {
+        let typed = CommandLineBytes(afterTerminatorOf: CommandLine.unsafeArgv, count: CommandLine.argc)
+        let shell = Console.environment("SHELL").flatMap { $0.isEmpty ? nil : $0 } ?? "/bin/sh"
+        guard let line = shellLine.map({ CommandLineBytes(shell, "-c", $0) }) ?? typed else {
             throw ValidationError("no command given: write -- and the command after the options")
         }
         let set = try nodes.nodeSet(fleet)

@@ -75,14 +75,23 @@ struct NodeOption: ParsableArguments {
     @Flag(name: .customLong("unsafe-plaintext-password"), help: "Allow a password over an unencrypted connection.")
     var allowsPlaintextPassword = false
 
-    @Flag(help: "All nodes run with appendonly yes and appendfsync always. Every program that uses them must say so.")
-    var durable = false
+    @OptionGroup var fleet: FleetOptions
+    @OptionGroup var client: ClientOptions
+
+    @Option(
+        help: ArgumentHelp(
+            "How far ahead of the clocks a fence in the store may be, for tokens to be raised past it; default 7d.",
+            valueName: "duration"),
+        transform: duration)
+    var maximumTokenLead: Duration?
 
     var value: NodeSet {
         let urls = nodes.isEmpty ? NodeList.list(Console.environment(NodeList.variable)) : nodes
         var set = NodeSet(urls)
         set.allowsPlaintextPassword = allowsPlaintextPassword
-        set.areDurable = durable
+        set.maximumTokenLead = maximumTokenLead
+        fleet.apply(to: &set)
+        client.apply(to: &set)
         return set
     }
 }
@@ -134,7 +143,7 @@ struct ServeOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp("How long a hold lasts; default 3m.", valueName: "duration"),
-        transform: { try DurationOption.parse($0) })
+        transform: duration)
     var hold = Duration.seconds(180)
 
     @Flag(
@@ -199,13 +208,3 @@ struct ServeOptions: ParsableArguments {
 }
 
 extension Logger.Level: @retroactive ExpressibleByArgument {}
-
-enum DurationOption {
-    static func parse(_ text: String) throws -> Duration {
-        do {
-            return try DurationArgument.parse(text)
-        } catch {
-            throw ValidationError("\(error)")
-        }
-    }
-}

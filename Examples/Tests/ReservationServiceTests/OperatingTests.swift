@@ -91,6 +91,18 @@ struct OperatingTests {
         }
     }
 
+    @Test("It is ready with a Redis user who may use only the keys of its locks and lines")
+    func narrowUser() async throws {
+        var options = RedisTestServer.Options()
+        options.users = ["shop on >secret ~rsv:* ~{rsv:* ~{redis-locks:*}:fence ~redis-locks:boot &* +@all"]
+        try await RedisTestServer.with(options) { redis in
+            try await TestService.with(nodes: [redis.url(user: "shop", password: "secret")]) { _ in
+            } _: { service async throws in
+                #expect(try await service.send(.GET, "/readyz").status == 200)
+            }
+        }
+    }
+
     @Test("Without its lock servers the service lives, says that it is not ready, and refuses for the moment")
     func locksAway() async throws {
         try await RedisTestServer.with { redis in

@@ -67,7 +67,7 @@ package final class RunSession: Sendable {
         do {
             locks = try RedisLocks(request.nodes.lockNodes, configuration: configuration, logger: logger)
         } catch {
-            let failure = Failure(construction: error)
+            let failure = Failure(error)
             return (failure.status, failure.sentence)
         }
         let result = await hold(locks, terminal: Terminal())

@@ -38,10 +38,8 @@ package struct StaleFenceDrill: Sendable {
         guard let program = program ?? Bundle.main.executablePath else {
             throw RushFailure("this program does not know its path")
         }
-        var arguments = ["paused-holder", "--item", item]
-        if shop.settings.nodes.allowsPlaintextPassword { arguments.append("--unsafe-plaintext-password") }
         // To a process that does not know it, a restarted node is forgetful: it would keep it from voting, for everybody.
-        if shop.settings.nodes.areDurable { arguments.append("--durable") }
+        let arguments = ["paused-holder", "--item", item] + shop.settings.nodes.arguments
         var options = PlatformOptions()
         options.teardownSequence = [.send(signal: .kill, allowedDurationToNextStep: .seconds(1))]
         let report = try await Subprocess.run(

@@ -31,7 +31,8 @@ struct SystemRoutes {
     private func ready() async -> Response {
         let store = await check { _ = try await shop.store.states(of: [.counted("ready?")]) }
         let locks = await check {
-            let status = try await shop.locks.status(of: "ready?")
+            // Among the names of its locks: its Redis user may be allowed no others.
+            let status = try await shop.locks.status(of: Strategy.LockOptions().prefix + "ready?")
             guard status.isHeld != nil else { throw Problem(.timedOut) }
         }
         let needsLocks = shop.settings.strategy == .locked

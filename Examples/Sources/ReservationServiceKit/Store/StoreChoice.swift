@@ -38,7 +38,7 @@ extension Failure {
         case let failure as Failure: self = failure
         case let error as StoreError: self.init(error)
         case let error as ReservationError: self.init(error)
-        case let error as LockError: self.init(construction: error)
+        case let error as LockError: self.init(error)
         case let failure as RushFailure: self.init(.unreachable, failure.description)
         default: return nil
         }

@@ -1,0 +1,27 @@
+import ArgumentParser
+
+/// What a process may choose for itself about its nodes.
+package struct ClientOptions: ParsableArguments {
+    @Flag(help: "Use a server that may evict keys. When it does, two may hold a lock, even with the same token.")
+    var unsafeAllowEviction = false
+
+    @Option(
+        help: ArgumentHelp(
+            "How long one request may take: less than a third of the ttl; default a twentieth, 50ms to 1s.",
+            valueName: "duration"),
+        transform: duration)
+    var nodeTimeout: Duration?
+
+    @Option(
+        help: ArgumentHelp("How long it may take to connect: 10ms to 60s; default 2s.", valueName: "duration"),
+        transform: duration)
+    var connectTimeout: Duration?
+
+    package init() {}
+
+    package func apply(to set: inout NodeSet) {
+        set.allowsEviction = unsafeAllowEviction
+        set.nodeTimeout = nodeTimeout
+        set.connectTimeout = connectTimeout
+    }
+}

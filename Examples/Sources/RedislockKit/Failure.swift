@@ -18,6 +18,7 @@ package struct Failure: Error, Sendable, Equatable {
         "unsafeAllowEviction": "--unsafe-allow-eviction",
         "nodeTimeout": "--node-timeout", "connectTimeout": "--connect-timeout", "driftFactor": "--drift-factor",
         "maximumTTL": "--maximum-ttl", "maximumTokenLead": "--maximum-token-lead",
+        "maximumClockSkew": "--maximum-clock-skew", "credentials": "--password-file", "maximumHold": "--maximum-hold",
     ]
 
     /// What a failed lock operation means for the exit status.

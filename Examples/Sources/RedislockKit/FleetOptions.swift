@@ -19,6 +19,19 @@ package struct FleetOptions: ParsableArguments {
     @Option(help: "How far a node's clock may run away from ours, as a part of the time: 0 to 0.1; default 0.01.")
     var driftFactor: Double?
 
+    @Option(
+        help: ArgumentHelp(
+            "How far a node's clock may be off the others' for it to vote: 10ms to 1s; default 1s.",
+            valueName: "duration"),
+        transform: duration)
+    var maximumClockSkew: Duration?
+
+    @Option(
+        name: .customLong("durable-node"),
+        help: ArgumentHelp(
+            "As --durable, for the node at this place in the list, from 1. May be repeated.", valueName: "n"))
+    var durableNodes: [Int] = []
+
     @Flag(help: "All nodes run with appendonly yes and appendfsync always: a restart costs them no vote.")
     var durable = false
 
@@ -49,7 +62,12 @@ package struct FleetOptions: ParsableArguments {
         }
     }
 
-    package func apply(to set: inout NodeSet) {
+    package func apply(to set: inout NodeSet) throws(Failure) {
+        if let stray = durableNodes.first(where: { $0 < 1 || $0 > set.urls.count }) {
+            throw Failure(.usage, "--durable-node is \(stray), but the nodes count from 1 to \(set.urls.count)")
+        }
+        set.durableNodes = Set(durableNodes)
+        set.maximumClockSkew = maximumClockSkew
         set.maximumTTL = maximumTTL
         set.driftFactor = driftFactor
         set.areDurable = durable
@@ -64,6 +82,8 @@ package struct FleetOptions: ParsableArguments {
     /// Whether nothing was said.
     package var isDefault: Bool {
         maximumTTL == .seconds(60) && !durable && restartGuard == .automatic && driftFactor == nil
+            && maximumClockSkew == nil
+            && durableNodes.isEmpty
     }
 }
 

@@ -6,11 +6,15 @@ package struct NodeSet: Sendable {
     package var allowsPlaintextPassword = false
     /// Every node writes with `appendfsync always`.
     package var areDurable = false
+    /// Places in the list, from 1, of those that do, if not all.
+    package var durableNodes: Set<Int> = []
+    package var passwordFile: PasswordFile?
     package var maximumTTL: Duration = .seconds(60)
     package var restartGuard = RedisLocks.Configuration.RestartGuard.automatic
     package var allowsEviction = false
     // `nil` leaves the library's default.
     package var driftFactor: Double?
+    package var maximumClockSkew: Duration?
     package var nodeTimeout: Duration?
     package var connectTimeout: Duration?
     package var maximumTokenLead: Duration?
@@ -29,10 +33,9 @@ package struct NodeSet: Sendable {
     var tolerance: Int { (urls.count - 1) / 2 }
 
     package var lockNodes: LockNodes {
-        guard let url = urls.first, urls.count == 1 else {
-            return .redlock(urls.map { LockNodes.Node($0, isDurable: areDurable) })
-        }
-        return .node(url, isDurable: areDurable)
+        let isDurable = { areDurable || durableNodes.contains($0) }
+        if urls.count == 1 { return .node(urls[0], isDurable: isDurable(1)) }
+        return .redlock(zip(urls, 1...).map { LockNodes.Node($0, isDurable: isDurable($1)) })
     }
 
     /// What all clients on these nodes have in common.
@@ -45,6 +48,8 @@ package struct NodeSet: Sendable {
         configuration.unsafeAllowPlaintextPasswords = allowsPlaintextPassword
         configuration.unsafeAllowEviction = allowsEviction
         configuration.nodeTimeout = nodeTimeout
+        configuration.credentials = passwordFile?.provider
+        if let maximumClockSkew { configuration.maximumClockSkew = maximumClockSkew }
         if let driftFactor { configuration.driftFactor = driftFactor }
         if let connectTimeout { configuration.connectTimeout = connectTimeout }
         if let maximumTokenLead { configuration.maximumTokenLead = maximumTokenLead }
@@ -62,6 +67,9 @@ package struct NodeSet: Sendable {
         if allowsPlaintextPassword { arguments.append("--unsafe-plaintext-password") }
         if areDurable { arguments.append("--durable") }
         if allowsEviction { arguments.append("--unsafe-allow-eviction") }
+        arguments += durableNodes.sorted().flatMap { ["--durable-node", "\($0)"] }
+        if let passwordFile { arguments += ["--password-file", passwordFile.path] }
+        if let maximumClockSkew { arguments += ["--maximum-clock-skew", "\(maximumClockSkew.wholeMilliseconds)ms"] }
         if let driftFactor { arguments += ["--drift-factor", "\(driftFactor)"] }
         if let connectTimeout { arguments += ["--connect-timeout", "\(connectTimeout.wholeMilliseconds)ms"] }
         // Not the node timeout: that process has a ttl of its own, which it may not fit.

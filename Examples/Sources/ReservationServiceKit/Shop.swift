@@ -33,7 +33,7 @@ package final class Shop: Sendable {
         self.locks = locks
         self.registry = registry
         self.logger = logger
-        queue = try Self.makeQueue(settings)
+        queue = try Self.makeQueue(settings, logger)
         line = try Self.makeLine(settings, self.store, queue, locks, logger)
         service = try ReservationService(
             store: self.store, configuration: Self.configuration(settings, locks, line), logger: logger)
@@ -71,14 +71,18 @@ package final class Shop: Sendable {
         }
     }
 
-    private static func makeQueue(_ settings: ServiceSettings) throws -> RedisStreamQueue {
+    private static func makeQueue(_ settings: ServiceSettings, _ logger: Logger) throws -> RedisStreamQueue {
         guard let url = settings.queueNode ?? settings.nodes.urls.first else {
             throw Failure(.usage, "there is no server for waiting lines: give --queue-node or --node")
         }
         var configuration = RedisStreamQueue.Configuration()
         configuration.unsafeAllowPlaintextPasswords = settings.nodes.allowsPlaintextPassword
+        // A server of its own may have a password of its own.
+        if settings.queueNode?.contains(#/://[^/@]*:[^@]*@/#) != true {
+            configuration.credentials = settings.nodes.passwordFile?.provider
+        }
         do throws(QueueError) {
-            return try RedisStreamQueue(url, configuration: configuration)
+            return try RedisStreamQueue(url, configuration: configuration, logger: logger)
         } catch {
             // No server was asked: what is wrong was typed.
             throw Failure(.usage, error.message)

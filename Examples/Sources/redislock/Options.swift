@@ -30,7 +30,7 @@ struct NodeOptions: ParsableArguments {
         var set = NodeSet(try NodeList.resolve(options: nodes, environment: Console.environment(NodeList.variable)))
         set.allowsPlaintextPassword = allowPlaintextPassword
         client.apply(to: &set)
-        fleet?.apply(to: &set)
+        try fleet?.apply(to: &set)
         return set
     }
 }

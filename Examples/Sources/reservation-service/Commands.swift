@@ -12,7 +12,7 @@ struct ServeCommand: AsyncParsableCommand {
     @OptionGroup var options: ServeOptions
 
     func run() async throws {
-        var server = options.server()
+        var server = try options.server()
         server.signals = [.sigterm, .sigint]
         try await server.run(onReady: { Console.print("Listening on \($0.url)") })
     }
@@ -175,7 +175,7 @@ struct DemoCommand: AsyncParsableCommand {
     var units = 100
 
     func run() async throws {
-        var server = options.server(logLevel: .warning)
+        var server = try options.server(logLevel: .warning)
         // Nothing is left of a demonstration.
         server.keepsNothing = !options.store.isGiven
         server.signals = [.sigterm, .sigint]
@@ -209,6 +209,6 @@ struct PausedHolderCommand: AsyncParsableCommand {
     @Option var item: String
 
     func run() async throws {
-        try await PausedHolder(store: store.value, nodes: nodes.value, item: item).run()
+        try await PausedHolder(store: store.value, nodes: nodes.nodeSet(), item: item).run()
     }
 }

@@ -85,12 +85,11 @@ struct NodeOption: ParsableArguments {
         transform: duration)
     var maximumTokenLead: Duration?
 
-    var value: NodeSet {
-        let urls = nodes.isEmpty ? NodeList.list(Console.environment(NodeList.variable)) : nodes
-        var set = NodeSet(urls)
+    func nodeSet() throws(Failure) -> NodeSet {
+        var set = NodeSet(nodes.isEmpty ? NodeList.list(Console.environment(NodeList.variable)) : nodes)
         set.allowsPlaintextPassword = allowsPlaintextPassword
         set.maximumTokenLead = maximumTokenLead
-        fleet.apply(to: &set)
+        try fleet.apply(to: &set)
         client.apply(to: &set)
         return set
     }
@@ -177,8 +176,8 @@ struct ServeOptions: ParsableArguments {
         }
     }
 
-    var settings: ServiceSettings {
-        var settings = ServiceSettings(store: store.value, nodes: nodes.value)
+    func settings() throws(Failure) -> ServiceSettings {
+        var settings = try ServiceSettings(store: store.value, nodes: nodes.nodeSet())
         settings.strategy = strategy
         for choice in itemStrategies { _ = settings.catalogue.claim(choice.item, with: choice.strategy) }
         settings.queueNode = queueNode
@@ -194,7 +193,7 @@ struct ServeOptions: ParsableArguments {
     }
 
     /// Also makes this process's metrics: once.
-    func server(logLevel defaultLevel: Logger.Level = .notice) -> Server {
+    func server(logLevel defaultLevel: Logger.Level = .notice) throws(Failure) -> Server {
         let registry = PrometheusRegistry()
         MetricsSystem.bootstrap(registry)
         let level = logLevel ?? defaultLevel
@@ -203,7 +202,7 @@ struct ServeOptions: ParsableArguments {
             handler.logLevel = level
             return handler
         }
-        return Server(settings: settings, registry: registry, logger: Logger(label: "reservation-service"))
+        return try Server(settings: settings(), registry: registry, logger: Logger(label: "reservation-service"))
     }
 }
 

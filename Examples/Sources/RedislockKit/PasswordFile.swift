@@ -1,0 +1,52 @@
+import RedisLocks
+import Synchronization
+
+#if canImport(Darwin)
+    import Darwin
+#elseif canImport(Glibc)
+    import Glibc
+#endif
+
+/// A password that somebody else keeps fresh in a file.
+package final class PasswordFile: Sendable {
+    let path: String
+    /// A pipe gives its text only once.
+    let isRegular: Bool
+    private let last: Mutex<String>
+
+    /// The tokens of clouds have a few thousand bytes.
+    private static let limit = 65_536
+
+    package init(_ path: String) throws(Failure) {
+        self.path = path
+        var status = stat()
+        isRegular = stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG
+        last = Mutex(try Self.read(path))
+    }
+
+    /// Reads it anew. While it is being rewritten, the last password is the best there is.
+    package var password: String {
+        last.withLock { last in
+            if isRegular, let new = try? Self.read(path) { last = new }
+            return last
+        }
+    }
+
+    package var provider: RedisLocks.Credentials.Provider { { _ in .init(password: self.password) } }
+
+    private static func read(_ path: String) throws(Failure) -> String {
+        func failure(_ trouble: String) -> Failure { Failure(.usage, "the file \(trouble)") }
+        guard let file = fopen(path, "re") else { throw failure("cannot be read: \(String(cString: strerror(errno)))") }
+        defer { fclose(file) }
+        var bytes = [UInt8](repeating: 0, count: limit + 1)
+        let count = fread(&bytes, 1, bytes.count, file)
+        guard ferror(file) == 0 else { throw failure("cannot be read: \(String(cString: strerror(errno)))") }
+        guard count <= limit else { throw failure("has more than 64 KiB; it must hold only the password") }
+        guard let text = String(validating: bytes[..<count], as: UTF8.self), !text.contains("\0") else {
+            throw failure("is no UTF-8 text; save it as that")
+        }
+        let lines = text.unicodeScalars.trimmingPrefix(["\u{FEFF}"]).split { $0 == "\n" || $0 == "\r" }
+        guard lines.count == 1 else { throw failure("has \(lines.count) lines; it must have one, the password") }
+        return String(lines[0])
+    }
+}

@@ -95,14 +95,16 @@ struct WaitingProcessTests {
                         Task { try await client.withLock(name, wait: .upTo(.seconds(600))) { _ in await endless() } }
                     }
                 }
+                try await waitUntil("all wait") { clients.allSatisfy { $0.engine.waiterCount == 3 } }
                 try await waitUntil("all are told") { try server.trackingCount() == 64 }
-                let asked = try await server.settledCount()
-                try server.command("DEL", "x")
-                try await waitUntil("all have asked") { try server.evaluations >= asked + 64 }
-                #expect(try await server.settledCount() == asked + 64)
-                try server.command("DEL", "y")
-                try await waitUntil("all have asked") { try server.evaluations >= asked + 64 + 56 }
-                #expect(try await server.settledCount() == asked + 64 + 56)
+                for (name, count) in [("x", 64), ("y", 56)] {
+                    // Who was refused only once asks by a plain SET.
+                    let asked = try await server.settledCount(of: ["evalsha", "set"])
+                    try server.command("DEL", name)
+                    try await waitUntil("all have asked") { try server.calls(of: ["evalsha", "set"]) >= asked + count }
+                    // The winner may need a script behind its SET, and that sets the name, too.
+                    #expect(try await server.settledCount(of: ["evalsha", "set"]) <= asked + count + 2)
+                }
                 for worker in workers { try worker.process.kill() }
                 for task in tasks { task.cancel() }
                 for task in tasks { _ = await task.result }

@@ -6,7 +6,7 @@ import ServiceLifecycle
 ///
 /// ```swift
 /// let locks = try RedisLocks(.node("redis://localhost:6379"))
-/// try await locks.withLock("seat:A12", ttl: .seconds(10), wait: .upTo(.seconds(2))) { lease in
+/// try await locks.withLock("seat:A12", ttl: .seconds(10), wait: .seconds(2)) { lease in
 ///     try await store.hold(seat, fence: lease.fencingToken)
 /// }
 /// ```

@@ -57,7 +57,7 @@ package struct Server: Sendable {
         let store = try await StoreChoice.open(settings.store)
         do {
             try await store.migrate()
-            var configuration = settings.nodes.configuration()
+            var configuration = settings.nodes.configuration(ttl: settings.lockTTL)
             configuration.clientName = "reservation-service"
             let locks = try RedisLocks(settings.nodes.lockNodes, configuration: configuration, logger: logger)
             let shop = try Shop(

@@ -67,6 +67,9 @@ package struct ServiceSettings: Sendable {
         }
     }
 
+    /// Of every lock that the service takes, so that the client checks its settings against it at the start.
+    var lockTTL: Duration { min(.seconds(5), nodes.maximumTTL) }
+
     package init(store: String, nodes: NodeSet) {
         self.store = store
         self.nodes = nodes

@@ -54,16 +54,20 @@ package final class Shop: Sendable {
         // One lock covers at most 16 names.
         configuration.limits.linesPerRequest = 16
         configuration.limits.liveHoldsPerHolder = settings.limits.liveHolds
-        configuration.strategy = strategy(settings.strategy, locks, line)
+        configuration.strategy = strategy(settings.strategy, settings, locks, line)
         for item in settings.catalogue.items {
-            if let name = item.strategy { configuration.strategies[item.id] = strategy(name, locks, line) }
+            if let name = item.strategy { configuration.strategies[item.id] = strategy(name, settings, locks, line) }
         }
         return configuration
     }
 
-    private static func strategy(_ name: StrategyName, _ locks: RedisLocks, _ line: WaitingLine) -> Strategy {
-        switch name {
-        case .locked: .locked(locks)
+    private static func strategy(
+        _ name: StrategyName, _ settings: ServiceSettings, _ locks: RedisLocks, _ line: WaitingLine
+    ) -> Strategy {
+        var options = Strategy.LockOptions()
+        options.ttl = settings.lockTTL
+        return switch name {
+        case .locked: .locked(locks, options: options)
         case .atomic: .atomic
         case .optimistic: .optimistic()
         case .pessimistic: .pessimistic()
@@ -77,8 +81,8 @@ package final class Shop: Sendable {
         }
         var configuration = RedisStreamQueue.Configuration()
         configuration.unsafeAllowPlaintextPasswords = settings.nodes.allowsPlaintextPassword
-        // A server of its own may have a password of its own.
-        if settings.queueNode?.contains(#/://[^/@]*:[^@]*@/#) != true {
+        // Another server gets the lock nodes' password only if its URL names a user who lacks one.
+        if settings.nodes.urls.contains(url) || url.contains(#/://[^/@:]+@/#) {
             configuration.credentials = settings.nodes.passwordFile?.provider
         }
         do throws(QueueError) {
@@ -95,6 +99,7 @@ package final class Shop: Sendable {
     ) throws -> WaitingLine {
         var configuration = WaitingLine.Configuration()
         configuration.partitions = linePartitions
+        configuration.ownerTTL = settings.lockTTL
         configuration.ownsPartitions = settings.decidesInLines
         configuration.maximumWaiting = settings.limits.waitingInLine
         configuration.maximumWaitingPerCaller = settings.limits.waitingRequests

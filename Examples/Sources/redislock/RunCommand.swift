@@ -105,7 +105,7 @@ struct RunCommand: Operation {
     var ttl = Duration.seconds(10)
 
     @Option(
-        name: [.customShort("w"), .customLong("wait"), .customLong("timeout")],
+        name: [.customShort("w", allowingJoined: true), .customLong("wait"), .customLong("timeout")],
         help: ArgumentHelp(
             "How long to wait for the lock, or for Redis to answer; default 30s. 0s tries once, and gives a Redis that cannot "
                 + "be reached two seconds.", valueName: "duration"),
@@ -148,7 +148,7 @@ struct RunCommand: Operation {
     var minimumHold = Duration.zero
 
     @Option(
-        name: [.customShort("E"), .long],
+        name: [.customShort("E", allowingJoined: true), .long],
         help: ArgumentHelp(
             "The exit status when somebody else holds the lock, from 0 to 255; nothing is printed then.",
             valueName: "status"))

@@ -14,7 +14,7 @@ struct HabitTests {
             #expect(piped.output == "JOB\n")
 
             try server.command("SET", "job", "foreign")
-            let refused = try await Tool.run(.path(Tool.path), run + ["-n", "-E", "9", "--", "echo", "never"])
+            let refused = try await Tool.run(.path(Tool.path), run + ["-n", "-E9", "--", "echo", "never"])
             #expect(refused.status == 9, "\(refused.errors)")
             #expect(refused.output == "")
         }

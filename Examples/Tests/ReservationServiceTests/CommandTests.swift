@@ -235,7 +235,7 @@ struct CommandTests {
             (["--node", "127.0.0.1:1"], "scheme"),
             // The guard takes this spelling of ::1 for another machine.
             (["--node", "redis://:pw@[0::1]:1"], "--unsafe-plaintext-password"),
-            (["--node", "redis://127.0.0.1:1", "--node-timeout", "9s"], "--node-timeout is 9 s"),
+            (["--node", "redis://127.0.0.1:1", "--node-timeout", "2"], "--node-timeout is 2 s"),
             (["--node", "redis://127.0.0.1:1", "--drift-factor", "2"], "--drift-factor is 2"),
             (["--node", "redis://127.0.0.1:1", "--queue-node", "127.0.0.1:1"], "scheme"),
             (["--node", "redis://127.0.0.1:1", "--queue-node", "redis://:pw@[0::1]:1"], "--unsafe-plaintext"),

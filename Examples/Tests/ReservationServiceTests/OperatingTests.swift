@@ -91,13 +91,31 @@ struct OperatingTests {
         }
     }
 
-    @Test("It is ready with a Redis user who may use only the keys of its locks and lines")
+    @Test("It is ready with a Redis user who may use only the keys of its locks and lines, and a password in a file")
     func narrowUser() async throws {
         var options = RedisTestServer.Options()
         options.users = ["shop on >secret ~rsv:* ~{rsv:* ~{redis-locks:*}:fence ~redis-locks:boot &* +@all"]
         try await RedisTestServer.with(options) { redis in
-            try await TestService.with(nodes: [redis.url(user: "shop", password: "secret")]) { _ in
+            try writeText("secret\n", to: redis.folder + "/password")
+            let file = try PasswordFile(redis.folder + "/password")
+            try await TestService.with(nodes: ["redis://shop@127.0.0.1:\(redis.port)"]) {
+                $0.nodes.passwordFile = file
             } _: { service async throws in
+                #expect(try await service.send(.GET, "/readyz").status == 200)
+            }
+        }
+    }
+
+    @Test("It sells in a fleet whose longest ttl is shorter than its own")
+    func shortTTL() async throws {
+        try await RedisTestServer.with { redis in
+            try await TestService.with(nodes: [redis.url]) {
+                ($0.strategy, $0.nodes.maximumTTL, $0.nodes.nodeTimeout) = (.locked, .seconds(4), .seconds(1))
+            } _: { service async throws in
+                let buyer = Buyer()
+                try await waitUntil("it is granted") {
+                    try await service.hold("{\"item\":\"poster\"}", as: buyer, key: "one").status == 201
+                }
                 #expect(try await service.send(.GET, "/readyz").status == 200)
             }
         }

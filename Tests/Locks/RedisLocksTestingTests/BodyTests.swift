@@ -35,6 +35,10 @@ struct BodyTests {
             try await locks.withLock("account") { _ in Self.current() } === self
         }
 
+        func isBeside(under locks: RedisLocks) async throws -> Bool {
+            try await locks.withLock("account") { @concurrent _ in Self.current() } == nil
+        }
+
         private static func current(_ actor: isolated (any Actor)? = #isolation) -> (any Actor)? { actor }
 
         func outliveLoss(_ bed: LockTestBed) async -> (error: LockError?, isCallerCancelled: Bool) {
@@ -73,6 +77,7 @@ struct BodyTests {
             try await account.pay(bed.locks)
             #expect(await account.balance == 11)
             #expect(try await account.isolation(under: bed.locks))
+            #expect(try await account.isBeside(under: bed.locks))
         }
     }
 

@@ -50,7 +50,15 @@ extension LockEngine {
     }
 
     /// Whether a majority may answer in time.
-    func isInReach(_ times: LockTimes) -> Bool { nodes.count(where: times.isOutOfReach) <= (nodes.count - 1) / 2 }
+    func isInReach(_ times: LockTimes) -> Bool { !costsMajority(times.isOutOfReach) }
+
+    /// Whether there are such nodes, and with those that are away too few others are left.
+    private func costsMajority(_ isUseless: (any LockNode) -> Bool) -> Bool {
+        let useless = nodes.count(where: isUseless)
+        guard useless > 0 else { return false }
+        let away = zip(nodes, absences).count { $0.roundTrip == nil && $1 != nil }
+        return useless + away > (nodes.count - 1) / 2
+    }
 
     /// Pings in place of an attempt, whose grants would be of no use, and would keep others out.
     func measureDistance(for waiter: Waiter) {
@@ -67,12 +75,16 @@ extension LockEngine {
                 answers.add(response, from: index)
                 guard answers.responses.count == far.count, self.line.contains(waiter) else { return }
                 if self.isInReach(times) { return self.attempt(waiter) }
-                let distant = self.nodes.count { $0.roundTrip?.hasAlwaysExceeded(times.longestNodeTimeout) == true }
-                let isHopeless = distant > (self.nodes.count - 1) / 2 || self.now >= waiter.budgetEnd
+                let isDistant = self.costsMajority { $0.roundTrip?.hasAlwaysExceeded(times.longestNodeTimeout) == true }
+                let isHopeless =
+                    self.now >= waiter.budgetEnd || isDistant && self.now >= waiter.started + Self.slowStart
                 if isHopeless { self.giveUp(waiter) } else { self.backOff(waiter, hint: nil) }
             }
         }
     }
+
+    /// So long a server may be slow at first, and near after all.
+    private static var slowStart: Duration { .seconds(5) }
 
     /// The nodes' addresses, without credentials.
     package func nodeLabels() -> [String] {

@@ -85,7 +85,7 @@ extension LockEngine {
         case .tryNow: tryAgain(waiter)
         case .waitUntil(let expiry):
             waiter.notes.backOffs = 0
-            for node in nodes { node.checkSilence(within: waiter.budgetEnd - waiter.started, until: waiter.budgetEnd) }
+            checkSilence(for: waiter)
             // One millisecond past the expiry: before it, the key is still there.
             var end = min(expiry + BackOff.shortest, waiter.budgetEnd)
             if Mutant.isOn(.toldWithoutTimer) { end = waiter.budgetEnd }
@@ -185,6 +185,10 @@ extension LockEngine {
     }
 
     // MARK: What is told
+
+    func checkSilence(for waiter: Waiter) {
+        for node in nodes { node.checkSilence(within: waiter.budgetEnd - waiter.started, until: waiter.budgetEnd) }
+    }
 
     private func watchNodes() {
         guard !isWatchingNodes else { return }

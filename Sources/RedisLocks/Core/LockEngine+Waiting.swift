@@ -18,6 +18,7 @@ extension LockEngine {
             if !mayQueue { waiter.known?.pausesUntil = nil }
             return begin(waiter)
         }
+        checkSilence(for: waiter)
         if !Mutant.isOn(.waitsBehindOthersForEver) { schedule(waiter, at: waiter.budgetEnd, to: .giveUp) }
     }
 

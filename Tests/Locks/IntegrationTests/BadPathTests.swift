@@ -50,13 +50,31 @@ struct BadPathTests {
         }
     }
 
-    @Test("A waiter whose connections go silent makes new ones, and gets a lock that became free")
-    func silent() async throws {
+    @Test("A majority that needs a node which is too far, because another is dead, is not asked either")
+    func farAndDead() async throws {
+        try await withNodes(.init(count: 3, isProxied: true)) { quorum, _ in
+            try await quorum.kill(2..<3)
+            quorum.proxies[1].set(.replies, .delay(.milliseconds(700)))
+            let configuration = Self.twoSeconds.with { $0.connectTimeout = .seconds(5) }
+            try await quorum.withClient(configuration) { locks in
+                let error = try await refusal(locks, wait: .seconds(3600))
+                #expect(error.message.contains("longer ttl"), "\(error)")
+            }
+        }
+    }
+
+    @Test(
+        "A waiter whose connections go silent makes new ones, and gets a lock that became free",
+        arguments: [false, true])
+    func silent(isBehindAnother: Bool) async throws {
         // So short that the last try and its repetition do not outlast a silent connection.
         let configuration = RedisLocks.Configuration.patient.with { $0.nodeTimeout = .milliseconds(900) }
         try await withNodes(.init(count: 1, isProxied: true), configuration: configuration) { quorum, locks in
             let (server, proxy) = (quorum.servers[0], quorum.proxies[0])
             try server.command("SET", "x", "foreign", "PX", "600000")
+            let other = Task { if isBehindAnother { try await locks.withLock("x", wait: .seconds(3600)) { _ in } } }
+            defer { other.cancel() }
+            if isBehindAnother { try await server.waitUntilRegistered() }
             // Shorter than it takes to notice silence when nobody is in a hurry.
             async let waiting = locks.acquire("x", wait: .upTo(.seconds(18)))
             try await server.waitUntilRegistered()

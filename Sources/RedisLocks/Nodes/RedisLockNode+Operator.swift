@@ -25,10 +25,14 @@ extension RedisLockNode {
         connection.submit(commands, deadline: deadline) { results in
             var values: [RedisValue] = []
             for (index, result) in results.enumerated() {
-                // XINFO replies with an error where there is no sequence yet.
-                let complaint = index == 1 && tokens == .sequence ? (try? result.get())?.serverError : nil
-                if complaint?.message.contains("no such key") == true {
+                // XINFO replies with an error where there is no sequence yet. A lone node needs neither it nor HMGET for locks.
+                let complaint = tokens == .sequence ? (try? result.get())?.serverError : nil
+                if index == 1, let complaint, complaint.message.contains("no such key") || complaint.deniesCommand {
                     values.append(.null)
+                    continue
+                }
+                if index == 2, complaint?.deniesCommand == true {
+                    values.append(.array([.null, .null, .null]))
                     continue
                 }
                 switch (self.response(to: result) { _ in .pong }, result) {

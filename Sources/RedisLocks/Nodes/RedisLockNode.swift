@@ -18,6 +18,8 @@ final class RedisLockNode: LockNode {
     static let sequenceExpiry: Int64 = 7 * 86_400_000
     /// See ``ServerFacts/takesPlainCommands``.
     private var takesPlainCommands = false
+    /// Until ACQUIRE has run, plain commands might grant a lock that this user cannot renew or release.
+    var hasRunScript = false
     @exclusivity(unchecked) private var plainTrials = PlainTrials()
     private let isAlone: Bool
     private var roleChecked: Instant
@@ -155,7 +157,8 @@ final class RedisLockNode: LockNode {
     /// What each lock does.
     private func run(_ request: NodeRequest, deadline: Instant, _ completion: NodeCompletion) {
         switch request {
-        case .acquire(let request) where request.isPlain && takesPlainCommands && (isAlone || plainTrials.mayTry()):
+        case .acquire(let request)
+        where request.isPlain && takesPlainCommands && (isAlone ? hasRunScript : plainTrials.mayTry()):
             PlainAcquire.start(request, at: self, deadline: deadline, completion: completion)
         case .acquire(let request) where request.names.count > 1 && facts.isCluster:
             reactor.atEndOfTurn { completion(.failure(NodeFailure(.permanent, .refused(Self.crossSlot)))) }
@@ -207,7 +210,10 @@ final class RedisLockNode: LockNode {
         watch?.setWanted(isWatched)
     }
 
-    func checkSilence(within wait: Duration, until end: Instant) { watch?.checkSilence(within: wait, until: end) }
+    func checkSilence(within wait: Duration, until end: Instant) {
+        if watch == nil { makeWatch() }
+        watch?.checkSilence(within: wait, until: end)
+    }
 
     var roundTrip: RoundTrip? { connection.roundTrip }
 

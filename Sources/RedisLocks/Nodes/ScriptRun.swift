@@ -134,6 +134,7 @@ final class ScriptRun {
         var result = result
         if case .success(.error(let error)) = result { result = .success(.error(script.explained(error))) }
         let response = node.response(to: result) { reply(in: $0) }
+        if case .acquire = call, case .reply = response { node.hasRunScript = true }
         if case .reply(.held) = response { node.checkRole() }
         if case .success(.error(let error)) = result, error.code == "MOVED" { node.checkRole() }
         let complete = completion

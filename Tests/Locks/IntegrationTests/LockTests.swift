@@ -29,8 +29,8 @@ struct LockTests {
     @Test("Acquire and release are one round trip each: two plain commands, and a script")
     func roundTrips() async throws {
         try await withLocks(configuration: .patient) { server, locks in
-            try server.beginSequence()
-            try await locks.connect()
+            // A client's first lock is taken by the script.
+            try await locks.withLock("first") { _ in }
             let before = try server.commandCounts()
             for _ in 0..<50 {
                 try await locks.withLock("counted") { _ in }

@@ -108,6 +108,23 @@ struct ManagedServerTests {
     }
 
     @Test(
+        "A lock that could not be renewed is not granted, although plain commands would do for that",
+        arguments: ["@scripting", "evalsha", "time", "get"])
+    func unrenewable(missing: String) async throws {
+        var options = RedisTestServer.Options()
+        options.users = ["locks on >secret ~* &* +@all -\(missing)"]
+        try await RedisTestServer.with(options) { server in
+            // Leaves a sequence of tokens.
+            #expect(try await refusal(by: .node(server.url)) == nil)
+            let url = server.url(user: "locks", password: "secret")
+            try await RedisLocks.with(.node(url), configuration: .patient) { locks in
+                let error = try await #require(throws: LockError.self) { _ = try await locks.acquire("x") }
+                #expect(error.code == .misconfigured, "\(error)")
+            }
+        }
+    }
+
+    @Test(
         "Several nodes need these, too",
         arguments: [
             ("INFO", "run_id"), ("HMGET", "HMGET"), ("ZSCORE", "ZSCORE"), ("ZRANGE", "ZRANGE"), ("ZADD", "ZADD"),
@@ -139,9 +156,9 @@ struct ManagedServerTests {
         }
     }
 
-    @Test("The status of a lock is told without INFO")
-    func status() async throws {
-        try await withLocks(Self.without("INFO"), configuration: .patient) { server, locks in
+    @Test("The status of a lock is told without these", arguments: ["INFO", "XINFO", "HMGET"])
+    func status(command: String) async throws {
+        try await withLocks(Self.without(command), configuration: .patient) { server, locks in
             try server.command("SET", "x", "foreign")
             #expect(try await locks.status(of: "x").isHeld == true)
         }

@@ -126,9 +126,11 @@ struct SequenceTests {
         let configuration = RedisLocks.Configuration.patient.with { $0.nodeTimeout = .seconds(4) }
         try await withNodes(.init(count: 1, isProxied: true), configuration: configuration) { quorum, locks in
             try quorum.servers[0].command("SET", "held", "somebody else")
+            try await locks.withLock("first") { _ in }
             quorum.proxies[0].set(.replies, .delay(.milliseconds(2100)))
             #expect(try await locks.acquireIfAvailable("held") == nil)
-            #expect(quorum.proxies[0].seen.requests(.acquire).map { $0.arguments[0] } == ["SET", "EVALSHA"])
+            #expect(
+                quorum.proxies[0].seen.requests(.acquire).dropFirst().map { $0.arguments[0] } == ["SET", "EVALSHA"])
         }
     }
 

@@ -45,13 +45,14 @@ struct QuorumMessageTests {
     func replyLostSingle() async throws {
         try await withNodes(.init(count: 1, isProxied: true)) { quorum, locks in
             let proxy = quorum.proxies[0]
+            try await locks.withLock("first") { _ in }
             proxy.set(.replies) { $0.script == .acquire && $0.connection == 1 ? .cut : .pass }
             let lease = try await locks.acquire("x")
-            let requests = proxy.seen.requests(.acquire)
+            let requests = proxy.seen.requests(.acquire).dropFirst()
             // The name may be ours already, which only the script can tell.
             #expect(requests.map { $0.arguments[0] } == ["SET", "EVALSHA"])
             #expect(Set(requests.map(\.owner)).count == 1)
-            #expect(proxy.seen.replies(.acquire).count == 2, "both were executed")
+            #expect(proxy.seen.replies(.acquire).dropFirst().count == 2, "both were executed")
             #expect(try quorum.servers[0].lastToken() == lease.fencingToken)
             try await lease.release()
             #expect(try quorum.holders(of: "x") == [])

@@ -41,7 +41,9 @@ struct QuorumVoteTests {
             try await quorum.kill(dead)
             let before = ContinuousClock.now
             let lease = try await locks.acquire("x")
-            let first = try #require(quorum.proxies.flatMap { $0.seen.requests(.acquire).map(\.at) }.min())
+            // Of the last round: on a slow machine the first token may be more than a second old when it arrives.
+            let arrivals = quorum.proxies.compactMap { $0.seen.requests(.acquire).last?.at }
+            let first = try #require(arrivals.min())
             let validity = RedisLocks.Configuration.patient.validity
             #expect(lease.deadline >= before + validity)
             #expect(lease.deadline <= first + validity, "from before the first request was sent")
@@ -213,7 +215,17 @@ struct QuorumVoteTests {
             try await quorum.withClient(isDirect: true) { near in
                 try await withThrowingTaskGroup(of: Void.self) { group in
                     group.addTask { while !Task.isCancelled { try? await near.withLock("busy") { _ in } } }
-                    for _ in 0..<5 { try await locks.acquire(free, wait: .once).release() }
+                    // A try leads by what its last request took, so one whose requests get ever slower may lose. Most must not.
+                    var granted = 0
+                    for _ in 0..<9 {
+                        do throws(LockError) {
+                            try await locks.acquire(free, wait: .once).release()
+                            granted += 1
+                        } catch {
+                            #expect(error.code == .fencingUnavailable, "\(error)")
+                        }
+                    }
+                    #expect(granted >= 5)
                     group.cancelAll()
                     try await group.waitForAll()
                 }

@@ -53,6 +53,7 @@ final class Connections: Sendable {
         configuration.busyMode = .callback { busy.goesOn(after: $0) }
         configuration.maximumReaderCount = options.maximumReaders
         configuration.prepareDatabase { db in
+            try SQLiteVersion.check(try String.fetchOne(db, sql: "SELECT sqlite_version()") ?? "")
             // On macOS, a plain fsync leaves the data in the drive's cache.
             try db.execute(sql: "PRAGMA fullfsync = ON; PRAGMA checkpoint_fullfsync = ON")
         }
@@ -87,20 +88,22 @@ final class Connections: Sendable {
             }
             if isIdle { continuation.resume() }
         }
-        await Self.onThread { [pool, file] in
-            // The last connection to close is a reader, which leaves all commits in the `-wal`: a copy of the file
-            // alone would lack them. So write them into the file. PASSIVE waits for nobody: if other processes still
-            // read, the last of them does it. A statement does it, which only fails if the store was closed before.
+        await Self.onThread { [pool, file, busy] in
+            // The last connection to close is a reader, which leaves the `-wal` as it is. A copy of the file alone would lack its
+            // commits, and a backup that is copied over the file would get them. So write them into the file, and empty the log.
+            // Wait for nobody: if other processes still use it, the last of them does it.
             try? pool.writeWithoutTransaction { db in
                 try file.check()
-                try db.execute(sql: "PRAGMA wal_checkpoint(PASSIVE)")
+                busy.begin(BusyWait.Call(until: .now))
+                defer { busy.end() }
+                try db.execute(sql: "PRAGMA wal_checkpoint(TRUNCATE)")
             }
             try? pool.close()
         }
     }
 
     /// Runs what blocks on a thread of its own.
-    private static func onThread<Value: Sendable>(_ body: @escaping @Sendable () -> Value) async -> Value {
+    static func onThread<Value: Sendable>(_ body: @escaping @Sendable () -> Value) async -> Value {
         await withCheckedContinuation { continuation in
             DispatchQueue.global().async { continuation.resume(returning: body()) }
         }
@@ -196,6 +199,14 @@ final class Connections: Sendable {
             if failure.effect == .none, call.isCancelled { throw .cancelled(attempts: call.attempts) }
             throw failure.after(attempts: call.attempts)
         }
+    }
+
+    /// One snapshot, concurrent with everything else.
+    func backup(to path: String) async throws(StoreError) {
+        try enter()
+        defer { leave() }
+        try file.check()
+        try await Backup.run { [pool] in try Backup.write(pool, to: path) }
     }
 
     /// For tests: how many of this process wait for their turn to write.

@@ -73,6 +73,11 @@ public final class SQLiteReservationStore: ReservationStore {
         _ path: String, configuration: Configuration = Configuration()
     ) async throws(StoreError) -> SQLiteReservationStore {
         try configuration.check()
+        try check(path)
+        return SQLiteReservationStore(try await Connections.open(path, configuration))
+    }
+
+    private static func check(_ path: String) throws(StoreError) {
         guard !path.isEmpty, path != ":memory:" else {
             throw StoreError(
                 .misconfigured, "A file is needed; for a store in memory there is `InMemoryReservationStore`.")
@@ -81,7 +86,28 @@ public final class SQLiteReservationStore: ReservationStore {
         guard !path.utf8.contains(0) else {
             throw StoreError(.misconfigured, "The path has a zero byte, which no file's name can have.")
         }
-        return SQLiteReservationStore(try await Connections.open(path, configuration))
+    }
+
+    // MARK: Backups
+
+    /// Writes the whole database, as it is at one moment, into a new file. Sales may go on meanwhile.
+    ///
+    /// - Throws: `StoreError.Code.misconfigured` when `path` exists, or cannot be written.
+    public func backup(to path: String) async throws(StoreError) {
+        try Self.check(path)
+        try await connections.backup(to: FileIdentity.absolute(path))
+    }
+
+    /// Replaces all that the database at `path` holds by a backup, or makes it. Also right after a crash.
+    ///
+    /// What was sold since the backup is forgotten, and for sale again.
+    ///
+    /// - Throws: `StoreError.Code.busy` while a store is open on `path`; `StoreError.Code.misconfigured` for a backup that is
+    ///   missing, damaged, or no store. Nothing is changed then.
+    public static func restore(_ path: String, from backup: String) async throws(StoreError) {
+        try check(path)
+        try check(backup)
+        try await Backup.run { try Backup.restore(path, from: backup) }
     }
 
     // MARK: ReservationStore

@@ -1,0 +1,74 @@
+import Foundation
+import GRDB
+import Reservations
+
+/// Copies of a whole database, by SQLite's backup API: it sees the commits that are only in the `-wal` file.
+enum Backup {
+    static func run(_ body: @escaping @Sendable () throws -> Void) async throws(StoreError) {
+        if case .failure(let error) = await Connections.onThread({ Result { try body() } }) { throw StoreError(error) }
+    }
+
+    /// The copy gets its name when it is whole.
+    static func write(_ source: DatabasePool, to path: String) throws {
+        let files = FileManager.default
+        // A log of that name would be taken for the copy's.
+        if let taken = [path, path + "-wal", path + "-journal"].first(where: files.fileExists) {
+            throw StoreError(
+                .misconfigured, "\(taken) exists, and is not replaced: choose another name for the backup.")
+        }
+        let partial = "\(path).\(UUID().uuidString).partial"
+        defer { for end in ["", "-wal", "-shm", "-journal"] { try? files.removeItem(atPath: partial + end) } }
+        let copy = try DatabaseQueue(path: partial)
+        // Those who may not read the store may not read its copy.
+        let permissions = try files.attributesOfItem(atPath: source.path)[.posixPermissions] ?? 0o600
+        try files.setAttributes([.posixPermissions: permissions], ofItemAtPath: partial)
+        try source.backup(to: copy)
+        // One file, which can be read where nothing can be written.
+        try copy.writeWithoutTransaction { try $0.execute(sql: "PRAGMA journal_mode = DELETE") }
+        try copy.close()
+        try files.moveItem(atPath: partial, toPath: path)
+        let folder = open(URL(fileURLWithPath: path).deletingLastPathComponent().path, O_RDONLY | O_CLOEXEC)
+        defer { if folder >= 0 { close(folder) } }
+        guard folder < 0 || fsync(folder) == 0 else {
+            throw StoreError(
+                .unavailable, "The backup's name may not be on the disk: \(String(cString: strerror(errno))).")
+        }
+    }
+
+    /// One transaction: the store has all of the backup afterwards, or is as it was.
+    static func restore(_ path: String, from backup: String) throws {
+        let source = try checked(backup)
+        do {
+            let target = try DatabaseQueue(path: path)
+            // Keeps the lock on the whole file, which it does not get while anybody has a store open there.
+            try target.writeWithoutTransaction {
+                try $0.execute(sql: "PRAGMA locking_mode = EXCLUSIVE; BEGIN IMMEDIATE; COMMIT")
+            }
+            try source.backup(to: target)
+            try target.close()
+        } catch let error as DatabaseError where error.resultCode == .SQLITE_BUSY {
+            throw StoreError(.busy, "\(path) is in use: stop every process that has it open, and restore it then.")
+        } catch let error as DatabaseError where [.SQLITE_CORRUPT, .SQLITE_NOTADB].contains(error.resultCode) {
+            throw StoreError(
+                .misconfigured,
+                "\(path) is too damaged to be written to: move it away, with its -wal and -shm, and restore again.")
+        }
+    }
+
+    private static func checked(_ backup: String) throws -> DatabaseQueue {
+        var configuration = GRDB.Configuration()
+        configuration.readonly = true
+        let flaw: String
+        do {
+            let source = try DatabaseQueue(path: backup, configuration: configuration)
+            let (isStore, verdict) = try source.read {
+                (try $0.tableExists("reservation_schema"), try String.fetchOne($0, sql: "PRAGMA integrity_check(1)"))
+            }
+            if isStore, verdict == "ok" { return source }
+            flaw = isStore ? "it is damaged" : "it has no reservations"
+        } catch let error as DatabaseError {
+            flaw = error.message ?? "it cannot be read"
+        }
+        throw StoreError(.misconfigured, "Nothing was restored from \(backup): \(flaw). Name another backup.")
+    }
+}

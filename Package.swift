@@ -111,6 +111,7 @@ let package = Package(
             name: "ReservationsPostgreSQL",
             dependencies: [
                 "CLibPQ", "Reactor", "Reservations",
+                .product(name: "Logging", package: "swift-log"),
                 .product(name: "DequeModule", package: "swift-collections"),
             ],
             resources: [.embedInCode("SQL")]
@@ -199,6 +200,8 @@ let package = Package(
             [
                 "Reactor", "RedisLocks", "RedisLocksTesting", "ReservationStoreConformance", "Reservations",
                 "ReservationsPostgreSQL", "TestSupport",
+                .product(name: "InMemoryLogging", package: "swift-log"),
+                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
             ]),
         tests(
             "StoredDataTests", in: "Reservations",

@@ -1,3 +1,4 @@
+import Logging
 import Reservations
 
 /// Reservations in PostgreSQL 14 or newer.
@@ -42,6 +43,9 @@ public final class PostgreSQLReservationStore: ReservationStore {
         public var connectionLifetime: Duration = .seconds(1800)
         /// How long ``PostgreSQLReservationStore/audit(grace:)`` may take; then `StoreError.Code.unavailable`. Default 10 min.
         public var auditTimeout: Duration = .seconds(600)
+
+        /// Hears what ``PostgreSQLReservationStore/migrate()`` finds and cannot mend. Silent by default.
+        public var logger = Logger(label: "reservations", factory: { _ in SwiftLogNoOpLogHandler() })
 
         /// The defaults.
         public init() {}
@@ -126,18 +130,13 @@ public final class PostgreSQLReservationStore: ReservationStore {
     /// received but not begun when its machine was paused: its time begins when the machine goes on.
     public var settlingTime: Duration { configuration.statementTimeout }
 
-    /// Brings the schema up to date. Any number of processes may do it at once: one does, the others wait for it.
+    /// Brings the schema's tables and functions up to date. Any number of processes may do it at once: one does, the others wait for it.
     ///
     /// Needs the right to create the schema or, where it exists, tables and functions in it. Whoever merely uses the store
     /// needs `USAGE` on the schema, and on its tables what the functions do: they run with the caller's rights.
     public func migrate() async throws(StoreError) {
-        let client = client
-        let schema = configuration.schema
         try await asking { () async throws(DatabaseError) in
-            try await client.withTransaction(timeout: Migrations.patience) {
-                (transaction) async throws(DatabaseError) in
-                try await Migrations.run(in: transaction, schema: schema)
-            }
+            try await Migration.run(by: client, schema: configuration.schema, logger: configuration.logger)
         }
     }
 

@@ -1,9 +1,14 @@
 -- What the other functions answer.
 -- A statement ends with a semicolon before an empty line; a function's body has no empty lines.
 
+-- Microseconds since 1970, which a client turns into a date without rounding. STABLE as what it calls: else it is not inlined.
+CREATE OR REPLACE FUNCTION micros(t timestamptz) RETURNS bigint LANGUAGE sql STABLE AS $$
+    SELECT (extract(epoch FROM t) * 1000000)::bigint
+$$;
+
 -- A reservation as it stands now: an expired hold is over, even if nothing has recorded that yet. Uses
 -- clock_timestamp() and not now(): the transaction may have begun long ago, and waited for a lock.
-CREATE FUNCTION reservation_json(p_id uuid) RETURNS text LANGUAGE sql VOLATILE AS $$
+CREATE OR REPLACE FUNCTION reservation_json(p_id uuid) RETURNS text LANGUAGE sql VOLATILE AS $$
     SELECT json_build_object(
         'id', r.id, 'holder', r.holder, 'state', CASE WHEN o.is_over THEN 'expired' ELSE r.state END,
         'expiresAt', micros(r.expires_at), 'hardDeadline', micros(r.hard_deadline), 'createdAt', micros(r.created_at),
@@ -23,7 +28,7 @@ $$;
 -- Who has live holds on a bucket at a moment. If there are few, reads them all. If there are many, reads only the
 -- holder's, the overdue ones and the next to end: every buyer who finds a hot item sold out asks this. Never reads holds on
 -- other buckets, of which there may be very many.
-CREATE FUNCTION holds_on(
+CREATE OR REPLACE FUNCTION holds_on(
     p_bucket bigint, p_held bigint, p_holder text, p_moment timestamptz,
     OUT own bigint, OUT others bigint, OUT next_release timestamptz
 ) LANGUAGE plpgsql STABLE AS $$
@@ -61,7 +66,7 @@ END
 $$;
 
 -- The buckets of a cart that have less than it asks for, as JSON; NULL when there is none.
-CREATE FUNCTION shortages(
+CREATE OR REPLACE FUNCTION shortages(
     p_holder text, p_kinds text[], p_items text[], p_labels text[], p_nights text[], p_quantities bigint[],
     p_moment timestamptz
 ) RETURNS text LANGUAGE sql VOLATILE AS $$
@@ -83,7 +88,7 @@ $$;
 
 -- What is known of a key: 'replayed' with what was answered, 'reused' or 'inProgress'; NULL when it is new, or had no effect in
 -- a line.
-CREATE FUNCTION known_request(
+CREATE OR REPLACE FUNCTION known_request(
     p_caller text, p_key text, p_operation text, p_fingerprint text,
     OUT outcome text, OUT reservation_answer uuid, OUT bucket_answer bigint
 ) LANGUAGE sql STABLE AS $$
@@ -99,7 +104,7 @@ $$;
 
 -- Makes the commit of this transaction wait for the synchronous standbys, even if it has written nothing. A repeated answer may
 -- come from an earlier transaction that did not wait for them to the end.
-CREATE FUNCTION await_standbys() RETURNS void LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION await_standbys() RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
     IF current_setting('synchronous_standby_names') <> '' THEN
         PERFORM pg_logical_emit_message(true, 'reservations', ''::text);
@@ -109,7 +114,7 @@ $$;
 
 -- Writes down a request before its effect, in the same transaction: 'new', or what is known of the key. Waits, as long as
 -- lock_timeout says, for another transaction that has written it down and not ended.
-CREATE FUNCTION begin_request(
+CREATE OR REPLACE FUNCTION begin_request(
     p_caller text, p_key text, p_operation text, p_fingerprint text, p_reservation uuid, p_bucket bigint,
     OUT outcome text, OUT reservation_answer uuid, OUT bucket_answer bigint
 ) LANGUAGE plpgsql AS $$
@@ -146,7 +151,7 @@ END
 $$;
 
 -- For what ends or extends a reservation: an outcome and an answer when there is nothing to be done, NULL when there is.
-CREATE FUNCTION begin_change(
+CREATE OR REPLACE FUNCTION begin_change(
     p_id uuid, p_caller text, p_key text, p_operation text, p_fingerprint text, OUT outcome text, OUT answer text
 ) LANGUAGE plpgsql AS $$
 DECLARE

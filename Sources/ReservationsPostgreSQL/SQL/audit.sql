@@ -2,7 +2,7 @@
 -- A statement ends with a semicolon before an empty line; a function's body has no empty lines.
 
 -- What a person calls a bucket.
-CREATE FUNCTION bucket_text(b bucket) RETURNS text LANGUAGE sql IMMUTABLE AS $$
+CREATE OR REPLACE FUNCTION bucket_text(b bucket) RETURNS text LANGUAGE sql IMMUTABLE AS $$
     SELECT CASE b.kind
         WHEN 'seat' THEN b.item || ' seat ' || b.label
         WHEN 'night' THEN b.item || ' night ' || b.night
@@ -11,7 +11,7 @@ CREATE FUNCTION bucket_text(b bucket) RETURNS text LANGUAGE sql IMMUTABLE AS $$
 $$;
 
 -- STABLE, and so one snapshot for all of it. Here tables are meant to be read from end to end.
-CREATE FUNCTION audit(p_grace interval, p_limit bigint) RETURNS TABLE (rule text, detail text)
+CREATE OR REPLACE FUNCTION audit(p_grace interval, p_limit bigint) RETURNS TABLE (rule text, detail text)
     LANGUAGE sql STABLE SET enable_seqscan = on AS $$
     WITH by_line AS (
         SELECT l.bucket_id, coalesce(sum(l.quantity) FILTER (WHERE l.state = 'held'), 0) AS held,

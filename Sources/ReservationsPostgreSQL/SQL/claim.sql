@@ -3,7 +3,7 @@
 
 -- Why the cart cannot be held as the rows stand, in the order of the store's contract: the holder's limit, a stale fence, a
 -- version that has changed, shortages. NULL when it can be held. Reads only.
-CREATE FUNCTION claim_refusal(
+CREATE OR REPLACE FUNCTION claim_refusal(
     p_id uuid, p_holder text, p_kinds text[], p_items text[], p_labels text[], p_nights text[], p_quantities bigint[],
     p_limit bigint, p_token bigint, p_versions bigint[],
     OUT outcome text, OUT answer text
@@ -57,7 +57,7 @@ END
 $$;
 
 -- What is known already: the request's answer, or a reservation with this id. No row when neither is.
-CREATE FUNCTION known_claim(
+CREATE OR REPLACE FUNCTION known_claim(
     p_id uuid, p_holder text, p_caller text, p_key text, p_operation text, p_fingerprint text,
     OUT outcome text, OUT answer text
 ) LANGUAGE plpgsql AS $$
@@ -96,7 +96,7 @@ $$;
 -- the order of its plan, and two carts would wait for each other.
 -- Order of locks: the request, the holder, the reservation, buckets ascending.
 -- Functions are called in assignments, not in queries: that spares them an executor each.
-CREATE FUNCTION claim(
+CREATE OR REPLACE FUNCTION claim(
     p_id uuid, p_holder text, p_kinds text[], p_items text[], p_labels text[], p_nights text[], p_quantities bigint[],
     p_ttl bigint, p_total bigint, p_limit bigint,
     p_locks_first boolean, p_lock_timeout text, p_token bigint, p_versions bigint[],
@@ -193,7 +193,7 @@ END
 $$;
 
 -- Inserts the reservation, unless it is known or its holder has too many. NULL when it did. Times in microseconds.
-CREATE FUNCTION hold(
+CREATE OR REPLACE FUNCTION hold(
     p_id uuid, p_holder text, p_ttl bigint, p_total bigint, p_limit bigint,
     OUT outcome text, OUT answer text, OUT begun timestamptz
 ) LANGUAGE plpgsql AS $$
@@ -236,7 +236,7 @@ $$;
 -- Several unnest() in one SELECT list run in step, without the copy that FROM makes.
 -- The counters are the last to be written: other claims wait for this statement and the commit, and for nothing else.
 -- FOR NO KEY UPDATE is what an UPDATE takes: it does not block foreign keys to the row.
-CREATE FUNCTION take(
+CREATE OR REPLACE FUNCTION take(
     p_buckets bigint[], p_quantities bigint[], p_versions bigint[], p_seats boolean[], p_id uuid, p_holder text,
     p_expires timestamptz, p_locks_first boolean, p_token bigint, p_compares boolean
 ) RETURNS boolean LANGUAGE plpgsql AS $$

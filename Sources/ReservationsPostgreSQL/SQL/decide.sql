@@ -4,7 +4,7 @@
 -- Why a request is refused for lack of units, in the form of `shortages`. The counts include what this batch has given
 -- to earlier turns. The refusal may pass if enough units are held and not sold: held ones may become free, also those
 -- of the same buyer or of expired holds.
-CREATE FUNCTION batch_shortage(
+CREATE OR REPLACE FUNCTION batch_shortage(
     p_line json, p_bucket bucket, p_held bigint, p_own bigint, p_others bigint, p_next timestamptz, p_moment timestamptz,
     OUT answer json, OUT may_pass boolean
 ) LANGUAGE plpgsql STABLE AS $$
@@ -21,7 +21,7 @@ END
 $$;
 
 -- All lines of the claims, in order: the turn, the line's place in its claim, and its bucket, NULL where there is none.
-CREATE FUNCTION batch_lines(
+CREATE OR REPLACE FUNCTION batch_lines(
     p_claims json[], OUT turns int[], OUT places int[], OUT ids bigint[], OUT quantities bigint[], OUT seats boolean[]
 ) LANGUAGE plpgsql STABLE AS $$
 BEGIN
@@ -41,7 +41,7 @@ END
 $$;
 
 -- Whether each of these callers holds anything anywhere.
-CREATE FUNCTION batch_holders(p_callers text[]) RETURNS boolean[] LANGUAGE sql STABLE AS $$
+CREATE OR REPLACE FUNCTION batch_holders(p_callers text[]) RETURNS boolean[] LANGUAGE sql STABLE AS $$
     SELECT array_agg(
         EXISTS (SELECT FROM reservation r WHERE r.holder = t.caller AND r.state = 'held') ORDER BY t.place)
     FROM unnest(p_callers) WITH ORDINALITY AS t(caller, place)
@@ -50,7 +50,7 @@ $$;
 -- Decides each turn when there is not enough for all: 'held', 'refused' for a reason that may pass, or 'sold out', with
 -- the answers to refusals. Also returns the buckets that had too little. Each turn sees the buckets as the turn before
 -- left them.
-CREATE FUNCTION batch_states(
+CREATE OR REPLACE FUNCTION batch_states(
     p_callers text[], p_claims json[], p_treatments text[], p_limits bigint[], p_holds bigint[], p_buckets bucket[],
     p_held bigint[], p_turns int[], p_places int[], p_indexes int[], p_quantities bigint[], p_moment timestamptz,
     OUT states text[], OUT answers text[], OUT missing int[]
@@ -175,7 +175,7 @@ END
 $$;
 
 -- Writes what a batch has given: reservations, lines, the ledger, and each bucket once.
-CREATE FUNCTION write_batch(
+CREATE OR REPLACE FUNCTION write_batch(
     p_states text[], p_reservations uuid[], p_callers text[], p_ttls bigint[], p_totals bigint[],
     p_turns int[], p_buckets bigint[], p_quantities bigint[], p_seats boolean[], p_moment timestamptz
 ) RETURNS void LANGUAGE plpgsql AS $$
@@ -209,7 +209,7 @@ $$;
 -- holds are in the way whose time is up, unless p_final. The last two change nothing. Then, of a batch that is decided, one row
 -- for each request that was waiting: its place in the arrays, what became of it, and what it is told.
 -- Order of locks: the partition, requests, holders, buckets ascending.
-CREATE FUNCTION decide(
+CREATE OR REPLACE FUNCTION decide(
     p_partition int, p_token bigint, p_from text, p_through text,
     p_callers text[], p_keys text[], p_numbers bigint[], p_treatments text[], p_final boolean
 ) RETURNS TABLE (

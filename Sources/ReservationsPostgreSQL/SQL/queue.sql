@@ -1,33 +1,8 @@
 -- The waiting line: requests that wait for their turn, and the transaction that decides on many of them.
 -- A statement ends with a semicolon before an empty line; a function's body has no empty lines.
 
--- How many requests a line has accepted. A table of its own, so that intake and the line's owner do not wait for each
--- other.
-CREATE TABLE queue_intake (
-    partition int PRIMARY KEY CHECK (partition >= 0),
-    accepted bigint NOT NULL DEFAULT 0 CHECK (accepted >= 0),
-    -- How many of the numbers, at least, do not wait any more, and when that was counted.
-    gone bigint NOT NULL DEFAULT 0,
-    counted_at timestamptz NOT NULL DEFAULT 'epoch'
-) WITH (fillfactor = 10);
-
--- How far a line is served, and by the holder of which fencing token.
-CREATE TABLE queue_partition (
-    partition int PRIMARY KEY CHECK (partition >= 0),
-    token bigint NOT NULL DEFAULT 0,
-    position text COLLATE "C" NOT NULL DEFAULT '0-0',
-    served bigint NOT NULL DEFAULT 0 CHECK (served >= 0)
-) WITH (fillfactor = 10);
-
-CREATE TRIGGER token_only_rises BEFORE UPDATE OF token ON queue_partition FOR EACH ROW WHEN (NEW.token < OLD.token)
-    EXECUTE FUNCTION refuse_change('an owner with a greater token was here');
-
-CREATE INDEX request_in_line ON request (partition, number) WHERE state = 'queued';
-
-CREATE INDEX request_in_line_of ON request (caller) WHERE state = 'queued';
-
 -- Up to this number, all have had their turn or have left. If nobody waits, it is the last one.
-CREATE FUNCTION line_served(p_partition int) RETURNS bigint LANGUAGE sql STABLE AS $$
+CREATE OR REPLACE FUNCTION line_served(p_partition int) RETURNS bigint LANGUAGE sql STABLE AS $$
     SELECT greatest(q.served, coalesce(
         -- Begin behind the served number: before it, the index is full of requests that were just decided.
         (SELECT r.number - 1 FROM request r
@@ -38,7 +13,7 @@ CREATE FUNCTION line_served(p_partition int) RETURNS bigint LANGUAGE sql STABLE 
 $$;
 
 -- The partitions, made if there are none: for each, up to which number all have had their turn, or have left.
-CREATE FUNCTION prepare_partitions(p_count int) RETURNS bigint[] LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION prepare_partitions(p_count int) RETURNS bigint[] LANGUAGE plpgsql AS $$
 BEGIN
     IF NOT EXISTS (SELECT FROM queue_partition) THEN
         PERFORM pg_advisory_xact_lock(hashtextextended(current_schema() || ':partitions', 5092));
@@ -52,7 +27,7 @@ END
 $$;
 
 -- How many wait in each line, at most, and for how long the first has, in microseconds.
-CREATE FUNCTION line_lags() RETURNS TABLE (waiting bigint, oldest bigint) LANGUAGE sql STABLE AS $$
+CREATE OR REPLACE FUNCTION line_lags() RETURNS TABLE (waiting bigint, oldest bigint) LANGUAGE sql STABLE AS $$
     SELECT greatest(i.accepted - line_served(q.partition), CASE WHEN o.queued_at IS NOT NULL THEN 1 ELSE 0 END),
         greatest(0, micros(clock_timestamp()) - micros(o.queued_at))
     FROM queue_partition q JOIN queue_intake i ON i.partition = q.partition
@@ -64,7 +39,7 @@ $$;
 
 -- Writes requests down as waiting. One row for each, by its place in the arrays: 'waiting' with its number, or 'elsewhere' when
 -- another process waits for it, too; 'decided' with what it was answered; 'reused', 'inProgress'; 'full' and 'callerLimit' with a count. No two have one caller and key.
-CREATE FUNCTION enqueue(
+CREATE OR REPLACE FUNCTION enqueue(
     p_partition int, p_callers text[], p_keys text[], p_operations text[], p_fingerprints text[], p_claims text[],
     p_askers bigint[], p_waiting bigint, p_per_caller bigint
 ) RETURNS TABLE (place bigint, outcome text, line_number bigint, stored text, reservation text) LANGUAGE plpgsql AS $$
@@ -171,7 +146,7 @@ $$;
 
 -- Notes that several processes wait for these requests, so that none of them withdraws one when it stops waiting.
 -- Returns how many are still in the line; the others stay as they are. Locks requests in the usual order.
-CREATE FUNCTION keep_for_all(p_callers text[], p_keys text[]) RETURNS bigint LANGUAGE sql AS $$
+CREATE OR REPLACE FUNCTION keep_for_all(p_callers text[], p_keys text[]) RETURNS bigint LANGUAGE sql AS $$
     WITH asked AS MATERIALIZED (
         SELECT t.* FROM unnest(p_callers, p_keys) AS t(caller, key) ORDER BY t.caller COLLATE "C", t.key COLLATE "C"
     ), locked AS MATERIALIZED (
@@ -187,7 +162,7 @@ CREATE FUNCTION keep_for_all(p_callers text[], p_keys text[]) RETURNS bigint LAN
 $$;
 
 -- Makes the holder of a token the owner: 'taken' with where to go on, or 'staleFence' with the greater token.
-CREATE FUNCTION take_partition(
+CREATE OR REPLACE FUNCTION take_partition(
     p_partition int, p_token bigint, OUT outcome text, OUT v_token bigint, OUT v_position text, OUT v_served bigint
 ) LANGUAGE plpgsql AS $$
 BEGIN
@@ -200,13 +175,13 @@ END
 $$;
 
 -- Takes a waiting request out of its line, unless p_asker is given and others have asked for it, too. Any other stays as it is.
-CREATE FUNCTION withdraw(p_caller text, p_key text, p_asker bigint) RETURNS void LANGUAGE sql AS $$
+CREATE OR REPLACE FUNCTION withdraw(p_caller text, p_key text, p_asker bigint) RETURNS void LANGUAGE sql AS $$
     UPDATE request SET state = 'withdrawn', claim = NULL, since = now()
     WHERE caller = p_caller AND key = p_key AND state = 'queued' AND (p_asker IS NULL OR asker = p_asker)
 $$;
 
 -- What requests have come to: no row for those that were never in a line.
-CREATE FUNCTION queued_requests(p_callers text[], p_keys text[])
+CREATE OR REPLACE FUNCTION queued_requests(p_callers text[], p_keys text[])
     RETURNS TABLE (place bigint, state text, partition int, number bigint, stored text, reservation text)
     LANGUAGE sql VOLATILE AS $$
     SELECT t.place, r.state, r.partition, r.number, r.answer,

@@ -3,7 +3,7 @@
 
 -- Locks the buckets of reservations that the caller has locked, in the order of their ids: as everywhere. Answers them, and how
 -- many of each are in living lines.
-CREATE FUNCTION lock_buckets(p_reservations uuid[], OUT buckets bigint[], OUT quantities bigint[]) LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION lock_buckets(p_reservations uuid[], OUT buckets bigint[], OUT quantities bigint[]) LANGUAGE plpgsql AS $$
 BEGIN
     SELECT array_agg(s.bucket_id ORDER BY s.bucket_id), array_agg(s.quantity ORDER BY s.bucket_id)
     INTO buckets, quantities
@@ -16,7 +16,7 @@ END
 $$;
 
 -- Moves the counters and lines of reservations that the caller has locked, with their buckets, and set to their new state.
-CREATE FUNCTION settle(
+CREATE OR REPLACE FUNCTION settle(
     p_reservations uuid[], p_buckets bigint[], p_quantities bigint[], p_kind text, p_actor text
 ) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
@@ -46,7 +46,7 @@ END
 $$;
 
 -- One transaction by itself. p_kind: confirm, cancel, return.
-CREATE FUNCTION resolve(
+CREATE OR REPLACE FUNCTION resolve(
     p_id uuid, p_holder text, p_kind text, p_replacement uuid, p_actor text,
     p_caller text, p_key text, p_operation text, p_fingerprint text,
     OUT outcome text, OUT answer text
@@ -113,7 +113,7 @@ $$;
 
 -- Sells again what an expired hold had, as a new reservation: the end of the old one, if nobody has written it down, a hold
 -- and its confirmation. The caller has locked the old one and its buckets.
-CREATE FUNCTION replace_expired(
+CREATE OR REPLACE FUNCTION replace_expired(
     p_old reservation, p_buckets bigint[], p_quantities bigint[], p_new uuid, p_actor text, p_moment timestamptz,
     OUT outcome text, OUT answer text
 ) LANGUAGE plpgsql AS $$
@@ -158,7 +158,7 @@ END
 $$;
 
 -- One transaction by itself.
-CREATE FUNCTION extend(
+CREATE OR REPLACE FUNCTION extend(
     p_id uuid, p_holder text, p_ttl bigint, p_caller text, p_key text, p_operation text, p_fingerprint text,
     OUT outcome text, OUT answer text
 ) LANGUAGE plpgsql AS $$
@@ -203,7 +203,7 @@ $$;
 
 -- One transaction by itself: ends holds whose time is up, the oldest first; of these buckets, or of all when the arrays are
 -- NULL. Those that somebody else is ending are passed over.
-CREATE FUNCTION expire(
+CREATE OR REPLACE FUNCTION expire(
     p_kinds text[], p_items text[], p_labels text[], p_nights text[], p_limit bigint
 ) RETURNS SETOF text LANGUAGE plpgsql AS $$
 DECLARE
@@ -264,7 +264,7 @@ END
 $$;
 
 -- One transaction by itself.
-CREATE FUNCTION restock(
+CREATE OR REPLACE FUNCTION restock(
     p_kind text, p_item text, p_label text, p_night text, p_delta bigint, p_maximum bigint, p_actor text,
     p_caller text, p_key text, p_operation text, p_fingerprint text,
     OUT outcome text, OUT committed bigint, OUT capacity bigint, OUT held bigint, OUT sold bigint, OUT version bigint,

@@ -1,4 +1,5 @@
 import Foundation
+import Logging
 import RedisLocks
 import RedislockKit
 import Reservations
@@ -22,7 +23,9 @@ package enum StoreChoice {
                 return try await SQLiteReservationStore.open(String(argument.dropFirst("sqlite:".count)))
             }
             if argument.hasPrefix("postgres://") || argument.hasPrefix("postgresql://") {
-                return try PostgreSQLReservationStore(url: argument)
+                var configuration = PostgreSQLReservationStore.Configuration()
+                configuration.logger = Logger(label: "reservation-service")
+                return try PostgreSQLReservationStore(url: argument, configuration: configuration)
             }
         } catch {
             throw Failure(error)

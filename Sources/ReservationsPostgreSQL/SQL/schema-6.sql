@@ -1,5 +1,5 @@
--- Tables, and the rules that bind every writer.
--- A statement ends with a semicolon before an empty line; a function's body has no empty lines.
+-- Tables, and the rules that bind every writer. Released: never edit this file; add a step.
+-- A statement ends with a semicolon before an empty line.
 
 -- The stock that claims compete for. Compared by bytes, as the library compares. Half of each page is left free for
 -- updates that touch no index.
@@ -112,13 +112,6 @@ CREATE TABLE request (
 
 CREATE INDEX request_by_age ON request (since);
 
-CREATE FUNCTION refuse_change() RETURNS trigger LANGUAGE plpgsql AS $$
-BEGIN
-    RAISE EXCEPTION '% on % is not allowed: %', TG_OP, TG_TABLE_NAME, TG_ARGV[0]
-        USING ERRCODE = 'restrict_violation', CONSTRAINT = TG_NAME;
-END
-$$;
-
 -- In place of foreign keys to buckets: those lock the bucket's row for each line and entry, and on a row that many want, each
 -- such lock makes another list of lockers (a MultiXact), which halves what one item can sell. So buckets are never deleted nor
 -- renamed, a line's bucket is looked up without a lock, and the audit looks for entries of buckets that never were.
@@ -170,56 +163,11 @@ CREATE TRIGGER line_stays BEFORE DELETE ON reservation_line
 CREATE TRIGGER lines_stay BEFORE TRUNCATE ON reservation_line
     FOR EACH STATEMENT EXECUTE FUNCTION refuse_change('what was reserved stays as it was reserved');
 
--- A new line is of a bucket that is there, and exclusive if that is a seat. Tables are named with this schema: another
--- writer may have another search_path, or a table of the same name. The library's functions say when the line ends; for other
--- writers it is looked up.
-DO $do$ BEGIN EXECUTE format($$
-CREATE FUNCTION check_new_line() RETURNS trigger LANGUAGE plpgsql AS $body$
-BEGIN
-    IF NEW.exclusive IS DISTINCT FROM (SELECT b.kind = 'seat' FROM %1$I.bucket b WHERE b.id = NEW.bucket_id) THEN
-        RAISE EXCEPTION 'a line is of a bucket that is there, and exclusive if that is a seat'
-            USING ERRCODE = 'restrict_violation', CONSTRAINT = TG_NAME;
-    END IF;
-    IF NEW.expires_at IS NULL THEN
-        NEW.expires_at := (SELECT r.expires_at FROM %1$I.reservation r WHERE r.id = NEW.reservation_id);
-    END IF;
-    RETURN NEW;
-END
-$body$
-$$, current_schema()); END $do$;
-
 CREATE TRIGGER line_is_entered_right BEFORE INSERT ON reservation_line
     FOR EACH ROW EXECUTE FUNCTION check_new_line();
 
--- A hold that is extended takes its lines along.
-DO $do$ BEGIN EXECUTE format($$
-CREATE FUNCTION copy_end() RETURNS trigger LANGUAGE plpgsql AS $body$
-BEGIN
-    UPDATE %I.reservation_line SET expires_at = NEW.expires_at WHERE reservation_id = NEW.id;
-    RETURN NULL;
-END
-$body$
-$$, current_schema()); END $do$;
-
 CREATE TRIGGER lines_end_with_their_reservation AFTER UPDATE OF expires_at ON reservation FOR EACH ROW
     WHEN (OLD.expires_at <> NEW.expires_at) EXECUTE FUNCTION copy_end();
-
--- A line is sold and ends with its reservation, not before it. (The state of a new line is only checked by the audit: a
--- lookup here would cost a hot item more than it is worth.)
-DO $do$ BEGIN EXECUTE format($$
-CREATE FUNCTION check_line_state() RETURNS trigger LANGUAGE plpgsql AS $body$
-BEGIN
-    IF NEW.state IS DISTINCT FROM (
-        SELECT CASE r.state WHEN 'held' THEN 'held' WHEN 'confirmed' THEN 'sold' ELSE 'ended' END
-        FROM %I.reservation r WHERE r.id = NEW.reservation_id
-    ) THEN
-        RAISE EXCEPTION 'a line is as far as its reservation'
-            USING ERRCODE = 'restrict_violation', CONSTRAINT = TG_NAME;
-    END IF;
-    RETURN NEW;
-END
-$body$
-$$, current_schema()); END $do$;
 
 CREATE TRIGGER line_follows_its_reservation BEFORE UPDATE OF state ON reservation_line FOR EACH ROW
     WHEN (OLD.state <> NEW.state) EXECUTE FUNCTION check_line_state();
@@ -231,7 +179,27 @@ CREATE TRIGGER request_keeps_its_key BEFORE UPDATE OF caller, key, operation, fi
 CREATE TRIGGER requests_stay BEFORE TRUNCATE ON request
     FOR EACH STATEMENT EXECUTE FUNCTION refuse_change('requests that are repeated would be done again');
 
--- Microseconds since 1970, which a client turns into a date without rounding. STABLE as what it calls: else it is not inlined.
-CREATE FUNCTION micros(t timestamptz) RETURNS bigint LANGUAGE sql STABLE AS $$
-    SELECT (extract(epoch FROM t) * 1000000)::bigint
-$$;
+-- How many requests a line has accepted. A table of its own, so that intake and the line's owner do not wait for each
+-- other.
+CREATE TABLE queue_intake (
+    partition int PRIMARY KEY CHECK (partition >= 0),
+    accepted bigint NOT NULL DEFAULT 0 CHECK (accepted >= 0),
+    -- How many of the numbers, at least, do not wait any more, and when that was counted.
+    gone bigint NOT NULL DEFAULT 0,
+    counted_at timestamptz NOT NULL DEFAULT 'epoch'
+) WITH (fillfactor = 10);
+
+-- How far a line is served, and by the holder of which fencing token.
+CREATE TABLE queue_partition (
+    partition int PRIMARY KEY CHECK (partition >= 0),
+    token bigint NOT NULL DEFAULT 0,
+    position text COLLATE "C" NOT NULL DEFAULT '0-0',
+    served bigint NOT NULL DEFAULT 0 CHECK (served >= 0)
+) WITH (fillfactor = 10);
+
+CREATE TRIGGER token_only_rises BEFORE UPDATE OF token ON queue_partition FOR EACH ROW WHEN (NEW.token < OLD.token)
+    EXECUTE FUNCTION refuse_change('an owner with a greater token was here');
+
+CREATE INDEX request_in_line ON request (partition, number) WHERE state = 'queued';
+
+CREATE INDEX request_in_line_of ON request (caller) WHERE state = 'queued';

@@ -1,0 +1,54 @@
+-- The functions that triggers call. Made before the tables.
+-- A statement ends with a semicolon before an empty line; a function's body has no empty lines.
+
+CREATE OR REPLACE FUNCTION refuse_change() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+    RAISE EXCEPTION '% on % is not allowed: %', TG_OP, TG_TABLE_NAME, TG_ARGV[0]
+        USING ERRCODE = 'restrict_violation', CONSTRAINT = TG_NAME;
+END
+$$;
+
+-- A new line is of a bucket that is there, and exclusive if that is a seat. Tables are named with this schema: another
+-- writer may have another search_path, or a table of the same name. The library's functions say when the line ends; for other
+-- writers it is looked up.
+DO $do$ BEGIN EXECUTE format($$
+CREATE OR REPLACE FUNCTION check_new_line() RETURNS trigger LANGUAGE plpgsql AS $body$
+BEGIN
+    IF NEW.exclusive IS DISTINCT FROM (SELECT b.kind = 'seat' FROM %1$I.bucket b WHERE b.id = NEW.bucket_id) THEN
+        RAISE EXCEPTION 'a line is of a bucket that is there, and exclusive if that is a seat'
+            USING ERRCODE = 'restrict_violation', CONSTRAINT = TG_NAME;
+    END IF;
+    IF NEW.expires_at IS NULL THEN
+        NEW.expires_at := (SELECT r.expires_at FROM %1$I.reservation r WHERE r.id = NEW.reservation_id);
+    END IF;
+    RETURN NEW;
+END
+$body$
+$$, current_schema()); END $do$;
+
+-- A hold that is extended takes its lines along.
+DO $do$ BEGIN EXECUTE format($$
+CREATE OR REPLACE FUNCTION copy_end() RETURNS trigger LANGUAGE plpgsql AS $body$
+BEGIN
+    UPDATE %I.reservation_line SET expires_at = NEW.expires_at WHERE reservation_id = NEW.id;
+    RETURN NULL;
+END
+$body$
+$$, current_schema()); END $do$;
+
+-- A line is sold and ends with its reservation, not before it. (The state of a new line is only checked by the audit: a
+-- lookup here would cost a hot item more than it is worth.)
+DO $do$ BEGIN EXECUTE format($$
+CREATE OR REPLACE FUNCTION check_line_state() RETURNS trigger LANGUAGE plpgsql AS $body$
+BEGIN
+    IF NEW.state IS DISTINCT FROM (
+        SELECT CASE r.state WHEN 'held' THEN 'held' WHEN 'confirmed' THEN 'sold' ELSE 'ended' END
+        FROM %I.reservation r WHERE r.id = NEW.reservation_id
+    ) THEN
+        RAISE EXCEPTION 'a line is as far as its reservation'
+            USING ERRCODE = 'restrict_violation', CONSTRAINT = TG_NAME;
+    END IF;
+    RETURN NEW;
+END
+$body$
+$$, current_schema()); END $do$;

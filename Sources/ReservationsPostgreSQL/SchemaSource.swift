@@ -1,0 +1,42 @@
+/// The SQL of the schema: steps for tables, which are frozen, and functions, which are replaced.
+package enum SchemaSource {
+    /// A new step is added at the end; one that has landed is never changed. The first makes ``firstVersion``.
+    package static let steps = [PackageResources.schema_6_sql].map(text)
+
+    /// Those before it were drafts that no release had: they are not brought up to date.
+    static let firstVersion = 6
+
+    /// The oldest version whose programs can use the latest schema. Keep it as long as new steps only add what older
+    /// programs can ignore: then both can use one schema while a fleet is upgraded or rolled back.
+    static let usableFrom = 6
+
+    static var latestVersion: Int { firstVersion + steps.count - 1 }
+
+    /// Raise it with every change of a function. Older programs go on calling them: one with other parameters or answers gets a new name.
+    package static let revision = 1
+
+    /// Needed by the steps.
+    package static let triggerFunctions = text(PackageResources.triggers_sql)
+
+    /// These need the tables.
+    package static let functions = [
+        PackageResources.answers_sql, PackageResources.claim_sql, PackageResources.resolve_sql,
+        PackageResources.audit_sql, PackageResources.queue_sql, PackageResources.decide_sql,
+    ].map(text)
+
+    private static func text(_ bytes: [UInt8]) -> String { String(decoding: bytes, as: UTF8.self) }
+
+    /// A statement ends with a semicolon before an empty line, or with the text. Names are found by the `search_path`.
+    package static func statements(of script: String) -> [Statement] {
+        var statements: [[Substring]] = [[]]
+        for line in script.split(omittingEmptySubsequences: false, whereSeparator: { $0 == "\n" || $0 == "\r\n" }) {
+            if !line.allSatisfy(\.isWhitespace) {
+                statements[statements.count - 1].append(line)
+            } else if statements.last?.last(where: { !$0.hasPrefix("--") })?.hasSuffix(";") == true {
+                statements.append([])
+            }
+        }
+        return statements.filter { !$0.allSatisfy { $0.hasPrefix("--") } }
+            .map { Statement($0.joined(separator: "\n"), isPrepared: false) }
+    }
+}

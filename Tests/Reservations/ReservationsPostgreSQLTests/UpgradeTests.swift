@@ -1,0 +1,131 @@
+import InMemoryLogging
+import Logging
+import Reservations
+import ReservationsPostgreSQL
+import TestSupport
+import Testing
+
+@Suite("Upgrades of a schema", .serialized, .timeLimit(.minutes(5)))
+struct UpgradeTests {
+    @Test("no step is edited, and no function without a new revision")
+    func pinned() async throws {
+        try await withClient { client in
+            let functions = ([SchemaSource.triggerFunctions] + SchemaSource.functions).joined()
+            var digests: [String?] = []
+            for text in SchemaSource.steps + [functions] {
+                digests.append(try await client.query("SELECT md5(replace($1, chr(13), ''))", [text])[0, 0])
+            }
+            #expect(digests.dropLast() == ["836f061b826695c209637605f615540f"], "Add a step, and its digest.")
+            #expect(
+                (SchemaSource.revision, digests.last) == (1, "23d38440059dbd0463f8e6811252b70b"),
+                "Raise the revision, and write both here.")
+        }
+    }
+
+    @Test(
+        "a script loses no statement",
+        arguments: [
+            "A;\n\nB;\n", "A;\n\nB", "A;\r\n\r\nB;\r\n", "A;\n-- why\n\nB;\n-- end", "-- top\n\nA;\n \nB;\n\n-- end\n",
+        ])
+    func split(script: String) {
+        #expect(SchemaSource.statements(of: script).map { $0.sql.filter(\.isUppercase) } == ["A", "B"])
+    }
+
+    /// Makes it a schema from before revisions; with `isDraft`, also from before second payments were refused.
+    private func age(_ store: PostgreSQLReservationStore, isDraft: Bool) async throws {
+        _ = try await store.client.query("DROP FUNCTION function_revision")
+        guard isDraft else { return }
+        let source = try #require(try await store.client.query("SELECT pg_get_functiondef('resolve'::regproc)")[0, 0])
+        _ = try await store.client.query(source.replacing("p_key IS NOT NULL AND outcome = 'repeated'", with: "false"))
+    }
+
+    private func acceptsSecondPayment(_ store: PostgreSQLReservationStore, of buyer: String) async throws -> Bool {
+        try await stock(store, 1)
+        let service = try ReservationService(store: store)
+        let hold = try await service.reserve([Line(.counted("shirt"))], for: buyer, key: "k")
+        _ = try await service.confirm(hold.id, for: buyer, key: "first")
+        return (try? await service.confirm(hold.id, for: buyer, key: "second")) != nil
+    }
+
+    @Test("older functions are replaced, and newer ones are not", arguments: [false, true])
+    func functions(isNewer: Bool) async throws {
+        try await withStore { store in
+            try await age(store, isDraft: true)
+            if isNewer {
+                _ = try await store.client.query("CREATE FUNCTION function_revision() RETURNS int RETURN 1000")
+            }
+            #expect(try await acceptsSecondPayment(store, of: "ann"))
+            try await store.migrate()
+            #expect(try await acceptsSecondPayment(store, of: "bob") == isNewer)
+        }
+    }
+
+    @Test(
+        "a user who may not replace them is warned of released ones, and refused with a draft",
+        arguments: [false, true])
+    func notOwner(isDraft: Bool) async throws {
+        try await withStore { store in
+            try await age(store, isDraft: isDraft)
+            let schema = try #require(try await store.client.query("SELECT current_schema()")[0, 0])
+            let role = "clerk_\(schema)"
+            for sql in [
+                "CREATE ROLE \(role) LOGIN", "GRANT USAGE ON SCHEMA \(schema) TO \(role)",
+                "GRANT SELECT ON schema_version TO \(role)",
+            ] {
+                _ = try await store.client.query(sql)
+            }
+            let told = try await migrate(schema, at: PostgreSQLTestCluster.shared.value.url(user: role))
+            #expect((isDraft ? told.error : told.warning)?.contains("as their owner") == true)
+            #expect(isDraft || told.error == nil)
+        }
+    }
+
+    private func migrate(_ schema: String, at url: String) async throws -> (error: String?, warning: String?) {
+        let log = InMemoryLogHandler()
+        var configuration = PostgreSQLReservationStore.Configuration()
+        (configuration.schema, configuration.logger) = (schema, Logger(label: "test") { _ in log })
+        let store = try PostgreSQLReservationStore(url: url, configuration: configuration)
+        var refusal: String?
+        do throws(StoreError) { try await store.migrate() } catch { refusal = error.message }
+        await store.close()
+        return (refusal, log.entries.first?.message.description)
+    }
+
+    @Test("it lets go of a table that somebody has, and comes back")
+    func lockedTable() async throws {
+        try await withStore { store in
+            let migration = try await store.client.withTransaction { (transaction) async throws(DatabaseError) in
+                _ = try await transaction.run("LOCK TABLE schema_version")
+                let migration = Task { try await store.migrate() }
+                var tries: Set<String> = []
+                while tries.count < 2 {
+                    let rows = try await store.client.query(
+                        "SELECT max(virtualtransaction) FROM pg_locks WHERE NOT granted AND relation = 'schema_version'::regclass"
+                    )
+                    if let waiting = rows[0, 0] { tries.insert(waiting) }
+                }
+                return migration
+            }
+            await #expect(throws: Never.self) { try await migration.value }
+        }
+    }
+
+    @Test("no schema is made in a database that is not UTF8, and one that is there is warned of")
+    func encoding() async throws {
+        let name = freshSchema()
+        try await withClient {
+            _ = try await $0.run(
+                [Statement("CREATE DATABASE \(name) ENCODING 'LATIN1' TEMPLATE template0", isPrepared: false)],
+                mayCommit: true)
+        }
+        let url = try await PostgreSQLTestCluster.shared.value.url(user: "postgres", database: name)
+        #expect(try await migrate("shop", at: url).error?.contains("LATIN1") == true)
+        try await withClient(url: url) { client in
+            // Fails if the refusal has left the schema behind.
+            _ = try await client.query("CREATE SCHEMA shop")
+            _ = try await client.query("CREATE TABLE shop.schema_version AS SELECT 1000 AS version, 6 AS usable_from")
+        }
+        let told = try await migrate("shop", at: url)
+        #expect(told.error == nil && told.warning?.contains("UTF8") == true)
+    }
+}

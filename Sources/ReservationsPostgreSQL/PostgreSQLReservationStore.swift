@@ -31,7 +31,7 @@ public final class PostgreSQLReservationStore: ReservationStore {
         public var maximumWaiters = 10_000
         /// How long a call may wait for a connection. Default 10 s.
         public var acquireTimeout: Duration = .seconds(10)
-        /// How long it may take to connect and log in. Default 5 s.
+        /// How long it may take to connect and log in, unless the URL has a `connect_timeout`. Default 5 s.
         public var connectTimeout: Duration = .seconds(5)
         /// How long a statement may take; then `StoreError.Code.busy`. More than ``lockTimeout``. Default 15 s. It is also the
         /// store's ``PostgreSQLReservationStore/settlingTime``.
@@ -82,7 +82,7 @@ public final class PostgreSQLReservationStore: ReservationStore {
             client.maximumConnections = maximumConnections
             client.maximumWaiters = maximumWaiters
             client.acquireTimeout = acquireTimeout
-            client.connectTimeout = connectTimeout
+            client.connectTimeout = options.connectTimeout ?? connectTimeout
             client.statementTimeout = statementTimeout
             client.lockTimeout = lockTimeout
             client.lifetime = connectionLifetime
@@ -97,7 +97,8 @@ public final class PostgreSQLReservationStore: ReservationStore {
     ///
     /// - Parameters:
     ///   - url: libpq's URL or `keyword=value` form. Of its parameters those are taken that say where the server is, who
-    ///     logs in, and how the connection is encrypted and kept alive (`sslmode` and its kin). What it does not say libpq
+    ///     logs in, and how the connection is encrypted and kept alive (`sslmode` and its kin), and `options`, over which the
+    ///     store's own settings win. What it does not say libpq
     ///     takes from the environment (`PGHOST`, `PGPASSWORD`...), though not `PGHOSTADDR` and `PGOPTIONS`; `PGSERVICE`,
     ///     which libpq would follow into a file, must not be set.
     ///   - configuration: see ``Configuration``.

@@ -22,14 +22,17 @@ package struct ConnectionOptions: Sendable {
     /// The addresses are given: there is nothing to look up.
     private let addresses: [String]?
 
-    /// What a caller may set. Not among them: what this client decides (`client_encoding`, `connect_timeout`, `options`),
-    /// what would change the protocol (`replication`), and `service`, whose file may set any of these.
+    /// By `connect_timeout`, which libpq keeps to only in calls that block.
+    let connectTimeout: Duration?
+
+    /// What a caller may set. Not among them: what this client decides (`client_encoding`), what would change the protocol
+    /// (`replication`), and `service`, whose file may set either.
     private static let allowed: Set<String> = [
         "host", "hostaddr", "port", "dbname", "user", "password", "passfile", "application_name", "channel_binding",
         "sslmode", "sslrootcert", "sslcert", "sslkey", "sslpassword", "sslcrl", "sslcrldir", "sslsni", "requirepeer",
         "ssl_min_protocol_version", "ssl_max_protocol_version", "gssencmode", "krbsrvname", "gsslib",
         "target_session_attrs", "keepalives", "keepalives_idle", "keepalives_interval", "keepalives_count",
-        "tcp_user_timeout",
+        "tcp_user_timeout", "connect_timeout", "options",
     ]
 
     /// - Parameter url: `postgresql://user:password@host:port/database?sslmode=verify-full`, or libpq's other form.
@@ -41,8 +44,14 @@ package struct ConnectionOptions: Sendable {
         }
         var given = try Self.parse(url)
         if let bad = given.keys.filter({ !Self.allowed.contains($0) }).min() {
-            throw DatabaseError(.invalidURL, "The database URL sets `\(bad)`, which is not supported here.")
+            throw DatabaseError(
+                .invalidURL, "The database URL sets `\(bad)`, which is not supported here: leave it out.")
         }
+        guard let seconds = Int(given.removeValue(forKey: "connect_timeout") ?? "0") else {
+            throw DatabaseError(.invalidURL, "The database URL's `connect_timeout` is no whole number of seconds.")
+        }
+        // To libpq, 0 means for ever.
+        connectTimeout = seconds > 0 ? .seconds(min(seconds, 86_400)) : nil
         let host = given.removeValue(forKey: "host")
         let address = given.removeValue(forKey: "hostaddr")
         let names = Self.list(host ?? (address == nil ? Self.default("host") : nil) ?? "")
@@ -108,7 +117,7 @@ package struct ConnectionOptions: Sendable {
         pairs.append(("hostaddr", places.map(\.address).joined(separator: ",")))
         pairs.append(("port", places.map(\.port).joined(separator: ",")))
         // Empty, so that the environment (`PGOPTIONS`, and `PGHOSTADDR` above) does not fill them in.
-        pairs.append(("options", ""))
+        if keywords["options"] == nil { pairs.append(("options", "")) }
         pairs.append(("replication", ""))
         pairs.append(("client_encoding", "UTF8"))
         // Ours is the deadline, and libpq's works for blocking calls only.
@@ -128,7 +137,12 @@ package struct ConnectionOptions: Sendable {
         let options = PQconninfoParse(url, &complaint)
         // libpq's complaint quotes the URL.
         if let complaint { PQfreemem(complaint) }
-        guard let options else { throw DatabaseError(.invalidURL, "The database URL makes no sense to libpq.") }
+        guard let options else {
+            throw DatabaseError(
+                .invalidURL,
+                "The database URL makes no sense to libpq: write postgresql://user:password@host:port/database, percent-encode "
+                    + "the password, and leave out other clients' parameters, such as pgbouncer= and schema=.")
+        }
         defer { PQconninfoFree(options) }
         return values(of: options)
     }

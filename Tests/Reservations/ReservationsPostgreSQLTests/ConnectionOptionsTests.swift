@@ -50,7 +50,7 @@ struct ConnectionOptionsTests {
 
     @Test(
         "what this client decides, and what would decide for it, cannot be set",
-        arguments: ["options", "service", "replication", "client_encoding", "connect_timeout"])
+        arguments: ["service", "replication", "client_encoding"])
     func forbidden(keyword: String) {
         let error = #expect(throws: DatabaseError.self) { try ConnectionOptions("postgresql://h/d?\(keyword)=1") }
         #expect(error?.code == .invalidURL)
@@ -113,5 +113,23 @@ struct ConnectionOptionsTests {
         #expect(LibPQ.serverError(in: "failed: FATALE:  3D000: a\n")?.message == "a")
         #expect(LibPQ.serverError(in: "could not connect: Connection refused\n\tIs it running?") == nil)
         #expect(LibPQ.serverError(in: ":  12345:") == nil)
+    }
+
+    @Test("a URL as providers hand it out works, and does not change the store's own settings")
+    func providers() async throws {
+        let url = try await PostgreSQLTestCluster.shared.value.url
+        let query = "connect_timeout=50&options=-c%20work_mem%3D7MB%20-c%20search_path%3Dpublic"
+        try await withStore(url: url + (url.contains("?") ? "&" : "?") + query) { store in
+            let rows = try await store.client.query("SELECT current_setting('work_mem'), current_schema()")
+            #expect(rows[0, 0] == "7MB" && rows[0, 1] != "public")
+        }
+    }
+
+    @Test(
+        "what it cannot take is named",
+        arguments: [("pgbouncer=true", "pgbouncer="), ("connect_timeout=soon", "whole number")])
+    func advice(query: String, words: String) {
+        let error = #expect(throws: DatabaseError.self) { try ConnectionOptions("postgresql://127.0.0.1:1/d?\(query)") }
+        #expect(error?.message.contains(words) == true)
     }
 }

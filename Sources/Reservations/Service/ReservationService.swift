@@ -191,7 +191,8 @@ public final class ReservationService: Service, Sendable {
     ///   - key: identifies this change of this bucket by this actor, such as the number of a delivery. A call that is
     ///     repeated with the same key within ``Configuration/requestRetention`` does not change the stock again.
     /// - Returns: the bucket as it stands.
-    /// - Throws: ``ReservationError/Code/capacityBelowCommitments(_:committed:)``.
+    /// - Throws: ``ReservationError/Code/capacityBelowCommitments(_:committed:)``; ``ReservationError/Code/invalidRequest(_:)`` for
+    ///   a new item or seat whose name begins or ends with white space.
     @discardableResult
     public func restock(
         _ bucket: Bucket, by delta: Int, actor: String, key: String
@@ -201,6 +202,7 @@ public final class ReservationService: Service, Sendable {
         guard (-bucket.maximumCapacity...bucket.maximumCapacity).contains(delta) else {
             throw .aboveMaximum(bucket)
         }
+        try await checkIfNew(bucket)
         let start = ContinuousClock.now
         let request = RequestKey(
             caller: actor, key: key, operation: "restock",
@@ -232,6 +234,18 @@ public final class ReservationService: Service, Sendable {
         }
         observer.refused("restock", error, since: start)
         throw error
+    }
+
+    /// Asks the store only about a name that a new bucket may not have.
+    private func checkIfNew(_ bucket: Bucket) async throws(ReservationError) {
+        if let flaw = NewName.flaw(of: bucket.item), try await availability(of: bucket.item, limit: 1).isEmpty {
+            throw .invalid("/bucket", flaw)
+        }
+        guard let flaw = NewName.flaw(of: bucket.label) else { return }
+        let found = try await asking("restock") { () async throws(StoreError) in
+            try await self.store.states(of: [bucket])
+        }
+        if found.isEmpty { throw .invalid("/bucket", flaw) }
     }
 
     /// The ledger, oldest first: at most `limit` (1 ... 10,000) entries whose ``LedgerEntry/sequence`` is greater than

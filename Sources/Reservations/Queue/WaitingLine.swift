@@ -77,7 +77,12 @@ public final class WaitingLine: Service, Sendable {
     /// - Throws: ``ReservationError/Code/misconfigured`` when the store has another number of partitions. A store or a queue
     ///   that is away does not end it.
     public func run() async throws {
-        board.note(served: try await prepared())
+        do {
+            try await cancelWhenGracefulShutdown { self.board.note(served: try await self.prepared()) }
+        } catch {
+            if Task.isShuttingDownGracefully { return }
+            throw error
+        }
         // Until now, callers could not show their presence here.
         interruptPresence()
         guard let signals = board.open() else {

@@ -1,0 +1,30 @@
+import InMemoryLogging
+import Logging
+import RedisLocksTesting
+import Reservations
+import ReservationsPostgreSQL
+import ServiceLifecycle
+import TestSupport
+import Testing
+
+@Suite("Ending while the database is away", .timeLimit(.minutes(2)))
+struct ShutdownTests {
+    @Test("a waiting line that could not begin yet ends with its service group")
+    func line() async throws {
+        let (bed, log) = (try LockTestBed(), InMemoryLogHandler())
+        var configuration = PostgreSQLReservationStore.Configuration()
+        configuration.acquireTimeout = .milliseconds(100)
+        let store = try PostgreSQLReservationStore(url: "postgresql://127.0.0.1:1/none", configuration: configuration)
+        let line = try WaitingLine(
+            store: store, queue: InMemoryReservationQueue(), locks: bed.locks,
+            logger: Logger(label: "test") { _ in log })
+        let group = ServiceGroup(services: [line], logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
+        async let running: Void = group.run()
+        try await waitUntil("it has tried") { !log.entries.isEmpty }
+        await group.triggerGracefulShutdown()
+        try await running
+        #expect(!line.isRunning)
+        await store.close()
+        await bed.shutdown()
+    }
+}

@@ -4,14 +4,15 @@
 # shellcheck source=../lib.sh
 source "$(dirname -- "${BASH_SOURCE[0]}")/../lib.sh"
 require_swift
-require_packages redis-server hiredis openssl sqlite libpq python chromium
+require_packages redis-server hiredis openssl sqlite libpq python
+[[ -n ${CHROMIUM-} ]] || require_packages chromium
 cd "$ROOT"
 # Exported for the work on this machine, they are no place for tests.
 unset REDISLOCK_NODES RESERVATION_STORE RESERVATION_ADMIN_TOKEN
 
 swift_build --package-path Examples --product reservation-service >&2
 RESERVATION_SERVICE=$(swift build --package-path Examples --show-bin-path)/reservation-service
-CHROMIUM=$(command -v chromium || command -v google-chrome || command -v chromium-browser) ||
+[[ -n ${CHROMIUM-} ]] || CHROMIUM=$(command -v chromium || command -v google-chrome || command -v chromium-browser) ||
     die 'Chromium is missing: set CHROMIUM to where it is, or install it'
 # Another folder may have pictures of somebody's own.
 if [[ -z ${BROWSER_OUTPUT-} ]]; then

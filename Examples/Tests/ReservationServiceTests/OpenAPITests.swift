@@ -205,7 +205,7 @@ private final class Walk {
         try await ask(.GET, "/v1/admin/overview", token: "guessed", expect: 403)
         for (delta, reason, status) in [(3, "found", 200), (-999, "lost", 409), (1, "", 422)] {
             let body = "{\"delta\":\(delta),\"reason\":\"\(reason)\"}"
-            try await ask(.POST, stock, poster, token: token, key: "1", body: body, expect: status)
+            try await ask(.POST, stock, poster, token: token, key: "\(status)", body: body, expect: status)
         }
         try await ask(.POST, stock, poster, token: token, body: "{\"delta\":3,\"reason\":\"found\"}", expect: 400)
         try await ask(.GET, "/v1/admin/items/{id}/ledger", ["id": "concert"], token: token, expect: 200)

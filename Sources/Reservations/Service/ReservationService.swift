@@ -197,17 +197,33 @@ public final class ReservationService: Service, Sendable {
     public func restock(
         _ bucket: Bucket, by delta: Int, actor: String, key: String
     ) async throws(ReservationError) -> BucketState {
+        try await restock(bucket, by: delta, actor: actor, key: key, of: actor)
+    }
+
+    /// The same for a key that is not the actor's: where the actor's text says why, too, and may be corrected in a repetition.
+    ///
+    /// - Parameter caller: whose key it is. If the actor has used the key as its own, that counts as well.
+    @discardableResult
+    public func restock(
+        _ bucket: Bucket, by delta: Int, actor: String, key: String, of caller: String
+    ) async throws(ReservationError) -> BucketState {
         if let flaw = bucket.flaw { throw .invalid("/bucket", flaw) }
-        try check(actor: actor, key: key)
+        for name in [actor, caller] { try check(actor: name, key: key) }
         guard (-bucket.maximumCapacity...bucket.maximumCapacity).contains(delta) else {
             throw .aboveMaximum(bucket)
         }
         try await checkIfNew(bucket)
         let start = ContinuousClock.now
-        let request = RequestKey(
-            caller: actor, key: key, operation: "restock",
-            about: [bucket.kind.rawValue, bucket.item, bucket.label, bucket.night], ["\(delta)"])
-        let change = StockChange(bucket: bucket, delta: delta, actor: actor, request: request)
+        let request = { (caller: String) in
+            RequestKey(
+                caller: caller, key: key, operation: "restock",
+                about: [bucket.kind.rawValue, bucket.item, bucket.label, bucket.night], ["\(delta)"])
+        }
+        if !caller.hasSameBytes(as: actor), let state = try await replay(request(actor), of: bucket) {
+            observer.replayed("restock", since: start)
+            return state
+        }
+        let change = StockChange(bucket: bucket, delta: delta, actor: actor, request: request(caller))
         let ask = { () async throws(StoreError) in try await self.store.restock(change) }
         var asked = try await changing("restock", unless: \.isRefusal, ask)
         // Holds whose time is up may still be counted.
@@ -234,6 +250,17 @@ public final class ReservationService: Service, Sendable {
         }
         observer.refused("restock", error, since: start)
         throw error
+    }
+
+    /// What a request has done before, if anything. Stores tell that only in answer to a change: this asks for one that none can make.
+    private func replay(_ request: RequestKey, of bucket: Bucket) async throws(ReservationError) -> BucketState? {
+        let change = StockChange(
+            bucket: bucket, delta: -bucket.maximumCapacity - 1, actor: request.caller, request: request)
+        switch try await asking("restock", { () async throws(StoreError) in try await self.store.restock(change) }) {
+        case .replayed(let state): return state
+        case .key(let problem): throw .keyProblem(problem, attempts: 1)
+        case .done, .belowCommitments, .aboveMaximum: return nil
+        }
     }
 
     /// Asks the store only about a name that a new bucket may not have.

@@ -170,6 +170,22 @@ extension Request {
         }
     }
 
+    /// For routes that act on a whole reservation: whoever names a part must not get all of it done. Other bodies are ignored.
+    func refuseParts(upTo limit: Int) async throws {
+        let bytes = Data(try await received(upTo: limit).readableBytesView)
+        let names: [String]
+        if let json = try? JSONSerialization.jsonObject(with: bytes) {
+            names = (json as? [Any] ?? [json]).flatMap { ($0 as? [String: Any] ?? [:]).keys }
+        } else {
+            let fields = String(decoding: bytes, as: UTF8.self).split(separator: "&").filter { $0.contains("=") }
+            names = fields.map { String($0.prefix { $0 != "=" }) }
+        }
+        let parts = ["line", "lines", "seat", "seats", "night", "nights", "quantity", "quantities", "qty"]
+        guard let name = names.sorted().first(where: { parts.contains($0.lowercased()) }) else { return }
+        throw Problem.invalid(
+            "/\(name)", "This acts on the whole reservation, never on a part: send it without \"\(name)\".")
+    }
+
     /// A caller who hangs up in the middle is no failure of the service: nobody is to be woken for it.
     private func received(upTo limit: Int) async throws -> ByteBuffer {
         do {
@@ -184,14 +200,21 @@ extension Request {
         switch error {
         case .keyNotFound(let key, let context):
             .invalid(pointer(context.codingPath + [key]), "\"\(key.stringValue)\" is missing.")
-        case .typeMismatch(_, let context) where !context.codingPath.isEmpty:
-            .invalid(pointer(context.codingPath), "This has another type than expected.")
+        case .typeMismatch(let type, let context) where !context.codingPath.isEmpty:
+            .invalid(pointer(context.codingPath), "This must be \(name(of: type)).")
         case .valueNotFound(_, let context) where !context.codingPath.isEmpty:
             .invalid(pointer(context.codingPath), "This must not be null.")
         case .dataCorrupted(let context) where !context.codingPath.isEmpty:
             .invalid(pointer(context.codingPath), context.debugDescription)
         default: Problem(.malformedBody)
         }
+    }
+
+    /// As JSON calls it. Foundation names containers by types of its own.
+    private static func name(of type: Any.Type) -> String {
+        if type == String.self { return "a string" }
+        if type == Double.self { return "a number" }
+        return "\(type)".hasPrefix("Array") ? "an array" : "an object"
     }
 
     private static func pointer(_ path: [any CodingKey]) -> String {

@@ -143,7 +143,7 @@ package struct Front<Inner: HTTPResponder>: HTTPResponder where Inner.Context ==
         ]
         Counter(label: "http_requests_total", dimensions: labels).increment()
         Metrics.Timer(label: "http_request_seconds", dimensions: [("route", route)]).record(duration: duration)
-        guard !request.uri.path.hasPrefix("/metrics"), !request.uri.path.hasSuffix("z") else { return }
+        guard !["/metrics", "/healthz", "/readyz"].contains(route) else { return }
         var metadata: Logger.Metadata = [
             "method": "\(request.method.rawValue)", "route": "\(route)", "status": "\(response.status.code)",
             "milliseconds": "\(Int(duration / .milliseconds(1)))",

@@ -63,7 +63,8 @@ struct AdminRoutes {
         guard bucket.kind == item.kind else {
             throw Problem.invalid("/seat", "\(item.id) is of the kind \(item.kind.rawValue).")
         }
-        let state = try await shop.service.restock(bucket, by: body.delta, actor: "operator: \(reason)", key: key)
+        let state = try await shop.service.restock(
+            bucket, by: body.delta, actor: "operator: \(reason)", key: key, of: "operator")
         return .json(
             .members(
                 bucket.members + [

@@ -10,7 +10,10 @@ struct RequestRoutes {
     func add(to router: Router<ShopContext>) {
         router.get("/v1/requests/{key}") { _, context in try await one(context) }
         router.get("/v1/requests/{key}/events") { _, context in try await events(context) }
-        router.delete("/v1/requests/{key}") { _, context in try await withdraw(context) }
+        router.delete("/v1/requests/{key}") { request, context in
+            try await request.refuseParts(upTo: shop.settings.limits.bodyBytes)
+            return try await withdraw(context)
+        }
     }
 
     /// The answer to a request that was just put into a line.

@@ -13,17 +13,20 @@ struct ReservationRoutes {
             try await one(request, context) { id, holder, _ in try await shop.service.status(id, for: holder) }
         }
         router.delete("/v1/reservations/{id}") { request, context in
-            try await one(request, context) { id, holder, key in
+            try await request.refuseParts(upTo: shop.settings.limits.bodyBytes)
+            return try await one(request, context) { id, holder, key in
                 try await shop.service.cancel(id, for: holder, key: key)
             }
         }
         router.post("/v1/reservations/{id}/confirm") { request, context in
-            try await one(request, context) { id, holder, key in
+            try await request.refuseParts(upTo: shop.settings.limits.bodyBytes)
+            return try await one(request, context) { id, holder, key in
                 try await shop.service.confirm(id, for: holder, key: key)
             }
         }
         router.post("/v1/reservations/{id}/return") { request, context in
-            try await one(request, context) { id, holder, key in
+            try await request.refuseParts(upTo: shop.settings.limits.bodyBytes)
+            return try await one(request, context) { id, holder, key in
                 try await shop.service.giveBack(id, for: holder, key: key)
             }
         }

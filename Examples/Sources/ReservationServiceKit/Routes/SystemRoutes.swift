@@ -27,7 +27,7 @@ struct SystemRoutes {
         router.get("/problems/{code}") { _, context in try problem(context) }
     }
 
-    /// The store must answer. Without its lock servers the service lives, but claims of locked items are refused for now.
+    /// The store must answer, and so must the servers of every strategy in use. Without those the service lives, and sells other items.
     private func ready() async -> Response {
         let store = await check { _ = try await shop.store.states(of: [.counted("ready?")]) }
         let locks = await check {
@@ -35,13 +35,16 @@ struct SystemRoutes {
             let status = try await shop.locks.status(of: Strategy.LockOptions().prefix + "ready?")
             guard status.isHeld != nil else { throw Problem(.timedOut) }
         }
-        let needsLocks = shop.settings.strategy == .locked
+        let strategies = Set(shop.settings.catalogue.items.map { shop.strategyName(of: $0.id) })
         // Before its lines are open, a service that has just begun can take no request for them.
-        let isReady = store && (locks || !needsLocks) && shop.line.isRunning
+        var lines = shop.line.isRunning
+        if lines, strategies.contains(.queued) { lines = await check { _ = try await shop.queue.lastPosition(of: 0) } }
+        // The owner of a line holds a lock, too.
+        let isReady = store && lines && (locks || strategies.isDisjoint(with: [.locked, .queued]))
         return .json(
             .object([
                 ("ready", .bool(isReady)), ("store", .bool(store)), ("locks", .bool(locks)),
-                ("lines", .bool(shop.line.isRunning)),
+                ("lines", .bool(lines)),
             ]),
             status: isReady ? .ok : .serviceUnavailable)
     }

@@ -63,7 +63,7 @@ package struct Server: Sendable {
             let shop = try Shop(
                 settings: settings, store: store, locks: locks, registry: registry, logger: logger)
             do {
-                try await shop.settings.catalogue.stock(shop.service)
+                if settings.stocksCatalogue { try await settings.catalogue.stock(shop.service) }
                 await shop.store.readClock()
                 try await serve(shop, onReady, body, isNew: isNew)
             } catch {

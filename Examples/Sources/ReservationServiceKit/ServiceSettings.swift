@@ -24,6 +24,8 @@ package struct ServiceSettings: Sendable {
     package var hold: Duration = .seconds(180)
     package var limits = Limits()
     package var catalogue = Catalogue.demo
+    /// Whether what was never stocked gets the catalogue's stock at the start.
+    package var stocksCatalogue = true
 
     package struct Limits: Sendable {
         /// Of one caller. An identity costs nothing: who wants more makes another.

@@ -11,8 +11,12 @@ struct ServeCommand: AsyncParsableCommand {
 
     @OptionGroup var options: ServeOptions
 
+    @Flag(help: "Put no stock of the demonstration into the store, from which it cannot be deleted.")
+    var noDemo = false
+
     func run() async throws {
         var server = try options.server()
+        server.settings.stocksCatalogue = !noDemo
         server.signals = [.sigterm, .sigint]
         try await server.run(onReady: { Console.print("Listening on \($0.url)") })
     }
@@ -20,7 +24,7 @@ struct ServeCommand: AsyncParsableCommand {
 
 struct MigrateCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "migrate", abstract: "Brings the schema up to date, and stocks what has never been stocked.")
+        commandName: "migrate", abstract: "Brings the schema up to date.")
 
     @OptionGroup var store: StoreOption
 
@@ -28,7 +32,6 @@ struct MigrateCommand: AsyncParsableCommand {
         let store = try await StoreChoice.open(store.value)
         do {
             try await store.migrate()
-            try await Catalogue.demo.stock(try ReservationService(store: store))
         } catch {
             await store.close()
             throw error

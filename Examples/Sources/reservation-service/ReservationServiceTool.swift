@@ -16,7 +16,8 @@ struct ReservationServiceTool: AsyncParsableCommand {
             file is used: `reservation-service serve` works alone.
             """,
         subcommands: [
-            ServeCommand.self, MigrateCommand.self, AuditCommand.self, RushCommand.self, DemoCommand.self,
+            ServeCommand.self, MigrateCommand.self, AuditCommand.self, BackupCommand.self, RestoreCommand.self,
+            RushCommand.self, DemoCommand.self,
             PausedHolderCommand.self,
         ])
 

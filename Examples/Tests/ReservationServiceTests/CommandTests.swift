@@ -37,7 +37,10 @@ struct CommandTests {
         #expect(try await run(["migrate", "--store", store]).status == .exited(0))
         let clean = try await run(["audit", "--store", store])
         #expect(clean.status == .exited(0))
-        #expect(clean.output.contains("0 findings"))
+        #expect(clean.output.contains("0 buckets and 0 reservations, 0 findings"))
+        try await TestService.with(store: store) { _ in
+        } _: { _ in
+        }
         // Somebody sells past the book: the constraints allow it, the ledger does not know of it.
         let script =
             "import sqlite3,sys; d=sqlite3.connect(sys.argv[1]); d.execute('UPDATE bucket SET sold = 1 WHERE id = 1'); d.commit()"
@@ -47,6 +50,29 @@ struct CommandTests {
         let broken = try await run(["audit", "--store", store])
         #expect(broken.status == .exited(1))
         #expect(broken.output.contains("soldByLines"))
+    }
+
+    @Test("backup copies a store that sells, and restore puts it back once that has stopped")
+    func backup() async throws {
+        try await withTemporaryDirectory { folder in
+            let store = "sqlite:\(folder)/r.sqlite"
+            let backup = ["backup", "--store", store, "--to", "\(folder)/copy"]
+            let restore = ["restore", "--store", store, "--from", "\(folder)/copy"]
+            #expect(try await run(backup).status == .exited(78))
+            try await TestService.with(store: store) {
+                $0.stocksCatalogue = false
+            } _: { service in
+                #expect(try await run(backup).status == .exited(0))
+                try await service.shop.service.restock(.counted("poster"), by: 1, actor: "test", key: "k")
+                #expect(try await run(backup).status == .exited(78))
+                #expect(try await run(restore).status == .exited(75))
+            }
+            #expect(try await run(["audit", "--store", store]).output.hasPrefix("1 buckets"))
+            #expect(try await run(restore).status == .exited(0))
+            #expect(try await run(["audit", "--store", store]).output.hasPrefix("0 buckets"))
+            let other = try await run(["backup", "--store", "postgres://127.0.0.1:1/none", "--to", "\(folder)/other"])
+            #expect(other.status == .exited(64) && other.errors.contains("pg_dump"))
+        }
     }
 
     @Test("An empty RESERVATION_STORE counts as none")

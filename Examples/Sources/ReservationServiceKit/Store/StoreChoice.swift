@@ -12,12 +12,7 @@ package enum StoreChoice {
     package static func open(
         _ argument: String, createsFile: Bool = true
     ) async throws(Failure) -> any QueueingReservationStore {
-        if !createsFile, argument.hasPrefix("sqlite:") {
-            let path = String(argument.dropFirst("sqlite:".count))
-            guard FileManager.default.fileExists(atPath: path) else {
-                throw Failure(.configuration, "there is no database at \(path): check --store")
-            }
-        }
+        if !createsFile, argument.hasPrefix("sqlite:") { _ = try existingFile(of: argument) }
         do throws(StoreError) {
             if argument.hasPrefix("sqlite:") {
                 return try await SQLiteReservationStore.open(String(argument.dropFirst("sqlite:".count)))
@@ -31,6 +26,36 @@ package enum StoreChoice {
             throw Failure(error)
         }
         throw Failure(.usage, "--store is sqlite:PATH or postgres://..., and not what was given")
+    }
+
+    package static func backup(_ argument: String, to path: String) async throws {
+        let store = try await SQLiteReservationStore.open(existingFile(of: argument))
+        do {
+            try await store.backup(to: path)
+        } catch {
+            await store.close()
+            throw error
+        }
+        await store.close()
+    }
+
+    package static func restore(_ argument: String, from path: String) async throws {
+        try await SQLiteReservationStore.restore(file(of: argument), from: path)
+    }
+
+    private static func file(of argument: String) throws(Failure) -> String {
+        guard argument.hasPrefix("sqlite:") else {
+            throw Failure(.usage, "this is for --store sqlite:PATH; for PostgreSQL use pg_dump and pg_restore")
+        }
+        return String(argument.dropFirst("sqlite:".count))
+    }
+
+    private static func existingFile(of argument: String) throws(Failure) -> String {
+        let path = try file(of: argument)
+        guard FileManager.default.fileExists(atPath: path) else {
+            throw Failure(.configuration, "there is no database at \(path): check --store")
+        }
+        return path
     }
 }
 

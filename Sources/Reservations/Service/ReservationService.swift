@@ -202,7 +202,7 @@ public final class ReservationService: Service, Sendable {
 
     /// The same for a key that is not the actor's: where the actor's text says why, too, and may be corrected in a repetition.
     ///
-    /// - Parameter caller: whose key it is. If the actor has used the key as its own, that counts as well.
+    /// The key is that of `caller`. If the actor has used the key as its own, that counts as well.
     @discardableResult
     public func restock(
         _ bucket: Bucket, by delta: Int, actor: String, key: String, of caller: String

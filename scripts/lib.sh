@@ -102,7 +102,7 @@ end_build() {
 }
 
 # require_packages NAME...: of redis-server, hiredis, openssl, sqlite, libpq, postgresql, shellcheck, python, spin, cc, chromium, valgrind,
-# eslint, tsc, luacheck. Installs what is missing and says so.
+# eslint, tsc, luacheck, pgbouncer. Installs what is missing and says so.
 require_packages() {
     local name missing=() formulae=()
     for name in "$@"; do
@@ -143,6 +143,11 @@ require_packages() {
                 compgen -G '/opt/homebrew/opt/postgresql*/bin/postgres' >/dev/null && continue
                 missing+=(postgresql)
                 formulae+=(postgresql)
+                ;;
+            pgbouncer)
+                command -v pgbouncer >/dev/null || [[ -x /usr/sbin/pgbouncer ]] && continue
+                missing+=(pgbouncer)
+                formulae+=(pgbouncer)
                 ;;
             shellcheck)
                 command -v shellcheck >/dev/null && continue

@@ -202,7 +202,8 @@ let package = Package(
                 "ReservationsPostgreSQL", "TestSupport",
                 .product(name: "InMemoryLogging", package: "swift-log"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
-            ]),
+            ],
+            exclude: ["tls_front.py"]),
         tests(
             "StoredDataTests", in: "Reservations",
             [

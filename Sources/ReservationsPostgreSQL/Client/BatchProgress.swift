@@ -7,6 +7,8 @@ struct BatchProgress {
     enum Step: Hashable {
         case prepare(sql: String, name: String)
         case execute
+        /// Executes what the caller has not asked for.
+        case configure
         case synchronize
     }
 
@@ -88,6 +90,7 @@ struct BatchProgress {
         case .execute:
             results.append(current)
             return .proceed
+        case .configure: return .proceed
         case .synchronize: return .confused
         }
     }

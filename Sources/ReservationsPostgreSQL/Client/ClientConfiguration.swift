@@ -38,8 +38,10 @@ package struct ClientConfiguration: Sendable {
             reserved: maximumConnections / 5, maximumWaiters: maximumWaiters, lifetime: lifetime, idleTime: idleTime)
     }
 
-    /// The settings of a new connection, in one round trip.
-    var setup: Statement {
+    /// Makes the settings: for the session if that is the server process with this id, else for the transaction. Answers which.
+    ///
+    /// A pooler tells its clients an id of its own at the login, so nothing is ever left on its sessions.
+    func settings(keptBy process: CInt) -> Statement {
         var values = [
             ("search_path", Self.quoted(schema)),
             ("statement_timeout", Self.milliseconds(statementTimeout)),
@@ -55,11 +57,11 @@ package struct ClientConfiguration: Sendable {
             ("client_min_messages", "notice"),
         ]
         values += settings.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
-        let calls =
-            values.indices.map { "set_config($\($0 * 2 + 1), $\($0 * 2 + 2), false)" } + [
-                Self.connectionCheck, Self.durability,
-            ]
-        return Statement("SELECT " + calls.joined(separator: ", "), values.flatMap { [$0.0, $0.1] })
+        let calls = values.indices.map { "set_config($\($0 * 2 + 2), $\($0 * 2 + 3), pooled)" }
+        return Statement(
+            "SELECT NOT pooled, " + (calls + [Self.connectionCheck, Self.durability]).joined(separator: ", ")
+                + " FROM (SELECT pg_backend_pid() <> $1 AS pooled) p",
+            ["\(process)"] + values.flatMap { [$0.0, $0.1] }, isPrepared: false)
     }
 
     /// Makes the server check while it works whether the client is still connected, and stop if it is not.
@@ -67,13 +69,13 @@ package struct ClientConfiguration: Sendable {
     /// PostgreSQL 14 was the first that could, and not on all systems.
     private static let connectionCheck = """
         CASE WHEN current_setting('server_version_num')::int >= 140000 AND version() LIKE '%linux%'
-            THEN set_config('client_connection_check_interval', '1s', false) END
+            THEN set_config('client_connection_check_interval', '1s', pooled) END
         """
 
     /// What was answered must survive a crash of the server, also where asynchronous commits are its default. Others than `off` stay:
     /// they are about standby servers.
     private static let durability = """
-        CASE WHEN current_setting('synchronous_commit') = 'off' THEN set_config('synchronous_commit', 'on', false) END
+        CASE WHEN current_setting('synchronous_commit') = 'off' THEN set_config('synchronous_commit', 'on', pooled) END
         """
 
     package static func quoted(_ identifier: String) -> String {

@@ -151,7 +151,7 @@ final class Pool {
     private func open(_ id: PoolMachine.ConnectionID) {
         let deadline = reactor.now + configuration.connectTimeout
         let session = Session(
-            reactor: reactor, location: configuration.options.location, setup: configuration.setup, onNotice: onNotice)
+            reactor: reactor, configuration: configuration, onNotice: onNotice)
         session.onLoss = { [weak self] in
             guard let self else { return }
             self.apply(self.machine.lost(id, at: self.reactor.now))

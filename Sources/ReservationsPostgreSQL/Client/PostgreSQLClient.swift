@@ -81,7 +81,7 @@ package actor PostgreSQLClient {
         let transaction = Transaction(
             client: self, connection: try await acquire(), timeout: timeout ?? configuration.answerTimeout)
         do throws(DatabaseError) {
-            _ = try await transaction.run("BEGIN")
+            _ = try await transaction.run("BEGIN ISOLATION LEVEL READ COMMITTED")
             let answer = try await body(transaction)
             guard !Task.isCancelled else { throw DatabaseError(.cancelled, "The task was cancelled.") }
             try await transaction.commit()

@@ -34,9 +34,7 @@ final class Session: ReadinessHandler {
     }
 
     private let reactor: Reactor
-    private let location: String
-    /// What is run on every new connection.
-    private let setup: Statement
+    private let configuration: ClientConfiguration
     /// For tests only: it is called on the Reactor, where no user's code may run.
     private let onNotice: ((String) -> Void)?
     private var state = State.new
@@ -44,9 +42,8 @@ final class Session: ReadinessHandler {
     private var watch: Watch?
     private var watchedSocket: CInt = -1
     private var timer: TimerID?
-    /// The names under which the server knows texts.
-    private var prepared: [String: String] = [:]
-    private var lastName = 0
+    private var sender = Sender()
+    private var location: String { configuration.options.location }
     /// Told when the connection breaks while it has nothing to do.
     var onLoss: (() -> Void)?
     /// Why, and how far, the running batch is being cancelled.
@@ -56,13 +53,10 @@ final class Session: ReadinessHandler {
 
     /// How long a cancelled statement, and the request to cancel it, may take to end before the connection is given up.
     static let cancelGrace: Duration = .seconds(3)
-    /// Texts are constants of the program: if there are more, somebody puts values into them.
-    private static let maximumPrepared = 256
 
-    init(reactor: Reactor, location: String, setup: Statement, onNotice: ((String) -> Void)? = nil) {
+    init(reactor: Reactor, configuration: ClientConfiguration, onNotice: ((String) -> Void)? = nil) {
         self.reactor = reactor
-        self.location = location
-        self.setup = setup
+        self.configuration = configuration
         self.onNotice = onNotice
     }
 
@@ -129,9 +123,12 @@ final class Session: ReadinessHandler {
             return fail(DatabaseError(.connectFailed, "libpq refuses to work without blocking."))
         }
         state = .idle
+        let setup = configuration.settings(keptBy: PQbackendPID(connection))
         let batch = Batch(statements: [setup], mayCommit: false, deadline: deadline) { [weak self] result in
             switch result {
-            case .success: completion(.success(()))
+            case .success(let rows):
+                if let self, rows.first?[0, 0] != "t" { sender.localSettings = configuration.settings(keptBy: 0) }
+                completion(.success(()))
             case .failure(let error):
                 self?.close()
                 completion(.failure(error))
@@ -161,35 +158,14 @@ final class Session: ReadinessHandler {
         guard let connection, case .idle = state, cancellation == nil else {
             return batch.completion(.failure(DatabaseError(.connectionLost, "The connection to PostgreSQL was lost.")))
         }
-        var steps: [BatchProgress.Step] = []
-        let isSent = batch.statements.allSatisfy { send($0, on: connection, &steps) } && PQpipelineSync(connection) == 1
-        steps.append(.synchronize)
-        state = .running(batch, BatchProgress(steps: steps))
+        let steps = sender.send(batch.statements, on: connection)
+        state = .running(batch, BatchProgress(steps: steps ?? []))
         lacksStandby = false
         // Also cancels a commit that waits for a standby. If we only closed the connection, its server process would go
         // on waiting, and many such processes would use up the server's connections.
         setTimer(at: batch.deadline) { $0.cancel(for: DatabaseError(.timedOut, "PostgreSQL did not answer in time.")) }
-        guard isSent else { return failIO() }
+        guard steps != nil else { return failIO() }
         flush()
-    }
-
-    /// Prepares the text on the way when this connection has not seen it: that costs no round trip of its own.
-    private func send(_ statement: Statement, on connection: OpaquePointer, _ steps: inout [BatchProgress.Step]) -> Bool
-    {
-        if let name = prepared[statement.sql] ?? BatchProgress.name(of: statement.sql, preparedIn: steps) {
-            steps.append(.execute)
-            return LibPQ.send(statement, prepared: name, on: connection)
-        }
-        guard statement.isPrepared, lastName < Self.maximumPrepared else {
-            steps.append(.execute)
-            return LibPQ.send(statement, on: connection)
-        }
-        // A new name each time: preparing a text may fail, and be tried again.
-        lastName += 1
-        let name = "s\(lastName)"
-        steps += [.prepare(sql: statement.sql, name: name), .execute]
-        return LibPQ.prepare(statement.sql, as: name, on: connection)
-            && LibPQ.send(statement, prepared: name, on: connection)
     }
 
     /// Asks the server to give up what it is doing. The batch ends with `error` if it does, and with its result if it had
@@ -229,17 +205,18 @@ final class Session: ReadinessHandler {
             return fail(DatabaseError(.connectionLost, "The socket to PostgreSQL was closed by other code."))
         }
         if case .connecting = state { return poll() }
-        if readiness.contains(.readable) {
-            guard PQconsumeInput(connection) == 1 else { return failIO() }
-            read()
-            // With TLS, the end of an answer may wait in OpenSSL, where the socket does not tell of it: libpq reads once, as much as it
-            // has room for, which may be less than a record.
-            if let connection = self.connection, case .running = state, PQisBusy(connection) == 1 {
-                guard PQconsumeInput(connection) == 1 else { return failIO() }
-                read()
-            }
-        }
+        if readiness.contains(.readable) { consume(connection) }
         if readiness.contains(.writable), self.connection != nil { flush() }
+    }
+
+    /// - Parameter guesses: how often to read again where OpenSSL cannot be asked. libpq has room for half a record at least.
+    private func consume(_ connection: OpaquePointer, guesses: Int = 2) {
+        guard PQconsumeInput(connection) == 1 else { return failIO() }
+        read()
+        guard let connection = self.connection, OpenSSL.hasPendingBytes(for: connection) ?? (guesses > 0) else {
+            return
+        }
+        consume(connection, guesses: guesses - 1)
     }
 
     private func flush() {
@@ -258,7 +235,7 @@ final class Session: ReadinessHandler {
             state = .running(batch, progress)
             switch action {
             case .proceed: break
-            case .prepared(let sql, let name): prepared[sql] = name
+            case .prepared(let sql, let name): sender.prepared[sql] = name
             case .finish(let result): return finish(batch, result)
             case .confused: return failIO()
             }

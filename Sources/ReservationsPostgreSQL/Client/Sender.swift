@@ -1,0 +1,50 @@
+import CLibPQ
+
+/// Writes the batches of one connection, and knows what its server remembers between them.
+struct Sender {
+    /// What each transaction begins with behind a pooler, which may give it another session; `nil` on a direct connection.
+    var localSettings: Statement?
+    /// The names under which the server knows texts.
+    var prepared: [String: String] = [:]
+    private var lastName = 0
+
+    /// Texts are constants of the program: if there are more, somebody puts values into them.
+    private static let maximumPrepared = 256
+    /// Must come before the transaction's first query, and ends with the transaction.
+    private static let isolation = Statement("SET transaction_isolation = 'read committed'")
+
+    /// - Returns: the steps that will be answered; `nil` when the connection broke.
+    mutating func send(_ statements: [Statement], on connection: OpaquePointer) -> [BatchProgress.Step]? {
+        var steps: [BatchProgress.Step] = []
+        var rest = statements[...]
+        if let localSettings, PQtransactionStatus(connection) == PQTRANS_IDLE {
+            let begin = rest.first?.sql.hasPrefix("BEGIN ISOLATION") == true ? rest.popFirst() : nil
+            guard LibPQ.send(begin ?? Self.isolation, on: connection), LibPQ.send(localSettings, on: connection) else {
+                return nil
+            }
+            steps = [begin == nil ? .configure : .execute, .configure]
+        }
+        guard rest.allSatisfy({ send($0, on: connection, &steps) }), PQpipelineSync(connection) == 1 else { return nil }
+        return steps + [.synchronize]
+    }
+
+    /// Prepares the text on the way when this connection has not seen it: that costs no round trip of its own.
+    private mutating func send(
+        _ statement: Statement, on connection: OpaquePointer, _ steps: inout [BatchProgress.Step]
+    ) -> Bool {
+        if let name = prepared[statement.sql] ?? BatchProgress.name(of: statement.sql, preparedIn: steps) {
+            steps.append(.execute)
+            return LibPQ.send(statement, prepared: name, on: connection)
+        }
+        guard statement.isPrepared, localSettings == nil, lastName < Self.maximumPrepared else {
+            steps.append(.execute)
+            return LibPQ.send(statement, on: connection)
+        }
+        // A new name each time: preparing a text may fail, and be tried again.
+        lastName += 1
+        let name = "s\(lastName)"
+        steps += [.prepare(sql: statement.sql, name: name), .execute]
+        return LibPQ.prepare(statement.sql, as: name, on: connection)
+            && LibPQ.send(statement, prepared: name, on: connection)
+    }
+}

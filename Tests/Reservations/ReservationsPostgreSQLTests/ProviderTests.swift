@@ -1,0 +1,128 @@
+import Foundation
+import ReservationStoreConformance
+import Reservations
+import ReservationsPostgreSQL
+import TestSupport
+import Testing
+
+@Suite("PostgreSQL as it is rented", .serialized, .timeLimit(.minutes(5)))
+struct ProviderTests {
+    private func write(_ text: String, to path: String) throws {
+        try text.write(toFile: path, atomically: false, encoding: .utf8)
+    }
+
+    /// Runs a program while `body` does, which gets the log once `ready` is in it.
+    private func beside(
+        _ command: @escaping (_ folder: String) throws -> [String], until ready: String,
+        _ body: (String) async throws -> Void
+    ) async throws {
+        let supervisor = try ProcessSupervisor(folder: try makeTemporaryDirectory("front"))
+        defer { supervisor.close() }
+        let words = try command(supervisor.folder)
+        try supervisor.start(words[0], Array(words.dropFirst()))
+        let log = "\(supervisor.folder)/log"
+        try await waitUntil("\(words[0]) is ready") {
+            (try? String(contentsOfFile: log, encoding: .utf8))?.contains(ready) == true
+        }
+        try await body(try String(contentsOfFile: log, encoding: .utf8))
+    }
+
+    /// PgBouncer in transaction mode, before a database whose defaults are not those that the store needs.
+    private func withPooler(size: Int, _ body: (String) async throws -> Void) async throws {
+        let cluster = try await PostgreSQLTestCluster.shared.value
+        let (port, database) = (try LoopbackPort.findFree(), freshSchema())
+        try await withClient { client in
+            _ = try await client.run([Statement("CREATE DATABASE \(database)", isPrepared: false)], mayCommit: true)
+            _ = try await client.query("ALTER DATABASE \(database) SET default_transaction_isolation = serializable")
+        }
+        let command = { (folder: String) in
+            try write(
+                """
+                [databases]
+                shop = host=127.0.0.1 port=\(cluster.port) dbname=\(database) user=postgres
+                [pgbouncer]
+                listen_addr = 127.0.0.1
+                listen_port = \(port)
+                unix_socket_dir =
+                auth_type = any
+                pool_mode = transaction
+                default_pool_size = \(size)
+
+                """, to: "\(folder)/pgbouncer.ini")
+            let program = access("/usr/sbin/pgbouncer", X_OK) == 0 ? "/usr/sbin/pgbouncer" : "pgbouncer"
+            return [program, "\(folder)/pgbouncer.ini"] + (getuid() == 0 ? ["-u", "nobody"] : [])
+        }
+        try await beside(command, until: "process up") { _ in
+            try await body("postgresql://postgres@127.0.0.1:\(port)/shop")
+        }
+    }
+
+    @Test("behind a pooler in transaction mode, the store keeps its contract")
+    func contract() async throws {
+        try await withPooler(size: 3) { url in
+            for check in StoreConformance.storeChecks + StoreConformance.queueChecks {
+                try await withStore(url: url) { try await check.run(Rig(PostgreSQLHarness(postgres: $0))) }
+            }
+        }
+    }
+
+    @Test("its settings hold for its own transactions there, and nothing stays on the pooled connection")
+    func leavesNothing() async throws {
+        try await withPooler(size: 1) { url in
+            let psql = try await PostgreSQLTestCluster.shared.value.programs + "/psql"
+            let look = {
+                var seen = ""
+                let command = { (folder: String) in
+                    try write(
+                        """
+                        SELECT name, setting FROM pg_settings WHERE name NOT LIKE 'plpgsql.%';
+                        SELECT count(*), 'prepared' FROM pg_prepared_statements;
+                        """, to: "\(folder)/look.sql")
+                    return [psql, "-XAtf", "\(folder)/look.sql", url]
+                }
+                try await beside(command, until: "|prepared") { seen = $0 }
+                return Set(seen.split(separator: "\n"))
+            }
+            let before = try await look()
+            try await withStore(url: url) { store in
+                try await stock(store, 1)
+                _ = try await store.claim(claim(), by: .pessimistic(lockTimeout: .seconds(1)))
+                #expect(try await store.audit(grace: .seconds(60)).isClean)
+                await #expect(throws: DatabaseError.self) { try await store.client.query("SELECT 1 / 0") }
+                let rows = try await store.client.query(
+                    "SELECT current_setting('transaction_isolation'), current_setting('statement_timeout')")
+                #expect(Array(rows[0]) == ["read committed", "15s"])
+                let changes = try await look().symmetricDifference(before)
+                #expect(changes == [])
+            }
+        }
+    }
+
+    @Test("an answer whose end waits in OpenSSL comes")
+    func fullRecords() async throws {
+        var options = PostgreSQLTestCluster.Options()
+        options.isEncrypted = true
+        try await PostgreSQLTestCluster.with(options) { cluster in
+            let front = URL(fileURLWithPath: #filePath).deletingLastPathComponent().path + "/tls_front.py"
+            let command = { (folder: String) in
+                // The project's path may have blanks.
+                try FileManager.default.copyItem(atPath: front, toPath: "\(folder)/front.py")
+                return ["python3", "\(folder)/front.py", "\(cluster.port)"]
+                    + ["crt", "key"].map { "\(cluster.folder)/data/server.\($0)" }
+            }
+            try await beside(command, until: "\n") { log in
+                let port = try #require(Int(log.filter(\.isNumber)))
+                let url = "postgresql://postgres@127.0.0.1:\(port)/postgres?sslmode=require"
+                // Two records, give or take, with a row across them. Each on a new connection, for libpq's buffer never shrinks.
+                for length in stride(from: 200, to: 400, by: 25) {
+                    try await withClient(url: url) {
+                        let rows = try await $0.query(
+                            "SELECT repeat('x', CASE n WHEN 33 THEN $1 ELSE 1000 END) FROM generate_series(1, 33) n",
+                            ["\(length)"])
+                        #expect(rows[32, 0]?.utf8.count == length)
+                    }
+                }
+            }
+        }
+    }
+}

@@ -13,7 +13,7 @@ package enum SchemaSource {
     static var latestVersion: Int { firstVersion + steps.count - 1 }
 
     /// Raise it with every change of a function. Older programs go on calling them: one with other parameters or answers gets a new name.
-    package static let revision = 1
+    package static let revision = 2
 
     /// Needed by the steps.
     package static let triggerFunctions = text(PackageResources.triggers_sql)

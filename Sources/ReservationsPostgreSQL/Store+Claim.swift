@@ -35,6 +35,15 @@ extension PostgreSQLReservationStore {
         )
     }
 
+    /// See `ReservationStore.shortages(for:)`.
+    public func shortages(for claims: [Claim]) async throws(StoreError) -> [[Shortage]] {
+        let query = ShortageQuery(claims)
+        return try query.shortages(
+            in: try await asking { () async throws(DatabaseError) in
+                try await client.run(query.statements, mayCommit: false)
+            })
+    }
+
     /// Raised by the function when a bucket has changed between its check and its update.
     private static let bucketsHaveChanged = "RS001"
 

@@ -209,7 +209,12 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
     /// See `QueueingReservationStore.requests(_:)`.
     public func requests(_ names: [RequestName]) async throws(StoreError) -> [QueuedRequest?] {
         let rows = try await read(
-            "SELECT place, state, partition, number, stored, reservation FROM queued_requests($1, $2)",
+            """
+            SELECT place, state, partition, number, stored, reservation, (
+                SELECT json_agg(l) FROM request r, json_array_elements(r.claim::json->'lines') l
+                WHERE r.caller = ($1::text[])[place] AND r.key = ($2::text[])[place] AND r.claim LIKE '%"kind":"seat"%'
+            ) FROM queued_requests($1, $2)
+            """,
             [Statement.array(names.map(\.caller)), Statement.array(names.map(\.key))])
         var requests: [QueuedRequest?] = Array(repeating: nil, count: names.count)
         for row in 0..<rows.count {
@@ -230,8 +235,10 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
         case "failed": state = .failed
         default: throw .nonsense
         }
-        return QueuedRequest(
+        var request = QueuedRequest(
             partition: Int(clamping: try number(row[2])), number: try number(row[3]), state: state)
+        if row[6] != nil { request.seats = try Answers.buckets(row[6]).filter { $0.kind == .seat } }
+        return request
     }
 
     // MARK: Words

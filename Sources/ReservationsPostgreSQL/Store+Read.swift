@@ -41,6 +41,14 @@ extension PostgreSQLReservationStore {
             """, [item, last.item, last.label, last.night, Answers.limit(limit)])
     }
 
+    /// See `ReservationStore.items(after:limit:)`.
+    public func items(after last: String?, limit: Int) async throws(StoreError) -> [String] {
+        try await read(
+            "SELECT DISTINCT item FROM bucket WHERE item > $1 ORDER BY item LIMIT $2",
+            [last ?? "", Answers.limit(limit)]
+        ).values.compactMap(\.self)
+    }
+
     /// See `ReservationStore.neighbours(of:limit:)`.
     public func neighbours(of bucket: Bucket, limit: Int) async throws(StoreError) -> [BucketState] {
         try await states(
@@ -78,24 +86,25 @@ extension PostgreSQLReservationStore {
             b.kind, b.item, b.label, b.night, e.sequence, e.reservation_id, e.kind, e.capacity_delta, e.held_delta,
             e.sold_delta, e.fence, e.actor, micros(e.at)
             """
-        let rows =
-            if let item {
-                try await read(
-                    """
-                    SELECT \(columns) FROM bucket b, LATERAL (
-                        SELECT * FROM ledger x WHERE x.bucket_id = b.id AND x.sequence > $2
-                        ORDER BY x.sequence LIMIT $3
-                    ) e
-                    WHERE b.item = $1 ORDER BY e.sequence LIMIT $3
-                    """, [item, "\(sequence)", Answers.limit(limit)])
-            } else {
-                try await read(
-                    """
-                    SELECT \(columns) FROM (SELECT * FROM ledger WHERE sequence > $1 ORDER BY sequence LIMIT $2) e,
-                        LATERAL (SELECT * FROM bucket x WHERE x.id = e.bucket_id OFFSET 0) b
-                    ORDER BY e.sequence
-                    """, ["\(sequence)", Answers.limit(limit)])
-            }
+        let limit = min(max(limit, 0), .max / 4)
+        let parameters = [item, "\(sequence)", "\(limit)"]
+        // The entries that come next, of whatever item: to ask every seat of a hall for every page would take quadratic time.
+        var rows = try await read(
+            """
+            SELECT \(columns) FROM (SELECT * FROM ledger WHERE sequence > $2 ORDER BY sequence LIMIT $3::bigint * 4) e,
+                LATERAL (SELECT * FROM bucket x WHERE x.id = e.bucket_id OFFSET 0) b
+            WHERE b.item = coalesce($1, b.item) ORDER BY e.sequence LIMIT $3
+            """, parameters)
+        if item != nil, rows.count < limit {
+            rows = try await read(
+                """
+                SELECT \(columns) FROM bucket b, LATERAL (
+                    SELECT * FROM ledger x WHERE x.bucket_id = b.id AND x.sequence > $2
+                    ORDER BY x.sequence LIMIT $3
+                ) e
+                WHERE b.item = $1 ORDER BY e.sequence LIMIT $3
+                """, parameters)
+        }
         var entries: [LedgerEntry] = []
         for row in 0..<rows.count { entries.append(try Self.entry(rows[row])) }
         return entries

@@ -135,7 +135,7 @@ final class Connections: Sendable {
         defer { leave() }
         do {
             return try await pool.read { [now, file] db in
-                let value = try body(Tables(db: db, now: now().milliseconds))
+                let value = try body(Tables(db: db, now: now()))
                 // What an old file says may have been sold again in the one that took its place.
                 try file.check()
                 return value
@@ -150,11 +150,19 @@ final class Connections: Sendable {
     /// When the task is cancelled, a statement under way is interrupted and everything is rolled back; from the commit on,
     /// the answer is that of the transaction.
     ///
-    /// - Parameter isShort: whether it may share one commit, and so one write to the disk, with other calls.
+    /// - Parameters:
+    ///   - isShort: whether it may share one commit, and so one write to the disk, with other calls.
+    ///   - isKept: by default, it is committed if it has written a row.
     func write<Value: Sendable>(
-        isShort: Bool = true, _ body: @escaping @Sendable (Tables) throws -> Verdict<Value>
+        _ call: BusyWait.Call? = nil, isShort: Bool = true, isKept: @escaping Change<Value>.IsKept = { $1 },
+        _ body: @escaping @Sendable (Tables) throws -> Value
     ) async throws(StoreError) -> Value {
-        try await write(call(), isShort: isShort, body)
+        let call = call ?? self.call()
+        try enter()
+        defer { leave() }
+        let change = Change(now: now, isKept: isKept, body)
+        guard try await line.enter(call, isShort ? change : nil) else { return try change.result() }
+        return try await commit(change, of: call, isShort: isShort)
     }
 
     /// A transaction that begins to wait now.
@@ -162,16 +170,6 @@ final class Connections: Sendable {
     /// - Parameter patience: how long, at most as long as the store waits anyway.
     func call(patience: Duration? = nil) -> BusyWait.Call {
         BusyWait.Call(until: .now + min(patience ?? busyTimeout, busyTimeout))
-    }
-
-    func write<Value: Sendable>(
-        _ call: BusyWait.Call, isShort: Bool = true, _ body: @escaping @Sendable (Tables) throws -> Verdict<Value>
-    ) async throws(StoreError) -> Value {
-        try enter()
-        defer { leave() }
-        let change = Change(now: now, body)
-        guard try await line.enter(call, isShort ? change : nil) else { return try change.result() }
-        return try await commit(change, of: call, isShort: isShort)
     }
 
     /// Runs in the call's turn, and ends it.

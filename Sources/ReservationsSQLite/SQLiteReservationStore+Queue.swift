@@ -13,22 +13,22 @@ extension SQLiteReservationStore: QueueingReservationStore {
     public func enqueue(
         _ claims: [Claim], in partition: Int, limits: IntakeLimits
     ) async throws(StoreError) -> [IntakeOutcome] {
-        try await connections.write { try $0.enqueue(claims, in: partition, limits: limits) }
+        try await connections.write { try LineRules($0).enqueue(claims, in: partition, limits: limits) }
     }
 
     /// See `QueueingReservationStore.takePartition(_:token:)`.
     public func takePartition(_ partition: Int, token: Int64) async throws(StoreError) -> TakeoverOutcome {
-        try await connections.write { try $0.takePartition(partition, token: token) }
+        try await connections.write { try LineRules($0).takePartition(partition, token: token) }
     }
 
     /// See `QueueingReservationStore.rewind(_:token:)`.
     public func rewind(_ partition: Int, token: Int64) async throws(StoreError) -> Bool {
-        try await connections.write { try $0.rewind(partition, token: token) }
+        try await connections.write { try LineRules($0).rewind(partition, token: token) }
     }
 
     /// See `QueueingReservationStore.decide(_:)`.
     public func decide(_ batch: QueueBatch) async throws(StoreError) -> BatchOutcome {
-        try await connections.write { try $0.decide(batch) }
+        try await connections.write(isKept: { outcome, _ in outcome.isDecided }) { try LineRules($0).decide(batch) }
     }
 
     /// See `QueueingReservationStore.waiting(in:after:through:longerThan:limit:)`.
@@ -42,7 +42,7 @@ extension SQLiteReservationStore: QueueingReservationStore {
 
     /// See `QueueingReservationStore.withdraw(_:asker:)`.
     public func withdraw(_ request: RequestName, asker: Int64?) async throws(StoreError) -> QueuedRequest? {
-        try await connections.write { try $0.withdraw(request, asker: asker) }
+        try await connections.write { try LineRules($0).withdraw(request, asker: asker) }
     }
 
     /// See `QueueingReservationStore.lag()`.
@@ -52,6 +52,6 @@ extension SQLiteReservationStore: QueueingReservationStore {
 
     /// See `QueueingReservationStore.requests(_:)`.
     public func requests(_ names: [RequestName]) async throws(StoreError) -> [QueuedRequest?] {
-        try await connections.read { tables in try names.map { try tables.request($0) } }
+        try await connections.read { try names.map(LineRules($0).request) }
     }
 }

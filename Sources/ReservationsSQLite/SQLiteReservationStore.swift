@@ -117,15 +117,12 @@ public final class SQLiteReservationStore: ReservationStore {
     /// - Throws: `StoreError.Code.misconfigured` for a file with a newer schema, or with one from before the first release,
     ///   or with tables of the same names that are not this library's.
     public func migrate() async throws(StoreError) {
-        try await connections.write(isShort: false) { tables in
-            try Migrations(db: tables.db).run()
-            return .keep(())
-        }
+        try await connections.write(isShort: false, isKept: { _, _ in true }) { try Migrations(db: $0.db).run() }
     }
 
     /// See `ReservationStore.restock(_:)`.
     public func restock(_ change: StockChange) async throws(StoreError) -> StockOutcome {
-        try await connections.write { try $0.restock(change) }
+        try await connections.write { try Rules($0).restock(change) }
     }
 
     /// See `ReservationStore.claim(_:by:)`.
@@ -136,29 +133,34 @@ public final class SQLiteReservationStore: ReservationStore {
     /// See `ReservationStore.attempt(_:by:)`. Each time that the file's write lock was asked for counts.
     public func attempt(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimAnswer {
         // Check without the write lock first: thousands of buyers of a sold-out item must not queue for it.
-        if let refusal = try await connections.read({ try $0.refusal(of: claim, by: rule) }) {
+        if let refusal = try await connections.read({ try Rules($0).refusal(of: claim, by: rule) }) {
             return ClaimAnswer(refusal, attempts: 1)
         }
         let call = connections.call(patience: rule.patience)
-        let outcome = try await connections.write(call) { try $0.claim(claim, by: rule) }
+        let outcome = try await connections.write(call) { try Rules($0).claim(claim, by: rule) }
         return ClaimAnswer(outcome, attempts: call.attempts)
+    }
+
+    /// See `ReservationStore.shortages(for:)`.
+    public func shortages(for claims: [Claim]) async throws(StoreError) -> [[Shortage]] {
+        try await connections.read { try Rules($0).shortages(for: claims) }
     }
 
     /// See `ReservationStore.resolve(_:)`.
     public func resolve(_ resolution: Resolution) async throws(StoreError) -> ResolutionOutcome {
-        try await connections.write { try $0.resolve(resolution) }
+        try await connections.write { try Rules($0).resolve(resolution) }
     }
 
     /// See `ReservationStore.extend(_:)`.
     public func extend(_ change: HoldExtension) async throws(StoreError) -> ResolutionOutcome {
-        try await connections.write { try $0.extend(change) }
+        try await connections.write { try Rules($0).extend(change) }
     }
 
     /// See `ReservationStore.expire(_:limit:)`.
     public func expire(_ buckets: [Bucket]?, limit: Int) async throws(StoreError) -> [Reservation] {
         // Sweepers find nothing most of the time, and then write nothing.
         if try await connections.read({ try $0.due(buckets, limit: 1).isEmpty }) { return [] }
-        return try await connections.write(isShort: false) { try $0.expire(buckets, limit: limit) }
+        return try await connections.write(isShort: false) { try Rules($0).expire(buckets, limit: limit) }
     }
 
     /// See `ReservationStore.reservation(_:holder:)`.
@@ -181,6 +183,11 @@ public final class SQLiteReservationStore: ReservationStore {
         try await connections.read { try $0.states(ofItem: item, after: last, limit: limit) }
     }
 
+    /// See `ReservationStore.items(after:limit:)`.
+    public func items(after last: String?, limit: Int) async throws(StoreError) -> [String] {
+        try await connections.read { try $0.items(after: last, limit: limit) }
+    }
+
     /// See `ReservationStore.ledger(ofItem:after:limit:)`.
     public func ledger(ofItem item: String?, after sequence: Int64, limit: Int) async throws(StoreError)
         -> [LedgerEntry]
@@ -195,7 +202,7 @@ public final class SQLiteReservationStore: ReservationStore {
 
     /// See `ReservationStore.forgetRequests(olderThan:limit:)`.
     public func forgetRequests(olderThan age: Duration, limit: Int) async throws(StoreError) -> Int {
-        try await connections.write(isShort: false) { try $0.forget(before: $0.now - age.milliseconds, limit: limit) }
+        try await connections.write(isShort: false) { try $0.forgetRequests(olderThan: age, limit: limit) }
     }
 
     /// None: a transaction is over when its call is.

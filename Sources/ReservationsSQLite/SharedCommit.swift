@@ -5,21 +5,30 @@ import Synchronization
 
 /// What one call writes, and how far it came. Written on the connection's thread, read after it.
 final class Change<Value: Sendable>: Passenger {
+    /// Whether to commit, by the answer and by whether rows were written.
+    typealias IsKept = @Sendable (Value, Bool) -> Bool
+
     private let now: @Sendable () -> Date
-    private let body: @Sendable (Tables) throws -> Verdict<Value>
+    private let body: @Sendable (Tables) throws -> Value
+    private let isKept: IsKept
     private let answer = Mutex<Result<Value, StoreError>?>(nil)
     private let committing = Atomic(false)
     private let done = Atomic(false)
 
-    init(now: @escaping @Sendable () -> Date, _ body: @escaping @Sendable (Tables) throws -> Verdict<Value>) {
+    init(
+        now: @escaping @Sendable () -> Date, isKept: @escaping IsKept,
+        _ body: @escaping @Sendable (Tables) throws -> Value
+    ) {
         self.now = now
+        self.isKept = isKept
         self.body = body
     }
 
     func write(_ db: Database) throws -> Bool {
-        let verdict = try body(Tables(db: db, now: now().milliseconds))
-        answer.withLock { $0 = .success(verdict.value) }
-        return verdict.isKept
+        let before = db.totalChangesCount
+        let value = try body(Tables(db: db, now: now()))
+        answer.withLock { $0 = .success(value) }
+        return isKept(value, db.totalChangesCount != before)
     }
 
     func isLost(_ error: StoreError) { answer.withLock { $0 = .failure(error) } }

@@ -7,11 +7,11 @@ package enum SQL {
         SELECT \(bucketColumns), id FROM bucket WHERE item = ? AND label = ? AND night = ? AND kind = ?
         """
     static let insertBucket = "INSERT INTO bucket (item, kind, label, night, capacity) VALUES (?, ?, ?, ?, 0)"
-    static let addCapacity = "UPDATE bucket SET capacity = capacity + ?, version = version + 1 WHERE id = ?"
-    static let moveBucket = "UPDATE bucket SET held = held + ?, sold = sold + ?, version = version + 1 WHERE id = ?"
-    static let raiseFence = """
-        UPDATE bucket SET fence = ? WHERE item = ? AND label = ? AND night = ? AND kind = ? AND fence <= ?
+    static let moveBucket = """
+        UPDATE bucket SET capacity = capacity + ?, held = held + ?, sold = sold + ?, fence = max(fence, ?), version = version + 1
+        WHERE id = ?
         """
+    static let items = "SELECT DISTINCT item FROM bucket WHERE item > ? ORDER BY item LIMIT ?"
     static let bucketsOfItem = "SELECT \(bucketColumns) FROM bucket WHERE item = ? ORDER BY label, night LIMIT ?"
     static let bucketsOfItemAfter = """
         SELECT \(bucketColumns) FROM bucket WHERE item = ? AND (label, night) > (?, ?) ORDER BY label, night LIMIT ?
@@ -42,7 +42,7 @@ package enum SQL {
         INSERT INTO reservation_line (reservation_id, bucket_id, quantity, exclusive, state, expires_at)
         VALUES (?1, ?2, ?3, ?4, ?5, (SELECT expires_at FROM reservation WHERE id = ?1))
         """
-    static let endReservation = "UPDATE reservation SET state = ?, resolved_at = ? WHERE id = ? AND state = ?"
+    static let endReservation = "UPDATE reservation SET state = ?, resolved_at = ? WHERE id = ?"
     static let endLines = "UPDATE reservation_line SET state = ? WHERE reservation_id = ?"
     static let extend = "UPDATE reservation SET expires_at = ? WHERE id = ? AND state = 'held'"
     static let liveHolds = "SELECT count(*) FROM reservation WHERE holder = ? AND state = 'held' AND expires_at > ?"
@@ -106,20 +106,26 @@ package enum SQL {
         SELECT \(ledgerColumns) FROM ledger l CROSS JOIN bucket b ON b.id = l.bucket_id
         WHERE l.sequence > ? ORDER BY l.sequence LIMIT ?
         """
+    static let ledgerOfItemNear = """
+        SELECT \(ledgerColumns) FROM ledger l CROSS JOIN bucket b ON b.id = l.bucket_id
+        WHERE b.item = ?1 AND l.sequence > ?2 AND l.sequence <= ?2 + ?3 * 4 ORDER BY l.sequence LIMIT ?3
+        """
     static let ledgerOfItem = """
         SELECT \(ledgerColumns) FROM bucket b CROSS JOIN ledger l ON l.bucket_id = b.id
         WHERE b.item = ? AND l.sequence > ? ORDER BY l.sequence LIMIT ?
         """
     static let request = """
-        SELECT operation, fingerprint, state, reservation_id, bucket_id FROM request WHERE caller = ? AND key = ?
+        SELECT operation, fingerprint, state, reservation_id, bucket_id, answer, created_at, partition, number, claim, asker
+        FROM request WHERE caller = ? AND key = ?
         """
     static let bucketByID = "SELECT \(bucketColumns) FROM bucket WHERE id = ?"
-    static let insertRequest = """
-        INSERT INTO request (caller, key, operation, fingerprint, state, reservation_id, bucket_id, created_at)
-        VALUES (?, ?, ?, ?, 'done', ?, ?, ?)
+    static let writeRequest = """
+        INSERT INTO request (
+            caller, key, operation, fingerprint, state, reservation_id, bucket_id, answer, created_at, partition, number, claim, asker
+        ) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13)
         ON CONFLICT (caller, key) DO UPDATE SET
-            state = 'done', reservation_id = excluded.reservation_id, bucket_id = excluded.bucket_id, claim = NULL,
-            answer = NULL, created_at = excluded.created_at
+            state = ?5, reservation_id = ?6, bucket_id = ?7, answer = ?8, created_at = ?9, partition = ?10, number = ?11,
+            claim = ?12, asker = ?13
         """
     static let forget = """
         DELETE FROM request WHERE (caller, key) IN (
@@ -130,11 +136,10 @@ package enum SQL {
     /// All that a request of a buyer, or the sweeper, may send: none of these may read a whole table. Without
     /// ``insertBucket``, whose plan has a scan for foreign keys that the program jumps over unless one is broken.
     package static let hotPath = [
-        bucketByName, addCapacity, moveBucket, raiseFence, bucketsOfItem, bucketsOfItemAfter,
-        bucketsAfter,
-        bucketsBefore, reservation, lines, insertReservation, insertLine, endReservation, endLines, extend, liveHolds,
-        due,
-        dueOfBucket, heldBy, ownOnBucket, overdueOnBucket, nextRelease, overdueOn, enter, ledger, ledgerOfItem, request,
-        bucketByID, insertRequest, forget,
+        bucketByName, moveBucket, bucketsOfItem, bucketsOfItemAfter, bucketsAfter, bucketsBefore, reservation, lines,
+        insertReservation, insertLine, endReservation, endLines, extend, liveHolds, due, dueOfBucket, heldBy,
+        ownOnBucket, overdueOnBucket, nextRelease, enter, ledger, ledgerOfItem, ledgerOfItemNear, request, bucketByID,
+        writeRequest,
+        forget,
     ]
 }

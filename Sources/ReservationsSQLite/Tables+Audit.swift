@@ -12,14 +12,10 @@ extension Tables {
         // The gravest first, for there is room for some only.
         let deviations = try all(SQL.auditBuckets, [AuditReport.maximumFindings]) { try Self.deviations($0) }
         var findings = deviations.flatMap { $0 }
-        findings += try strayLines() + strayRequests() + overdue(before: now - grace.milliseconds)
+        findings += try strayLines() + strayRequests() + overdue(before: milliseconds - grace.milliseconds)
         return AuditReport(
-            findings: findings, buckets: try count("bucket"), reservations: try count("reservation"))
-    }
-
-    /// - Parameter table: one of ours.
-    private func count(_ table: String) throws -> Int {
-        try first("SELECT count(*) FROM \(table)", []) { try $0.decode(atIndex: 0) } ?? 0
+            findings: findings, buckets: try number("SELECT count(*) FROM bucket", []),
+            reservations: try number("SELECT count(*) FROM reservation", []))
     }
 
     /// From the columns of ``SQL/auditBuckets``.

@@ -8,7 +8,7 @@ import Reservations
 
 extension Tables {
     func states(of buckets: [Bucket]) throws -> [BucketState] {
-        try buckets.sorted().compactMap { try row(of: $0)?.state }
+        try buckets.sorted().compactMap { try state(of: $0) }
     }
 
     func neighbours(of bucket: Bucket, limit: Int) throws -> [BucketState] {
@@ -28,8 +28,15 @@ extension Tables {
         return try all(SQL.bucketsOfItem, [item, max(limit, 0)], BucketState.init)
     }
 
+    func items(after last: String?, limit: Int) throws -> [String] {
+        try all(SQL.items, [last ?? "", max(limit, 0)]) { try $0.decode(atIndex: 0) }
+    }
+
     func ledger(ofItem item: String?, after sequence: Int64, limit: Int) throws -> [LedgerEntry] {
         guard let item else { return try all(SQL.ledger, [sequence, max(limit, 0)], LedgerEntry.init) }
+        // The entries that come next, of whatever item: to ask every seat of a hall for every page would take quadratic time.
+        let near = try all(SQL.ledgerOfItemNear, [item, sequence, max(limit, 0)], LedgerEntry.init)
+        if near.count >= limit { return near }
         return try all(SQL.ledgerOfItem, [item, sequence, max(limit, 0)], LedgerEntry.init)
     }
 }

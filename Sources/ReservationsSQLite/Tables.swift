@@ -7,12 +7,20 @@ import GRDB
 import Reservations
 
 /// The tables as one transaction sees them. Lives as long as the transaction, on the thread of its connection.
-///
-/// Its functions are the rules of the contract, in the order of the contract; all of them run inside one transaction.
-struct Tables {
+final class Tables: StoreTransaction {
     let db: Database
-    /// Milliseconds since 1970: one time for all that a transaction does.
-    let now: Int64
+    /// Since 1970.
+    let milliseconds: Int64
+    /// Of the buckets that were read.
+    private var ids: [Bucket: Int64] = [:]
+
+    init(db: Database, now: Date) {
+        (self.db, milliseconds) = (db, now.milliseconds)
+    }
+
+    var now: Date { Date(milliseconds: milliseconds) }
+
+    func time(after duration: Duration) -> Date { Date(milliseconds: milliseconds + duration.milliseconds) }
 
     // MARK: Statements
 
@@ -38,184 +46,127 @@ struct Tables {
         try all(sql, arguments, element).first
     }
 
-    // MARK: Buckets
-
-    struct BucketRow {
-        let id: Int64
-        let state: BucketState
+    func number(_ sql: String, _ arguments: StatementArguments) throws -> Int {
+        try first(sql, arguments) { try $0.decode(atIndex: 0) } ?? 0
     }
 
-    func row(of bucket: Bucket) throws -> BucketRow? {
+    // MARK: Buckets
+
+    func state(of bucket: Bucket) throws -> BucketState? {
         try first(SQL.bucketByName, [bucket.item, bucket.label, bucket.night, bucket.kind.rawValue]) { row in
-            BucketRow(id: try row.decode(atIndex: 9), state: try BucketState(row))
+            ids[bucket] = try row.decode(Int64.self, atIndex: 9)
+            return try BucketState(row)
+        }
+    }
+
+    /// `nil` when there is no such bucket.
+    func id(of bucket: Bucket) throws -> Int64? {
+        if ids[bucket] == nil { _ = try state(of: bucket) }
+        return ids[bucket]
+    }
+
+    func apply(_ moves: [Move], fence: Int64) throws {
+        for move in moves {
+            let bucket = move.bucket
+            if try id(of: bucket) == nil {
+                try run(SQL.insertBucket, [bucket.item, bucket.kind.rawValue, bucket.label, bucket.night])
+            }
+            try run(SQL.moveBucket, [move.capacity, move.held, move.sold, fence, try id(of: bucket)])
+        }
+    }
+
+    func enter(_ moves: [Move], of reservation: ReservationID?, actor: String, fence: Int64) throws {
+        for move in moves {
+            try run(
+                SQL.enter,
+                [
+                    try id(of: move.bucket), reservation?.uuid, move.kind.phase, move.kind.rawValue, move.capacity,
+                    move.held, move.sold, fence, actor, milliseconds,
+                ])
         }
     }
 
     // MARK: Reservations
 
-    /// A reservation as it is written, with the ids of its buckets.
-    struct Stored {
-        let reservation: Reservation
-        let ids: [(id: Int64, line: Line)]
-    }
-
-    func stored(_ id: ReservationID) throws -> Stored? {
-        let head = try first(SQL.reservation, [id.uuid]) { row in
+    func stored(_ id: ReservationID) throws -> Reservation? {
+        try first(SQL.reservation, [id.uuid]) { row in
             Reservation(
-                id: id, holder: try row.decode(atIndex: 0), lines: [],
+                id: id, holder: try row.decode(atIndex: 0), lines: try lines(of: id),
                 state: try row.decode(Reservation.State.self, 1), expiresAt: try row.date(2),
                 hardDeadline: try row.date(3), createdAt: try row.date(4), resolvedAt: try row.optionalDate(5))
         }
-        guard let head else { return nil }
-        let ids = try all(SQL.lines, [id.uuid]) { row in
-            (
-                id: try row.decode(Int64.self, atIndex: 5),
-                line: Line(try Bucket(row, at: 0), quantity: try row.decode(atIndex: 4))
-            )
-        }.sorted { $0.line.bucket < $1.line.bucket }
-        return Stored(reservation: head.with(lines: ids.map(\.line)), ids: ids)
     }
 
-    /// As it counts now.
-    func reservation(_ id: ReservationID, holder: String?) throws -> Reservation? {
-        guard let found = try stored(id)?.reservation, found.belongs(to: holder) else { return nil }
-        return found.seen(at: date)
+    private func lines(of id: ReservationID) throws -> [Line] {
+        try all(SQL.lines, [id.uuid]) { row in
+            let bucket = try Bucket(row, at: 0)
+            ids[bucket] = try row.decode(Int64.self, atIndex: 5)
+            return Line(bucket, quantity: try row.decode(atIndex: 4))
+        }.sorted { $0.bucket < $1.bucket }
     }
 
-    var date: Date { Date(milliseconds: now) }
-
-    func insert(_ reservation: Reservation, lines: [(id: Int64, line: Line)], as lineState: LineState) throws {
+    func insert(_ reservation: Reservation) throws {
+        let id = reservation.id.uuid
         try run(
             SQL.insertReservation,
             [
-                reservation.id.uuid, reservation.holder, reservation.state.rawValue, reservation.expiresAt.milliseconds,
+                id, reservation.holder, reservation.state.rawValue, reservation.expiresAt.milliseconds,
                 reservation.hardDeadline.milliseconds, reservation.createdAt.milliseconds,
                 reservation.resolvedAt?.milliseconds,
             ])
-        for (id, line) in lines {
+        for line in reservation.lines {
             try run(
                 SQL.insertLine,
-                [reservation.id.uuid, id, line.quantity, line.bucket.kind == .seat, lineState.rawValue])
+                [id, try self.id(of: line.bucket), line.quantity, line.bucket.kind == .seat, reservation.lineState])
         }
     }
 
-    enum LineState: String {
-        case held, sold, ended
+    func update(_ reservation: Reservation) throws {
+        let id = reservation.id.uuid
+        guard let end = reservation.resolvedAt else {
+            try run(SQL.extend, [reservation.expiresAt.milliseconds, id])
+            return
+        }
+        try run(SQL.endReservation, [reservation.state.rawValue, end.milliseconds, id])
+        try run(SQL.endLines, [reservation.lineState, id])
     }
 
-    // MARK: Ledger
+    func liveHolds(of holder: String) throws -> Int { try number(SQL.liveHolds, [holder, milliseconds]) }
 
-    /// What a transaction does to one bucket: one entry.
-    struct Move {
-        let bucket: Int64
-        let kind: LedgerEntry.Kind
-        var capacity = 0
-        var held = 0
-        var sold = 0
+    /// Refused buyers cause this query, on a connection that others wait for: it must be quick. So if there are many holds, only
+    /// the holder's and the expired ones are read, and the counter tells the rest.
+    func holds(on bucket: BucketState, of holder: String) throws -> Holds {
+        let id = try id(of: bucket.bucket)
+        guard bucket.held > 256 else {
+            return try first(SQL.heldBy, [holder, id, milliseconds]) {
+                Holds(
+                    own: try $0.decode(atIndex: 0), others: try $0.decode(atIndex: 1), release: try $0.optionalDate(2))
+            } ?? Holds()
+        }
+        let (own, lines): (Int, Int) =
+            try first(SQL.ownOnBucket, [holder, id, milliseconds]) {
+                (try $0.decode(atIndex: 0), try $0.decode(atIndex: 1))
+            } ?? (0, 0)
+        let others = bucket.held - own - (try number(SQL.overdueOnBucket, [id, milliseconds]))
+        guard others > 0 else { return Holds(own: own) }
+        let release = try first(SQL.nextRelease, [holder, id, milliseconds, lines + 1]) { try $0.optionalDate(0) }
+        return Holds(own: own, others: others, release: release ?? nil)
     }
 
-    func enter(_ move: Move, of reservation: ReservationID?, actor: String, fence: Int64 = 0) throws {
-        try run(
-            SQL.enter,
-            [
-                move.bucket, reservation?.uuid, move.kind.phase, move.kind.rawValue, move.capacity, move.held,
-                move.sold,
-                fence, actor, now,
-            ])
-    }
-
-    // MARK: Idempotency
-
-    enum Replay {
-        case isNew
-        /// It is in a line.
-        case waiting
-        case reused
-        case reservation(ReservationID)
-        case bucket(Int64)
-    }
-
-    func replay(of request: RequestKey?) throws -> Replay {
-        guard let request else { return .isNew }
-        return try first(SQL.request, [request.caller, request.key]) { row -> Replay in
-            let known = RequestKey(
-                caller: request.caller, key: request.key, operation: try row.decode(atIndex: 0),
-                fingerprint: try row.decode(atIndex: 1))
-            guard known.isSameRequest(as: request) else { return .reused }
-            if try row.decode(atIndex: 2) == "queued" { return .waiting }
-            if let id = try row.decode(UUID?.self, atIndex: 3) { return .reservation(ReservationID(id)) }
-            // What was refused in a line, or left it, had no effect.
-            return try row.decode(Int64?.self, atIndex: 4).map(Replay.bucket) ?? .isNew
-        } ?? .isNew
-    }
-
-    func remember(_ request: RequestKey?, reservation: ReservationID? = nil, bucket: Int64? = nil) throws {
-        guard let request else { return }
-        try run(
-            SQL.insertRequest,
-            [
-                request.caller, request.key, request.operation, request.fingerprint, reservation?.uuid, bucket, now,
-            ])
-    }
-
-    static var lost: StoreError { StoreError(.failed, "A stored answer names something that is not there.") }
-}
-
-extension Date {
-    init(milliseconds: Int64) {
-        self.init(timeIntervalSince1970: Double(milliseconds) / 1_000)
-    }
-
-    /// Exact for times that the store has made. Times beyond some 3,000 years, from a wrong clock or a change by hand,
-    /// are clamped, so that sums cannot overflow.
-    var milliseconds: Int64 {
-        let exact = (timeIntervalSince1970 * 1_000).rounded(.toNearestOrEven)
-        let longest = Double(Duration.longestMilliseconds)
-        return Int64(exact.isNaN ? 0 : min(max(exact, -longest), longest))
+    func due(_ buckets: [Bucket]?, limit: Int) throws -> [ReservationID] {
+        guard let buckets else {
+            return try all(SQL.due, [milliseconds, limit]) { ReservationID(try $0.decode(UUID.self, atIndex: 0)) }
+        }
+        var times: [ReservationID: Int64] = [:]
+        for id in try Set(buckets).compactMap(id(of:)) {
+            _ = try all(SQL.dueOfBucket, [id, milliseconds, limit]) {
+                times[ReservationID(try $0.decode(UUID.self, atIndex: 0))] = try $0.decode(Int64.self, atIndex: 1)
+            }
+        }
+        return times.sorted { ($0.value, $0.key.description) < ($1.value, $1.key.description) }.prefix(limit).map(\.key)
     }
 }
 
 extension Reservation {
-    fileprivate func with(lines: [Line]) -> Reservation {
-        Reservation(
-            id: id, holder: holder, lines: lines, state: state, expiresAt: expiresAt, hardDeadline: hardDeadline,
-            createdAt: createdAt, resolvedAt: resolvedAt)
-    }
-}
-
-extension Row {
-    func date(_ index: Int) throws -> Date { Date(milliseconds: try decode(atIndex: index)) }
-
-    func optionalDate(_ index: Int) throws -> Date? {
-        try decode(Int64?.self, atIndex: index).map(Date.init(milliseconds:))
-    }
-
-    /// One of the words of an enumeration. The schema allows no others.
-    func decode<Word: RawRepresentable<String>>(_ type: Word.Type, _ index: Int) throws -> Word {
-        guard let word = Word(rawValue: try decode(atIndex: index)) else {
-            throw StoreError(.misconfigured, "The database was written by a newer version of this library: update it.")
-        }
-        return word
-    }
-}
-
-extension Bucket {
-    /// From four columns: item, kind, label, night.
-    init(_ row: Row, at index: Int) throws {
-        let item = try row.decode(String.self, atIndex: index)
-        switch try row.decode(Bucket.Kind.self, index + 1) {
-        case .counted: self = .counted(item)
-        case .seat: self = .seat(item, try row.decode(atIndex: index + 2))
-        case .night: self = .night(item, try row.decode(atIndex: index + 3))
-        }
-    }
-}
-
-extension BucketState {
-    /// From the columns of ``SQL/bucketColumns``.
-    init(_ row: Row) throws {
-        self.init(
-            bucket: try Bucket(row, at: 0), capacity: try row.decode(atIndex: 4), held: try row.decode(atIndex: 5),
-            sold: try row.decode(atIndex: 6), version: try row.decode(atIndex: 7), fence: try row.decode(atIndex: 8))
-    }
+    fileprivate var lineState: String { state == .held ? "held" : state == .confirmed ? "sold" : "ended" }
 }

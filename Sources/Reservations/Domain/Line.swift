@@ -44,6 +44,8 @@ public struct Cart: Hashable, Sendable {
     /// The buckets, sorted.
     public var buckets: [Bucket] { lines.map(\.bucket) }
 
+    var seats: [Bucket] { buckets.filter { $0.kind == .seat } }
+
     /// Checks lines, adds up those for the same bucket, and sorts them. ``ReservationService`` does it with each request.
     ///
     /// - Throws: ``ReservationError/Code/invalidRequest(_:)`` for no lines, an invalid bucket, and for more than the

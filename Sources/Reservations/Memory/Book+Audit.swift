@@ -61,9 +61,10 @@ extension Book {
     private func strayRequests() -> [AuditReport.Finding] {
         requests.values.compactMap { request in
             let isThere =
-                switch request.answer {
+                switch request.state {
                 case .reservation(let id): reservations[id] != nil
                 case .bucket(let bucket): rows[bucket] != nil
+                case .queued, .refused, .withdrawn, .skipped, .failed: true
                 }
             return isThere ? nil : .init(.request, "A request is done and what it answers is not there.")
         }

@@ -4,10 +4,7 @@
     import Foundation
 #endif
 
-/// The tables of the in-memory store, and its rules as plain functions: every store does the same in its own language.
-///
-/// A function that returns an outcome or throws without having written has changed nothing: each decides first, then writes.
-/// The tables can be written to from outside as one may write to a database by hand: tests break the rules that way.
+/// The tables of the in-memory store. Tests write to them as one may write to a database by hand, and so break the rules.
 package struct Book: Sendable {
     /// One bucket.
     package struct Row: Sendable {
@@ -18,44 +15,19 @@ package struct Book: Sendable {
         package var fence: Int64 = 0
     }
 
-    /// A caller and its key, as bytes.
-    package struct Caller: Hashable, Sendable {
-        let caller: [UInt8]
-        let key: [UInt8]
-
-        package init(_ request: RequestKey) {
-            (caller, key) = (Array(request.caller.utf8), Array(request.key.utf8))
-        }
-    }
-
-    /// A request with an effect.
-    package struct Request: Sendable {
-        package enum Answer: Sendable, Hashable {
-            case reservation(ReservationID)
-            case bucket(Bucket)
-        }
-
-        package let key: RequestKey
-        package let answer: Answer
-        package let at: Date
-
-        package init(key: RequestKey, answer: Answer, at: Date) {
-            (self.key, self.answer, self.at) = (key, answer, at)
-        }
-    }
-
     package var rows: [Bucket: Row] = [:]
     /// As written: a hold whose time is up may still be `held`.
     package var reservations: [ReservationID: Reservation] = [:]
     /// Those that are `held`.
     package var holds: Set<ReservationID> = []
-    package var requests: [Caller: Request] = [:]
     package var ledger: [LedgerEntry] = []
-    package var lines = Lines()
+    package private(set) var requests: [RequestName: RequestRow] = [:]
+    var partitions: [PartitionRow] = []
+    /// Indexes of the requests that wait: how many of each caller, as bytes; and the names by partition and number.
+    private(set) var waitingOfCaller: [[UInt8]: Int] = [:]
+    private(set) var waitingIn: [Int: [Int64: RequestName]] = [:]
 
-    package init() {}
-
-    // MARK: Reading
+    // MARK: Buckets
 
     package func state(of bucket: Bucket) -> BucketState? {
         rows[bucket].map {
@@ -76,106 +48,61 @@ package struct Book: Sendable {
         return before.suffix(limit) + all.dropFirst(before.count).prefix(limit)
     }
 
-    func reservation(_ id: ReservationID, holder: String?, now: Date) -> Reservation? {
-        guard let found = reservations[id], found.belongs(to: holder) else { return nil }
-        return found.seen(at: now)
+    // MARK: Requests
+
+    package mutating func write(_ row: RequestRow) {
+        if let old = requests.updateValue(row, forKey: row.key.name) { index(old, by: -1) }
+        index(row, by: 1)
     }
 
-    /// Holds that still count.
-    func liveHolds(now: Date) -> [Reservation] {
-        holds.compactMap { reservations[$0] }.filter { $0.expiresAt > now }
-    }
-
-    // MARK: Writing
-
-    /// What one transaction does to one bucket: one entry of the ledger.
-    struct Move {
-        let bucket: Bucket
-        let kind: LedgerEntry.Kind
-        var capacity = 0
-        var held = 0
-        var sold = 0
-    }
-
-    /// Writes all moves, or throws and writes none: what the constraints of a schema do.
-    mutating func apply(
-        _ moves: [Move], of reservation: ReservationID?, actor: String, fence: Int64? = nil, now: Date
-    ) throws(StoreError) {
-        var changed: [Bucket: Row] = [:]
-        for move in moves {
-            var row = changed[move.bucket] ?? rows[move.bucket] ?? Row()
-            row.capacity += move.capacity
-            row.held += move.held
-            row.sold += move.sold
-            row.version += 1
-            row.fence = max(row.fence, fence ?? 0)
-            changed[move.bucket] = row
-        }
-        for (bucket, row) in changed {
-            guard row.held >= 0, row.sold >= 0, row.held + row.sold <= row.capacity,
-                row.capacity <= bucket.maximumCapacity
-            else { throw StoreError(.refusedByConstraint, "The change would have oversold \(bucket).") }
-        }
-        rows.merge(changed) { _, new in new }
-        for move in moves { enter(move, of: reservation, actor: actor, fence: fence ?? 0, now: now) }
-    }
-
-    private mutating func enter(_ move: Move, of id: ReservationID?, actor: String, fence: Int64, now: Date) {
-        ledger.append(
-            LedgerEntry(
-                sequence: (ledger.last?.sequence ?? 0) + 1, bucket: move.bucket, reservation: id, kind: move.kind,
-                capacityDelta: move.capacity, heldDelta: move.held, soldDelta: move.sold, fence: fence, actor: actor,
-                at: now))
-    }
-
-    mutating func write(_ reservation: Reservation) {
-        reservations[reservation.id] = reservation
-        if reservation.state == .held { holds.insert(reservation.id) } else { holds.remove(reservation.id) }
-    }
-
-    // MARK: Idempotency
-
-    enum Replay {
-        case isNew
-        case reused
-        /// It is in a line.
-        case waiting
-        case answer(Request.Answer)
-    }
-
-    func replay(of request: RequestKey?) -> Replay {
-        guard let request else { return .isNew }
-        if let entry = lines.entries[request.name] {
-            guard entry.claim.request?.isSameRequest(as: request) == true else { return .reused }
-            if entry.state == .waiting { return .waiting }
-        }
-        guard let known = requests[Caller(request)] else { return .isNew }
-        return known.key.isSameRequest(as: request) ? .answer(known.answer) : .reused
-    }
-
-    package mutating func remember(_ request: RequestKey?, _ answer: Request.Answer, now: Date) {
-        guard let request else { return }
-        requests[Caller(request)] = Request(key: request, answer: answer, at: now)
-        // If it was in a line before, its entry there gets the answer, too.
-        if case .reservation(let id) = answer, let made = reservations[id], var entry = lines.entries[request.name] {
-            entry.state = .decided(.held(made))
-            lines.set(entry, for: request.name)
-        }
+    private mutating func index(_ row: RequestRow, by change: Int) {
+        guard row.state == .queued, let place = row.place else { return }
+        waitingOfCaller[Array(row.key.caller.utf8), default: 0] += change
+        waitingIn[place.partition, default: [:]][place.number] = change > 0 ? row.key.name : nil
     }
 
     mutating func forgetRequests(olderThan limit: Date, count: Int) -> Int {
-        let old = requests.filter { $0.value.at < limit }.sorted { $0.value.at < $1.value.at }.prefix(max(count, 0))
-        for (caller, _) in old { requests[caller] = nil }
-        let past = lines.entries.filter { $0.value.state != .waiting && $0.value.since < limit }
-        for (name, entry) in past where entry.claim.request.map({ requests[Caller($0)] == nil }) ?? true {
-            lines.set(nil, for: name)
-        }
+        let old = requests.values.filter { $0.state != .queued && $0.since < limit }
+            .sorted { $0.since < $1.since }.prefix(max(count, 0))
+        for row in old { requests[row.key.name] = nil }
         return old.count
     }
-}
 
-extension Date {
-    static func + (date: Date, duration: Duration) -> Date {
-        date.addingTimeInterval(duration / .seconds(1))
+    // MARK: Lines
+
+    mutating func preparePartitions(_ count: Int) throws(StoreError) -> [Int64] {
+        if partitions.isEmpty { partitions = Array(repeating: PartitionRow(), count: count) }
+        guard partitions.count == count else { throw .otherPartitions(there: partitions.count, wanted: count) }
+        return partitions.indices.map(served)
+    }
+
+    /// Up to this number, all have had their turn or left the line.
+    private func served(_ index: Int) -> Int64 {
+        let line = partitions[index]
+        return waitingIn[index]?.keys.lazy.filter { $0 > line.served }.min().map { $0 - 1 } ?? line.accepted
+    }
+
+    func lag(now: Date) -> [LineLag] {
+        partitions.indices.map { index in
+            guard let since = waitingIn[index]?.values.compactMap({ requests[$0]?.since }).min() else {
+                return LineLag(waiting: 0, oldest: nil)
+            }
+            return LineLag(
+                waiting: Int(clamping: max(1, partitions[index].accepted - served(index))),
+                oldest: .seconds(max(0, now.timeIntervalSince(since))))
+        }
+    }
+
+    func waiting(
+        in partition: Int, after number: Int64, through last: Int64, since limit: Date, now: Date, count: Int
+    ) -> [WaitingRequest] {
+        let found = waitingIn[partition, default: [:]].filter {
+            guard $0.key > number, $0.key <= last, let since = requests[$0.value]?.since else { return false }
+            // A time in the future means that the clock was set back: it may have waited for long.
+            return since <= limit || since > now
+        }
+        return found.sorted { $0.key < $1.key }.prefix(max(count, 0)).map {
+            WaitingRequest(name: $0.value, number: $0.key)
+        }
     }
 }

@@ -14,26 +14,28 @@ extension InMemoryReservationStore: QueueingReservationStore {
     public func enqueue(
         _ claims: [Claim], in partition: Int, limits: IntakeLimits
     ) async throws(StoreError) -> [IntakeOutcome] {
-        try await transaction(.enqueue) { (book, now) throws(StoreError) in
-            try book.enqueue(claims, in: partition, limits: limits, now: now)
-        }
+        try await withRows(.enqueue) { try LineRules($0).enqueue(claims, in: partition, limits: limits) }
     }
 
     /// See ``QueueingReservationStore/takePartition(_:token:)``.
     public func takePartition(_ partition: Int, token: Int64) async throws(StoreError) -> TakeoverOutcome {
-        try await transaction(.queue) { (book, _) throws(StoreError) in
-            try book.takePartition(partition, token: token)
-        }
+        try await withRows(.queue) { try LineRules($0).takePartition(partition, token: token) }
     }
 
     /// See ``QueueingReservationStore/rewind(_:token:)``.
     public func rewind(_ partition: Int, token: Int64) async throws(StoreError) -> Bool {
-        try await transaction(.queue) { (book, _) throws(StoreError) in try book.rewind(partition, token: token) }
+        try await withRows(.queue) { try LineRules($0).rewind(partition, token: token) }
     }
 
     /// See ``QueueingReservationStore/decide(_:)``.
     public func decide(_ batch: QueueBatch) async throws(StoreError) -> BatchOutcome {
-        try await transaction(.decide) { (book, now) throws(StoreError) in try book.decide(batch, now: now) }
+        try await transaction(.decide) { (book, now) throws(StoreError) in
+            // Tried on a copy: all of it or nothing.
+            var draft = book
+            let outcome = try draft.transaction(at: now) { try LineRules($0).decide(batch) }
+            if outcome.isDecided { book = draft }
+            return outcome
+        }
     }
 
     /// See ``QueueingReservationStore/waiting(in:after:through:longerThan:limit:)``.
@@ -48,7 +50,7 @@ extension InMemoryReservationStore: QueueingReservationStore {
 
     /// See ``QueueingReservationStore/withdraw(_:asker:)``.
     public func withdraw(_ request: RequestName, asker: Int64?) async throws(StoreError) -> QueuedRequest? {
-        try await transaction(.withdraw) { (book, now) in book.withdraw(request, asker: asker, now: now) }
+        try await withRows(.withdraw) { try LineRules($0).withdraw(request, asker: asker) }
     }
 
     /// See ``QueueingReservationStore/lag()``.
@@ -58,6 +60,6 @@ extension InMemoryReservationStore: QueueingReservationStore {
 
     /// See ``QueueingReservationStore/requests(_:)``.
     public func requests(_ names: [RequestName]) async throws(StoreError) -> [QueuedRequest?] {
-        try await transaction(.read) { (book, now) in names.map { book.request($0, now: now) } }
+        try await withRows(.read) { try names.map(LineRules($0).request) }
     }
 }

@@ -115,6 +115,12 @@ public final class InMemoryReservationStore: ReservationStore {
         return result
     }
 
+    func withRows<Result: Sendable>(
+        _ method: Method, _ body: (any StoreTransaction) throws -> Result
+    ) async throws(StoreError) -> Result {
+        try await transaction(method) { (book, now) throws(StoreError) in try book.transaction(at: now, body) }
+    }
+
     // MARK: ReservationStore
 
     /// Nothing to do: there is no schema.
@@ -122,12 +128,17 @@ public final class InMemoryReservationStore: ReservationStore {
 
     /// See ``ReservationStore/restock(_:)``.
     public func restock(_ change: StockChange) async throws(StoreError) -> StockOutcome {
-        try await transaction(.restock) { (book, now) throws(StoreError) in try book.restock(change, now: now) }
+        try await withRows(.restock) { try Rules($0).restock(change) }
     }
 
     /// See ``ReservationStore/claim(_:by:)``.
     public func claim(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimOutcome {
-        try await transaction(.claim) { (book, now) throws(StoreError) in try book.claim(claim, by: rule, now: now) }
+        try await withRows(.claim) { try Rules($0).claim(claim, by: rule) }
+    }
+
+    /// See ``ReservationStore/shortages(for:)``.
+    public func shortages(for claims: [Claim]) async throws(StoreError) -> [[Shortage]] {
+        try await withRows(.read) { try Rules($0).shortages(for: claims) }
     }
 
     /// None: nothing goes on when a call is over.
@@ -135,24 +146,22 @@ public final class InMemoryReservationStore: ReservationStore {
 
     /// See ``ReservationStore/resolve(_:)``.
     public func resolve(_ resolution: Resolution) async throws(StoreError) -> ResolutionOutcome {
-        try await transaction(.resolve) { (book, now) throws(StoreError) in try book.resolve(resolution, now: now) }
+        try await withRows(.resolve) { try Rules($0).resolve(resolution) }
     }
 
     /// See ``ReservationStore/extend(_:)``.
     public func extend(_ change: HoldExtension) async throws(StoreError) -> ResolutionOutcome {
-        try await transaction(.extend) { (book, now) throws(StoreError) in try book.extend(change, now: now) }
+        try await withRows(.extend) { try Rules($0).extend(change) }
     }
 
     /// See ``ReservationStore/expire(_:limit:)``.
     public func expire(_ buckets: [Bucket]?, limit: Int) async throws(StoreError) -> [Reservation] {
-        try await transaction(.expire) { (book, now) throws(StoreError) in
-            try book.expire(buckets, limit: limit, now: now)
-        }
+        try await withRows(.expire) { try Rules($0).expire(buckets, limit: limit) }
     }
 
     /// See ``ReservationStore/reservation(_:holder:)``.
     public func reservation(_ id: ReservationID, holder: String?) async throws(StoreError) -> Reservation? {
-        try await transaction(.read) { (book, now) in book.reservation(id, holder: holder, now: now) }
+        try await withRows(.read) { try $0.reservation(id, holder: holder) }
     }
 
     /// See ``ReservationStore/states(of:)``.
@@ -170,6 +179,14 @@ public final class InMemoryReservationStore: ReservationStore {
         try await transaction(.read) { (book, _) in
             let all = book.states { bucket in bucket.item.hasSameBytes(as: item) && last.map { $0 < bucket } ?? true }
             return Array(all.prefix(max(limit, 0)))
+        }
+    }
+
+    /// See ``ReservationStore/items(after:limit:)``.
+    public func items(after last: String?, limit: Int) async throws(StoreError) -> [String] {
+        try await transaction(.read) { (book, _) in
+            let items = Set(book.rows.keys.map { Bucket.counted($0.item) }).filter { $0 > .counted(last ?? "") }
+            return items.sorted().prefix(max(limit, 0)).map(\.item)
         }
     }
 

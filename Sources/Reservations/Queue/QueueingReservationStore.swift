@@ -24,9 +24,8 @@ public protocol QueueingReservationStore: ReservationStore {
     /// Writes requests down as waiting, each with the next number of its partition, in their order. It is one
     /// transaction, but each request has its own outcome.
     ///
-    /// A request that still waits keeps its number, and one that was decided for good is answered with that decision.
-    /// One that was withdrawn, skipped, or refused for a reason that may pass (others may give units back) waits again,
-    /// with a new number.
+    /// A request that still waits keeps its number, and one that has its reservation is answered with that. One that was
+    /// withdrawn, skipped or refused waits again, with a new number.
     ///
     /// - Parameters:
     ///   - claims: each with a ``Claim/request``, whose caller is its ``Claim/holder``; no two with the same.
@@ -159,6 +158,8 @@ public struct QueuedRequest: Sendable, Hashable {
     public let number: Int64
     /// Where it stands.
     public let state: State
+    /// Those that it asks for, while it waits or is refused: they are no alternatives for each other.
+    package var seats: [Bucket] = []
 
     /// For stores.
     public init(partition: Int, number: Int64, state: State) {
@@ -166,6 +167,14 @@ public struct QueuedRequest: Sendable, Hashable {
         self.number = number
         self.state = state
     }
+
+    /// By what is public.
+    public static func == (left: QueuedRequest, right: QueuedRequest) -> Bool {
+        (left.partition, left.number, left.state) == (right.partition, right.number, right.state)
+    }
+
+    /// By its place.
+    public func hash(into hasher: inout Hasher) { hasher.combine(number) }
 }
 
 /// Requests whose turn it is.
@@ -290,16 +299,6 @@ public enum BatchOutcome: Sendable, Hashable {
     }
 }
 
-extension ClaimOutcome {
-    /// Whether a refusal may pass without anybody doing anything, as when holds expire. Then it is not final, and the
-    /// same key may be used again.
-    package var mayPass: Bool {
-        switch self {
-        case .held, .replayed: false
-        // Held units may become free, also those of the same holder or of expired holds. Sold ones do not.
-        case .short(let shortages):
-            shortages.allSatisfy { short in short.state.map { $0.capacity - $0.sold >= short.requested } ?? false }
-        case .holdLimit, .versionConflict, .staleFence, .key: true
-        }
-    }
+extension BatchOutcome {
+    package var isDecided: Bool { if case .decided = self { true } else { false } }
 }

@@ -40,6 +40,13 @@ public protocol ReservationStore: Sendable {
     /// default implementation asks once.
     func attempt(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimAnswer
 
+    /// For each claim, the shortages that it would be refused with under ``ClaimRule/atomic``. One read for all, which writes and
+    /// locks nothing: the service tells buyers by it that a cart is sold out.
+    ///
+    /// None for a claim that might come to anything else, such as one whose key has its hold, even if that took the last unit just
+    /// now. None is always safe: the claim is then made. It is all that the default implementation answers.
+    func shortages(for claims: [Claim]) async throws(StoreError) -> [[Shortage]]
+
     /// How long a transaction may go on in the database after its call has thrown an error whose effect is unknown.
     ///
     /// The service treats a refusal as final only if it asked for it later than that: an earlier one may be outdated as
@@ -74,6 +81,10 @@ public protocol ReservationStore: Sendable {
     /// All buckets of an item, sorted, at most `limit` after `last`.
     func states(ofItem item: String, after last: Bucket?, limit: Int) async throws(StoreError) -> [BucketState]
 
+    /// The items that have buckets, sorted by their bytes, at most `limit` after `last`. The default implementation answers none:
+    /// then a new item may be another spelling of an old one.
+    func items(after last: String?, limit: Int) async throws(StoreError) -> [String]
+
     /// The ledger, oldest first: of one item or of all, at most `limit` entries after `sequence`.
     func ledger(ofItem item: String?, after sequence: Int64, limit: Int) async throws(StoreError) -> [LedgerEntry]
 
@@ -94,4 +105,10 @@ extension ReservationStore {
     public func attempt(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimAnswer {
         ClaimAnswer(try await self.claim(claim, by: rule), attempts: 1)
     }
+
+    /// None.
+    public func shortages(for claims: [Claim]) async throws(StoreError) -> [[Shortage]] { claims.map { _ in [] } }
+
+    /// None.
+    public func items(after last: String?, limit: Int) async throws(StoreError) -> [String] { [] }
 }

@@ -107,6 +107,7 @@ DECLARE
     seen record;
     refusal record;
     result record;
+    ticket request;
     begun timestamptz;
     late interval;
 BEGIN
@@ -147,6 +148,7 @@ BEGIN
         RETURN;
     END IF;
     IF p_key IS NOT NULL THEN
+        SELECT * INTO ticket FROM request r WHERE r.caller = p_caller AND r.key = p_key;
         result := begin_request(p_caller, p_key, p_operation, p_fingerprint, p_id, NULL);
         IF result.outcome <> 'new' THEN
             outcome := result.outcome;
@@ -171,8 +173,13 @@ BEGIN
         answer := refusal.answer;
     END IF;
     IF outcome IS NOT NULL THEN
-        -- What had no effect is not remembered: its key may be used again.
-        IF p_key IS NOT NULL THEN
+        -- What had no effect is not remembered: its key may be used again. What was in a line before keeps that answer.
+        IF ticket.state <> 'queued' THEN
+            UPDATE request r
+            SET state = ticket.state, reservation_id = ticket.reservation_id, claim = ticket.claim, answer = ticket.answer,
+                since = ticket.since
+            WHERE r.caller = p_caller AND r.key = p_key;
+        ELSIF p_key IS NOT NULL THEN
             DELETE FROM request WHERE caller = p_caller AND key = p_key;
         END IF;
         RETURN;

@@ -1,16 +1,16 @@
 -- Deciding on a batch of requests: one transaction, and one change of each bucket, for all of them.
 -- A statement ends with a semicolon before an empty line; a function's body has no empty lines.
 
+-- Of earlier revisions.
+DROP FUNCTION IF EXISTS batch_shortage;
+
 -- Why a request is refused for lack of units, in the form of `shortages`. The counts include what this batch has given
--- to earlier turns. The refusal may pass if enough units are held and not sold: held ones may become free, also those
--- of the same buyer or of expired holds.
-CREATE OR REPLACE FUNCTION batch_shortage(
-    p_line json, p_bucket bucket, p_held bigint, p_own bigint, p_others bigint, p_next timestamptz, p_moment timestamptz,
-    OUT answer json, OUT may_pass boolean
-) LANGUAGE plpgsql STABLE AS $$
+-- to earlier turns.
+CREATE OR REPLACE FUNCTION turn_shortage(
+    p_line json, p_bucket bucket, p_held bigint, p_own bigint, p_others bigint, p_next timestamptz, p_moment timestamptz
+) RETURNS json LANGUAGE plpgsql STABLE AS $$
 BEGIN
-    may_pass := p_bucket.id IS NOT NULL AND p_bucket.capacity - p_bucket.sold >= (p_line->>'quantity')::bigint;
-    answer := json_build_object(
+    RETURN json_build_object(
         'bucket', json_build_object(
             'kind', p_line->>'kind', 'item', p_line->>'item', 'label', p_line->>'label', 'night', p_line->>'night'),
         'requested', (p_line->>'quantity')::bigint,
@@ -47,7 +47,7 @@ CREATE OR REPLACE FUNCTION batch_holders(p_callers text[]) RETURNS boolean[] LAN
     FROM unnest(p_callers) WITH ORDINALITY AS t(caller, place)
 $$;
 
--- Decides each turn when there is not enough for all: 'held', 'refused' for a reason that may pass, or 'sold out', with
+-- Decides each turn when there is not enough for all: 'held', or 'refused', with
 -- the answers to refusals. Also returns the buckets that had too little. Each turn sees the buckets as the turn before
 -- left them.
 CREATE OR REPLACE FUNCTION batch_states(
@@ -82,9 +82,8 @@ DECLARE
     first_line int;
     place int;
     holds record;
-    shortage record;
+    shortage json;
     shortages json[];
-    may_pass boolean;
     own bigint;
 BEGIN
     states := array_fill(NULL::text, ARRAY[cardinality(p_callers)]);
@@ -108,7 +107,6 @@ BEGIN
             END IF;
         END IF;
         shortages := NULL;
-        may_pass := true;
         given := NULL;
         wanted := NULL;
         FOR line IN first_line..next_line - 1 LOOP
@@ -119,7 +117,7 @@ BEGIN
                 wanted := ARRAY(SELECT json_array_elements(p_claims[turn]->'lines'));
             END IF;
             IF place IS NULL THEN
-                shortage := batch_shortage(wanted[p_places[line]], NULL, 0, 0, 0, NULL, p_moment);
+                shortage := turn_shortage(wanted[p_places[line]], NULL, 0, 0, 0, NULL, p_moment);
             ELSE
                 are_holders := coalesce(are_holders, batch_holders(p_callers));
                 IF given IS NULL AND taken[place] > 0 AND wins[firsts[turn]] > 0 THEN
@@ -134,7 +132,7 @@ BEGIN
                 IF are_holders[turn] THEN
                     holds := holds_on(
                         (p_buckets[place]).id, (p_buckets[place]).held, p_callers[turn], p_moment);
-                    shortage := batch_shortage(
+                    shortage := turn_shortage(
                         wanted[p_places[line]], p_buckets[place], held[place], holds.own + own,
                         holds.others + taken[place] - own,
                         least(holds.next_release, CASE WHEN taken[place] > own THEN ends[place] END), p_moment);
@@ -145,18 +143,16 @@ BEGIN
                         others[place] := holds.others;
                         releases[place] := holds.next_release;
                     END IF;
-                    shortage := batch_shortage(
+                    shortage := turn_shortage(
                         wanted[p_places[line]], p_buckets[place], held[place], own, others[place] + taken[place] - own,
                         least(releases[place], CASE WHEN taken[place] > own THEN ends[place] END), p_moment);
                 END IF;
                 missing := missing || place;
             END IF;
-            shortages := shortages || shortage.answer;
-            may_pass := may_pass AND shortage.may_pass;
+            shortages := shortages || shortage;
         END LOOP;
         IF shortages IS NOT NULL THEN
-            -- What may pass is told, and may be asked again with the same key.
-            states[turn] := CASE WHEN may_pass THEN 'refused' ELSE 'sold out' END;
+            states[turn] := 'refused';
             answers[turn] := json_build_object(
                 'outcome', 'short', 'answer', array_to_json(shortages)::text)::text;
             CONTINUE;
@@ -341,8 +337,9 @@ BEGIN
     PERFORM write_batch(
         states, reservations, callers, ttls, totals, lines.turns, lines.ids, lines.quantities, lines.seats, moment);
     UPDATE request r
-    SET state = CASE t.state WHEN 'held' THEN 'done' WHEN 'sold out' THEN 'done' ELSE t.state END, since = moment,
-        reservation_id = CASE t.state WHEN 'held' THEN t.reservation END, answer = t.answer, claim = NULL
+    SET state = CASE t.state WHEN 'held' THEN 'done' ELSE t.state END, since = moment,
+        reservation_id = CASE t.state WHEN 'held' THEN t.reservation END, answer = t.answer,
+        claim = CASE t.state WHEN 'refused' THEN r.claim END
     FROM unnest(callers, keys, states, reservations, answers) AS t(caller, key, state, reservation, answer)
     WHERE r.caller = t.caller AND r.key = t.key;
     UPDATE queue_partition q
@@ -353,7 +350,7 @@ BEGIN
     served_through := v_served;
     RETURN NEXT;
     RETURN QUERY
-    SELECT t.place - 1, CASE t.state WHEN 'sold out' THEN 'refused' ELSE t.state END, NULL::bigint, t.answer,
+    SELECT t.place - 1, t.state, NULL::bigint, t.answer,
         h.id, h.created, h.created + least(t.ttl, t.total), h.created + t.total
     FROM unnest(v_places, states, answers, reservations, ttls, totals)
         WITH ORDINALITY AS t(place, state, answer, reservation, ttl, total, turn)

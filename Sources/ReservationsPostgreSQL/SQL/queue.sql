@@ -82,7 +82,7 @@ BEGIN
             LATERAL (SELECT * FROM request x WHERE x.caller = a.caller AND x.key = a.key OFFSET 0) r
     ), fresh AS (
         SELECT a.* FROM asked a LEFT JOIN known k ON k.place = a.place
-        WHERE k.place IS NULL OR k.is_same AND k.state IN ('refused', 'withdrawn', 'skipped', 'failed')
+        WHERE k.place IS NULL OR k.is_same AND k.state <> 'queued' AND k.reservation_id IS NULL AND k.bucket_id IS NULL
     ), own AS (
         SELECT c.caller, (SELECT count(*) FROM request r WHERE r.caller = c.caller AND r.state = 'queued') AS waiting
         FROM (SELECT DISTINCT f.caller FROM fresh f) c
@@ -104,8 +104,8 @@ BEGIN
         ON CONFLICT (caller, key) DO UPDATE
         SET state = 'queued', partition = excluded.partition, number = excluded.number, claim = excluded.claim,
             queued_at = excluded.queued_at, asker = excluded.asker, answer = NULL
-        WHERE r.state IN ('refused', 'withdrawn', 'skipped', 'failed') AND r.operation = excluded.operation
-            AND r.fingerprint = excluded.fingerprint
+        WHERE r.state <> 'queued' AND r.reservation_id IS NULL AND r.bucket_id IS NULL
+            AND r.operation = excluded.operation AND r.fingerprint = excluded.fingerprint
         RETURNING r.caller, r.key, r.number
     ), moved AS (
         -- By what was written: a refused request gets no number.

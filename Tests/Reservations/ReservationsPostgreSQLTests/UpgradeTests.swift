@@ -17,7 +17,7 @@ struct UpgradeTests {
             }
             #expect(digests.dropLast() == ["836f061b826695c209637605f615540f"], "Add a step, and its digest.")
             #expect(
-                (SchemaSource.revision, digests.last) == (1, "23d38440059dbd0463f8e6811252b70b"),
+                (SchemaSource.revision, digests.last) == (2, "63039f45f00719ecde80f77937c56a9f"),
                 "Raise the revision, and write both here.")
         }
     }

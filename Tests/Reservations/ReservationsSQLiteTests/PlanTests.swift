@@ -84,7 +84,6 @@ struct PlanTests {
         _ = try ask(SQL.overdueOnBucket, [bucket, now])
         let release = try ask(SQL.nextRelease, [holder, bucket, now, own.decode(Int.self, atIndex: 1) + 1])
         _ = try ask(SQL.dueOfBucket, [bucket, now, 200])
-        _ = try ask(SQL.overdueOn, [bucket, now])
         return (steps, try release?.decode(Int?.self, atIndex: 0))
     }
 

@@ -142,7 +142,7 @@ struct ChecksLineByLine: StoreWrapper {
     func claim(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimOutcome {
         try memory.withBook { book, now throws(StoreError) in
             for line in claim.cart.lines where (book.state(of: line.bucket)?.available ?? 0) < line.quantity {
-                return try book.claim(claim, by: rule, now: now)
+                return try book.transaction(at: now) { try Rules($0).claim(claim, by: rule) }
             }
             book.writeUnchecked(claim, at: now)
             return .held(claim.reservation(at: now))
@@ -230,7 +230,7 @@ struct CountsOverdueHolds: StoreWrapper {
         try memory.withBook { book, now throws(StoreError) in
             let current = book.holds.count { book.reservations[$0]?.holder == claim.holder }
             if let limit = claim.maximumLiveHolds, current >= limit { return .holdLimit(current: current) }
-            return try book.claim(claim.with(limit: .some(nil)), by: rule, now: now)
+            return try book.transaction(at: now) { try Rules($0).claim(claim.with(limit: .some(nil)), by: rule) }
         }
     }
 }

@@ -111,8 +111,8 @@ struct RecordsApart: StoreWrapper {
 
     func claim(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimOutcome {
         guard let request = claim.request else { return try await inner.claim(claim, by: rule) }
-        let known = try memory.withBook { book, _ in book.requests[Book.Caller(request)] }
-        if case .reservation(let id) = known?.answer, let found = try await inner.reservation(id, holder: nil) {
+        let known = try memory.withBook { book, _ in book.requests[request.name] }
+        if case .reservation(let id) = known?.state, let found = try await inner.reservation(id, holder: nil) {
             return .replayed(found)
         }
         if mishap == .doubleClick(by: request.caller) { await rendezvous.meet(2) }
@@ -120,7 +120,7 @@ struct RecordsApart: StoreWrapper {
         if mishap == .death, crashes.add() == 1 {
             throw StoreError(.unavailable, "The process died.", effect: .unknown)
         }
-        try memory.withBook { book, now in book.remember(request, .reservation(claim.id), now: now) }
+        try memory.withBook { book, now in book.write(RequestRow(request, .reservation(claim.id), since: now)) }
         return outcome
     }
 }
@@ -132,8 +132,9 @@ struct RecordsRefusals: StoreWrapper {
 
     func claim(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimOutcome {
         let outcome = try await inner.claim(claim, by: rule)
-        if case .short = outcome {
-            try memory.withBook { book, now in book.remember(claim.request, .bucket(.counted("refused")), now: now) }
+        if case .short = outcome, let request = claim.request {
+            try memory.withBook { book, now in book.write(RequestRow(request, .bucket(.counted("refused")), since: now))
+            }
         }
         return outcome
     }

@@ -28,14 +28,9 @@ struct MemoryHarness: StoreHarness {
 
     func ageRequests(by duration: Duration) async throws {
         try memory.withBook { book, _ in
-            let seconds = -(duration / .seconds(1))
-            book.requests = book.requests.mapValues {
-                Book.Request(key: $0.key, answer: $0.answer, at: $0.at.addingTimeInterval(seconds))
-            }
-            for (name, entry) in book.lines.entries {
-                var older = entry
-                older.since.addTimeInterval(seconds)
-                book.lines.set(older, for: name)
+            for var row in book.requests.values {
+                row.since.addTimeInterval(-(duration / .seconds(1)))
+                book.write(row)
             }
         }
     }

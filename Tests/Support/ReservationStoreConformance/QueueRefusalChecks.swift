@@ -4,8 +4,9 @@ extension StoreConformance {
     static var refusalChecks: [ConformanceCheck] {
         [
             queueCheck("A refusal has the numbers of its turn", refusalNumbers),
-            queueCheck(
-                "What may become free is asked for again with the same key; what is gone is not", passingRefusals),
+            queueCheck("What was refused is asked for again with the same key", passingRefusals),
+            queueCheck("A ticket outlives a refusal of the same request outside the line", keptTicket),
+            queueCheck("A request that waits has no shortage yet, and names its seats", seats),
             queueCheck("What nobody has stocked is refused, also beside others", unknownBuckets),
             queueCheck("A holder's limit counts what the same batch has given him", batchHoldLimit),
             queueCheck("Holds whose time is up are not in the way", overdueHolds),
@@ -52,11 +53,31 @@ extension StoreConformance {
         }
         _ = try await q.rig.resolve(.confirm, claims[0].id, by: "ann").expectDone()
         try same(try await q.decide([claims[1]]), [.refused], "When it is sold")
-        // Now it is gone for good.
-        guard case .decided(.short(let shortages))? = try await q.enqueue([claims[1]]).first else {
-            throw ContractViolation("What is gone for good is asked again.")
-        }
-        try same(shortages.first?.heldByOthers, 0, "Held by others")
+        try await q.rig.stock(a, 1)
+        try same(try await q.run([claims[1]]), [.held], "After a delivery")
+    }
+
+    private static func seats(_ q: QueueChecker) async throws {
+        try await q.prepare()
+        let seats = [try await q.rig.stock(.seat("hall", "A1"), 0), try await q.rig.stock(.seat("hall", "A2"), 1)]
+        let claim = q.claim((seats + [.counted("a")]).map { Line($0) }, by: "ann")
+        _ = try await q.enqueue([claim])
+        try same(try await q.store.shortages(for: [claim]), [[]], "While it waits")
+        try same(try await q.store.requests([q.name("bob"), q.name("ann")]).map { $0?.seats }, [nil, seats], "Seats")
+        try same(try await q.decide([claim]), [.refused], "The verdict")
+        try same(try await q.store.shortages(for: [claim]).map(\.count), [2], "When it is refused")
+        try same(try await q.store.requests([q.name("ann")]).map { $0?.seats }, [seats], "Seats of a refusal")
+    }
+
+    private static func keptTicket(_ q: QueueChecker) async throws {
+        try await q.prepare()
+        let a = try await q.rig.stock(.counted("a"), 5)
+        try await q.rig.hold([Line(a)], by: "ann")
+        let claim = q.claim([Line(a)], by: "ann", limit: 1)
+        _ = try await q.enqueue([claim])
+        _ = try await q.store.withdraw(q.name("ann"), asker: nil)
+        try same(try await q.store.claim(claim, by: .atomic), .holdLimit(current: 1), "Outside the line")
+        try same(try await q.state("ann"), .withdrawn, "The ticket")
     }
 
     private static func unknownBuckets(_ q: QueueChecker) async throws {

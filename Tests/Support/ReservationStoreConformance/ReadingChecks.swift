@@ -4,6 +4,7 @@ extension StoreConformance {
     static var reading: [ConformanceCheck] {
         [
             ConformanceCheck("Buckets come sorted, by page, and only those that are there", listing),
+            ConformanceCheck("One read tells many claims what they would be refused with", shortages),
             ConformanceCheck("Neighbours of a seat come from both sides", neighbours),
             ConformanceCheck("The ledger comes by page, numbered upwards, and adds up", ledger),
             ConformanceCheck("Text is text: quotes, Korean, emoji, 128 bytes", text),
@@ -28,6 +29,35 @@ extension StoreConformance {
         let wanted = [Bucket.seat("hall", "B1"), .seat("hall", "Z9"), .counted("hall")]
         try same(try await rig.store.states(of: wanted).map(\.bucket), [.counted("hall"), .seat("hall", "B1")], "Some")
         try same(try await rig.store.states(of: []), [], "None")
+        try same(try await rig.store.items(after: nil, limit: 9), ["hall", "hall of fame"], "Items")
+        try same(try await rig.store.items(after: nil, limit: 1), ["hall"], "The first item")
+        try same(try await rig.store.items(after: "hall", limit: 9), ["hall of fame"], "The other items")
+    }
+
+    private static func shortages(_ rig: Rig) async throws {
+        let (a, b) = (try await rig.stock(.counted("a"), 3), try await rig.stock(.seat("hall", "A1"), 1))
+        let key = { (print: String) in RequestKey(caller: "ann", key: "k", operation: "reserve", fingerprint: print) }
+        let two = [Line(a, quantity: 2)]
+        let won = try await rig.store.claim(rig.claim(two, key: key("p")), by: .atomic).expectHeld()
+        let refused = [
+            rig.claim(two, by: "bob", limit: 1), rig.claim(two, limit: 2), rig.claim(two + [Line(b)], by: "cid"),
+            rig.claim([Line(a), Line(.counted("nothing"))], by: "bob"),
+        ]
+        // Enough; repeated by its key, or by its id; another request; too many holds.
+        let others = [
+            rig.claim([Line(a), Line(b)], by: "bob"), rig.claim(two, key: key("p")), rig.claim(two, id: won.id),
+            rig.claim(two, key: key("another")), rig.claim(two, limit: 1),
+        ]
+        let answers = try await rig.store.shortages(for: others + refused)
+        try same(answers.map(\.count), [0, 0, 0, 0, 0, 1, 1, 1, 1], "How many buckets each lacks")
+        let told = { (short: Shortage) in
+            "\(short.bucket) \(short.state as Any) \(short.heldByHolder) \(short.heldByOthers) \(short.nextReleaseAt as Any)"
+        }
+        for (claim, answer) in zip(refused, answers.suffix(refused.count)) {
+            let refusal = try await rig.store.claim(claim, by: .atomic).expectShort()
+            try same(answer.map(told), refusal.map(told), "What \(claim.holder) is told")
+        }
+        try same(try await rig.store.shortages(for: []), [], "None")
     }
 
     private static func neighbours(_ rig: Rig) async throws {

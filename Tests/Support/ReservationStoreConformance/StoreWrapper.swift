@@ -47,6 +47,10 @@ extension StoreWrapper {
         try await inner.states(ofItem: item, after: last, limit: limit)
     }
 
+    package func items(after last: String?, limit: Int) async throws(StoreError) -> [String] {
+        try await inner.items(after: last, limit: limit)
+    }
+
     package func ledger(ofItem item: String?, after sequence: Int64, limit: Int) async throws(StoreError)
         -> [LedgerEntry]
     {

@@ -1,0 +1,187 @@
+/// The contract of ``ReservationStore``, for stores that decide in this process. PostgreSQL has the same in its functions.
+///
+/// Each rule decides first, and then writes.
+package struct Rules {
+    private let rows: any StoreTransaction
+
+    package init(_ rows: any StoreTransaction) {
+        self.rows = rows
+    }
+
+    // MARK: Stock
+
+    package func restock(_ change: StockChange) throws -> StockOutcome {
+        switch try replay(of: change.request) {
+        case nil: break
+        case .bucket(let bucket): return .replayed(try state(of: bucket))
+        case .reservation: return .key(.reused)
+        case .problem(let problem): return .key(problem)
+        }
+        let before = try rows.state(of: change.bucket)
+        let committed = (before?.held ?? 0) + (before?.sold ?? 0)
+        let (capacity, isBeyond) = (before?.capacity ?? 0).addingReportingOverflow(change.delta)
+        if isBeyond ? change.delta < 0 : capacity < committed { return .belowCommitments(committed: committed) }
+        if isBeyond || capacity > change.bucket.maximumCapacity { return .aboveMaximum }
+        try book([Move(bucket: change.bucket, kind: .stock, capacity: change.delta)], of: nil, actor: change.actor)
+        try remember(change.request, .bucket(change.bucket))
+        return .done(try state(of: change.bucket))
+    }
+
+    private func state(of bucket: Bucket) throws -> BucketState {
+        guard let state = try rows.state(of: bucket) else { throw StoreError.danglingAnswer }
+        return state
+    }
+
+    private func book(_ moves: [Move], of reservation: ReservationID?, actor: String) throws {
+        try rows.apply(moves, fence: 0)
+        try rows.enter(moves, of: reservation, actor: actor, fence: 0)
+    }
+
+    // MARK: Claims
+
+    package func claim(_ claim: Claim, by rule: ClaimRule) throws -> ClaimOutcome {
+        var admission = Admission(rows, rule: rule)
+        if let refusal = try refusal(of: claim, &admission) { return refusal }
+        let reservation = try admission.hold(claim)
+        try admission.finish()
+        try remember(claim.request, .reservation(claim.id))
+        return .held(reservation)
+    }
+
+    /// What a claim comes to, unless that is a new hold. Reads only.
+    package func refusal(of claim: Claim, by rule: ClaimRule) throws -> ClaimOutcome? {
+        var admission = Admission(rows, rule: rule)
+        return try refusal(of: claim, &admission)
+    }
+
+    /// See ``ReservationStore/shortages(for:)``.
+    package func shortages(for claims: [Claim]) throws -> [[Shortage]] {
+        var admission = Admission(rows)
+        return try claims.map { claim in
+            guard try !admission.shortages(of: claim.cart.lines, holder: claim.holder).isEmpty,
+                case .short(let shortages) = try refusal(of: claim, &admission)
+            else { return [] }
+            return shortages
+        }
+    }
+
+    private func refusal(of claim: Claim, _ admission: inout Admission) throws -> ClaimOutcome? {
+        switch try replay(of: claim.request) {
+        case nil: try admission.refusal(of: claim)
+        case .reservation(let reservation): .replayed(reservation)
+        case .bucket: .key(.reused)
+        case .problem(let problem): .key(problem)
+        }
+    }
+
+    // MARK: Ends
+
+    package func resolve(_ resolution: Resolution) throws -> ResolutionOutcome {
+        if let outcome = try repetition(of: resolution.request) { return outcome }
+        guard let stored = try rows.stored(resolution.id), stored.belongs(to: resolution.holder) else {
+            return .notFound
+        }
+        let found = stored.seen(at: rows.now)
+        let state: Reservation.State
+        switch (resolution.kind, found.state) {
+        case (.confirm, .held): state = .confirmed
+        case (.cancel, .held): state = .cancelled
+        case (.return, .confirmed): state = .returned
+        case (.confirm, .confirmed), (.cancel, .cancelled), (.return, .returned):
+            return resolution.answer(forEnded: found)
+        case (.confirm, .expired):
+            guard let id = resolution.replacement else { return .conflict(found) }
+            return try replace(stored, by: id, resolution)
+        default: return .conflict(found)
+        }
+        let ended = found.with(state, at: rows.now)
+        try write(ended, actor: resolution.actor)
+        try remember(resolution.request, .reservation(ended.id))
+        return .done(ended)
+    }
+
+    /// Ends the expired hold, unless that was done before, makes a new one and confirms it: all at once.
+    private func replace(_ old: Reservation, by id: ReservationID, _ resolution: Resolution) throws -> ResolutionOutcome
+    {
+        if let known = try rows.reservation(id, holder: old.holder) {
+            return known.state == .confirmed ? resolution.answer(forEnded: known) : .conflict(known)
+        }
+        if old.state == .held { try expire(old) }
+        var admission = Admission(rows)
+        let shortages = try admission.shortages(of: old.lines, holder: old.holder)
+        guard shortages.isEmpty else { return .short(shortages) }
+        let now = rows.now
+        let new = Reservation(
+            id: id, holder: old.holder, lines: old.lines, state: .confirmed, expiresAt: now, hardDeadline: now,
+            createdAt: now, resolvedAt: now)
+        try rows.insert(new)
+        let moves = new.lines.map { Move($0, to: .held) } + new.lines.map { Move($0, to: .confirmed) }
+        try book(moves, of: id, actor: resolution.actor)
+        try remember(resolution.request, .reservation(id))
+        return .done(new)
+    }
+
+    package func extend(_ change: HoldExtension) throws -> ResolutionOutcome {
+        if let outcome = try repetition(of: change.request) { return outcome }
+        guard let found = try rows.reservation(change.id, holder: change.holder) else { return .notFound }
+        guard found.state == .held else { return .conflict(found) }
+        guard found.expiresAt < found.hardDeadline else { return .extensionLimit(found) }
+        let extended = found.held(until: max(found.expiresAt, min(rows.time(after: change.ttl), found.hardDeadline)))
+        try rows.update(extended)
+        try remember(change.request, .reservation(change.id))
+        return .done(extended)
+    }
+
+    package func expire(_ buckets: [Bucket]?, limit: Int) throws -> [Reservation] {
+        try rows.due(buckets, limit: max(limit, 0)).map { try expire(rows.existing($0)) }
+    }
+
+    @discardableResult
+    private func expire(_ hold: Reservation) throws -> Reservation {
+        let expired = hold.seen(at: rows.now)
+        try write(expired, actor: "sweeper")
+        return expired
+    }
+
+    private func write(_ ended: Reservation, actor: String) throws {
+        try book(ended.lines.map { Move($0, to: ended.state) }, of: ended.id, actor: actor)
+        try rows.update(ended)
+    }
+
+    // MARK: Keys
+
+    enum Replay {
+        case reservation(Reservation)
+        case bucket(Bucket)
+        case problem(KeyProblem)
+    }
+
+    /// `nil` for a request that is new, or has had no effect.
+    func replay(of request: RequestKey?) throws -> Replay? {
+        guard let request, let row = try rows.request(request.name) else { return nil }
+        guard row.key.isSameRequest(as: request) else { return .problem(.reused) }
+        switch row.state {
+        case .reservation(let id): return .reservation(try rows.existing(id).seen(at: rows.now))
+        case .bucket(let bucket): return .bucket(bucket)
+        case .queued: return .problem(.inProgress)
+        case .refused, .withdrawn, .skipped, .failed: return nil
+        }
+    }
+
+    private func repetition(of request: RequestKey?) throws -> ResolutionOutcome? {
+        switch try replay(of: request) {
+        case nil: nil
+        case .reservation(let reservation): .repeated(reservation)
+        case .bucket: .key(.reused)
+        case .problem(let problem): .key(problem)
+        }
+    }
+
+    private func remember(_ request: RequestKey?, _ answer: RequestRow.State) throws {
+        guard let request else { return }
+        var row = RequestRow(request, answer, since: rows.now)
+        // If it was in a line before, its ticket gets the answer, too.
+        row.place = try rows.request(request.name)?.place
+        try rows.write(row)
+    }
+}

@@ -105,14 +105,6 @@ extension ReservationError {
         ReservationError(.notFound, "There is no such reservation.", attempts: attempts)
     }
 
-    /// - Parameter message: what the store said last, if it was a failure.
-    static func unknown(_ message: String?, _ doubt: Doubt, attempts: Int) -> ReservationError {
-        let advice = RetryAdvice.busy(attempts: attempts)
-        return ReservationError(
-            .outcomeUnknown, message ?? "An earlier attempt, whose answer was lost, may still take effect.",
-            retryAfter: max(advice, RetryAdvice.jittered(doubt.remaining)), attempts: attempts)
-    }
-
     static func keyProblem(_ problem: KeyProblem, attempts: Int) -> ReservationError {
         switch problem {
         case .reused:
@@ -167,10 +159,12 @@ extension ReservationError {
     }
 
     /// What a store could not do.
-    init(_ error: StoreError, attempts: Int) {
+    ///
+    /// - Parameter doubt: for how long an unknown effect may still come about.
+    init(_ error: StoreError, attempts: Int, doubt: Duration = .zero) {
         if error.effect == .unknown {
-            self.init(
-                .outcomeUnknown, error.message, retryAfter: RetryAdvice.busy(attempts: attempts), attempts: attempts)
+            let wait = max(RetryAdvice.busy(attempts: attempts), RetryAdvice.jittered(doubt))
+            self.init(.outcomeUnknown, error.message, retryAfter: wait, attempts: attempts)
             return
         }
         let (code, wait): (Code, Duration?) =

@@ -26,7 +26,6 @@ final class Doorway: Sendable {
     func comes(_ name: RequestName) -> Bool { count(name) { $0.coming += 1 }.leaving > 0 }
 
     /// - Parameter isIn: whether the call waits now.
-    /// - Parameter isIn: whether the call waits now.
     /// - Returns: the asker whose request nobody wants any more: a call has left, and relied on this one. Then call ``hasLeft(_:)``
     ///   when the request is withdrawn.
     func hasCome(_ name: RequestName, isIn: Bool) -> Int64? {

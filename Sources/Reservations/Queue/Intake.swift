@@ -136,30 +136,19 @@ actor Intake {
     }
 
     /// Every try may be repeated: the store accepts a request once.
-    private func enqueue(_ entries: [Entry]) async throws(StoreError) -> [IntakeOutcome] {
+    private nonisolated func enqueue(_ entries: [Entry]) async throws(StoreError) -> [IntakeOutcome] {
         let claims = entries.map(\.claim)
         let limits = entries.map(\.limits).min { $0.waiting < $1.waiting } ?? IntakeLimits(waiting: 0, perCaller: 0)
-        var tries = 0
-        var isInDoubt = false
-        while true {
-            tries += 1
-            do throws(StoreError) {
-                let outcomes = try await store.enqueue(claims, in: partition, limits: limits)
-                guard outcomes.count == claims.count else {
-                    throw StoreError(.failed, "The store answered \(outcomes.count) of \(claims.count) requests.")
-                }
-                return outcomes
-            } catch {
-                // A later failure that had no effect does not undo what an earlier one may have done.
-                isInDoubt = isInDoubt || error.effect == .unknown
-                guard error.code == .busy || isInDoubt, tries < Self.maximumTries,
-                    await RetryDelay().wait(after: tries)
-                else {
-                    throw isInDoubt
-                        ? StoreError(error.code, error.message, effect: .unknown, attempts: error.attempts) : error
-                }
+        var doubt = Doubt(maximumRounds: Self.maximumTries)
+        let outcomes = try await doubt.ask(repeatsBusy: true, unless: { _ in false }) {
+            await Doubt.round(&$0) { () async throws(StoreError) in
+                try await store.enqueue(claims, in: partition, limits: limits)
             }
         }
+        guard outcomes.count == claims.count else {
+            throw StoreError(.failed, "The store answered \(outcomes.count) of \(claims.count) requests.")
+        }
+        return outcomes
     }
 
     /// An accepted request that does not get into the queue is put there by the line's owner later: it is late, not lost.

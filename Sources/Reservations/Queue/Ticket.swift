@@ -10,6 +10,8 @@ public struct Ticket: Sendable {
 
     let partition: Int
     let number: Int64
+    /// Those that it asks for.
+    let seats: [Bucket]
     /// The ``Claim/asker``; 0 if the place is kept although nobody waits.
     var asker: Int64 = 0
     /// What is asked for, if this process has sent it.
@@ -78,11 +80,7 @@ public struct Ticket: Sendable {
     }
 
     private func result(of state: QueuedRequest.State) async -> Result<Reservation, ReservationError> {
-        do throws(ReservationError) {
-            return .success(try await service.reservation(from: state))
-        } catch {
-            return .failure(error)
-        }
+        await service.result(of: state, seats: seats)
     }
 }
 

@@ -32,6 +32,13 @@ extension ReservationService {
         /// that takes longer than this, the request fails with ``ReservationError/Code/outcomeUnknown`` at once.
         /// Default 20 s.
         public var settlingPatience: Duration = .seconds(20)
+        /// How long a call may take with all its tries: 1 ms ... 2 days. Then it is cancelled, and fails as
+        /// ``ReservationError/Code/busy`` if nothing was changed, else as ``ReservationError/Code/outcomeUnknown``. To learn which
+        /// may take up to 4 s more. Audits, sweeps and the wait for a ``Ticket`` have no limit.
+        ///
+        /// By default 30 s; or, if you have set a wait of more than 20 s, 10 s more than that: ``settlingPatience``, the store's
+        /// ``ReservationStore/settlingTime``, or the strategy's wait for a row, a lock or a line.
+        public var timeout: Duration?
         /// How often ``ReservationService/run()`` ends holds whose time is up: 100 ms ... 1 h. Default 1 s.
         public var sweepInterval: Duration = .seconds(1)
         /// How long answers to keyed requests are kept: 1 h ... 10 years, and not less than ``ReservationLimits/maximumTotalHold``, or
@@ -53,6 +60,9 @@ extension ReservationService {
             guard settlingPatience >= .zero, settlingPatience <= .seconds(600) else {
                 throw .invalid("/settlingPatience", "`settlingPatience` must be from 0 to 10 min.")
             }
+            if let timeout, timeout < .milliseconds(1) || timeout > .seconds(2 * 86_400) {
+                throw .invalid("/timeout", "`timeout` must be from 1 ms to 2 days.")
+            }
             guard requestRetention >= .seconds(3600), requestRetention <= .seconds(10 * 366 * 86_400) else {
                 throw .invalid("/requestRetention", "`requestRetention` must be from 1 h to 10 years.")
             }
@@ -71,7 +81,7 @@ extension ReservationService {
             }
             let items = cart.buckets.map(\.item)
             guard items.contains(where: { strategies[$0] != nil }) else { return }
-            for item in items where (strategies[item] ?? strategy).implementation is QueuedStrategy {
+            for item in items where (strategies[item] ?? strategy).line != nil {
                 throw .invalid(
                     "/lines", "'\(item)' has a waiting line: reserve it by itself.",
                     korean: "'\(item)'은(는) 대기열로 판매되므로 따로 예약해 주세요.")
@@ -81,7 +91,7 @@ extension ReservationService {
         /// A waiting line makes reservations in its own store, so this service must use the same store.
         func check(store: any ReservationStore) throws(ReservationError) {
             for strategy in [strategy] + strategies.values {
-                guard let line = (strategy.implementation as? QueuedStrategy)?.line else { continue }
+                guard let line = strategy.line else { continue }
                 // Another type may be a wrapper around the same store.
                 guard type(of: store) is AnyObject.Type, type(of: store) == type(of: line.store) else { continue }
                 guard (store as AnyObject) !== (line.store as AnyObject) else { continue }

@@ -1,33 +1,21 @@
-/// Tracks whether an earlier round of a request may have taken effect, or still may, although its call failed.
+/// Asks the store in rounds, and tracks whether an earlier one may have taken effect, or still may, although its call failed.
 ///
 /// Until that is known, a refusal is no answer. The store may say "sold out" to the second round while the first is
 /// about to take the last unit, or "too many holds" because of the hold that the first has made. A refusal is final
 /// only if it was asked for after all earlier rounds must have ended. A success is always final.
 struct Doubt {
-    /// What to do with an answer.
-    enum Verdict {
-        /// Tell it: it is true.
-        case tell
-        /// Ask again.
-        case again
-        /// Tell that the outcome is not known.
-        case unknown
-    }
-
-    static let maximumRounds = 5
-
     /// See ``ReservationStore/settlingTime``.
-    let settling: Duration
+    private let settling: Duration
     /// See ``ReservationService/Configuration/settlingPatience``.
-    let patience: Duration
-    /// Rounds so far. In one round, a strategy may ask the store several times.
-    private(set) var rounds = 0
-    private var asked = ContinuousClock.now
+    private let patience: Duration
+    private let maximumRounds: Int
     private var endsAt: ContinuousClock.Instant?
+    /// How often the database was asked. In one round, that may be several times.
+    private(set) var attempts = 0
 
-    init(settling: Duration, patience: Duration) {
+    init(settling: Duration = .zero, patience: Duration = .zero, maximumRounds: Int) {
         self.settling = min(max(settling, .zero), .seconds(86_400))
-        self.patience = patience
+        (self.patience, self.maximumRounds) = (patience, maximumRounds)
     }
 
     /// Whether any round's effect was unknown.
@@ -36,38 +24,49 @@ struct Doubt {
     /// How long the doubt still lasts.
     var remaining: Duration { endsAt.map { max($0 - .now, .zero) } ?? .zero }
 
-    /// Call this before each round.
-    mutating func begin() {
-        rounds += 1
-        asked = .now
-    }
-
-    /// Judges a refusal. Waits until another one would be final, if that is within ``patience``.
-    func judgeRefusal() async -> Verdict {
-        guard let endsAt, asked < endsAt else { return .tell }
-        guard rounds < Self.maximumRounds, remaining <= patience else { return .unknown }
-        do {
-            try await Task.sleep(until: endsAt, clock: .continuous)
-            return .again
-        } catch {
-            return .unknown
+    /// Returns an answer that is final, or throws an error whose effect is that of all rounds.
+    ///
+    /// - Parameter round: must be safe to repeat. Adds how often it has asked the database.
+    mutating func ask<Answer>(
+        repeatsBusy: Bool, unless refuses: (Answer) -> Bool, _ round: (inout Int) async -> Result<Answer, StoreError>
+    ) async throws(StoreError) -> Answer {
+        var rounds = 0
+        while true {
+            rounds += 1
+            let asked = ContinuousClock.now
+            switch await round(&attempts) {
+            case .success(let answer):
+                guard let endsAt, asked < endsAt, refuses(answer) else { return answer }
+                guard rounds < maximumRounds, remaining <= patience,
+                    (try? await Task.sleep(until: endsAt, clock: .continuous)) != nil
+                else {
+                    let message = "An earlier attempt, whose answer was lost, may still take effect."
+                    throw StoreError(.unavailable, message, effect: .unknown, attempts: attempts)
+                }
+            case .failure(let error):
+                // One that is known to have had no effect does not undo what an earlier round may have done.
+                if error.effect == .unknown { endsAt = .now + settling }
+                guard hasBeen || repeatsBusy && error.code == .busy, rounds < maximumRounds,
+                    await RetryDelay().wait(after: rounds)
+                else {
+                    throw StoreError(error.code, error.message, effect: hasBeen ? .unknown : .none, attempts: attempts)
+                }
+            }
         }
     }
 
-    /// Judges a failure. One that is known to have had no effect does not undo what an earlier round may have done.
-    ///
-    /// - Parameter isWorthAnother: whether to ask again even if no earlier round is in doubt.
-    mutating func judge(_ error: StoreError, isWorthAnother: Bool) async -> Verdict {
-        if error.effect == .unknown { endsAt = .now + settling }
-        guard isWorthAnother || hasBeen else { return .tell }
-        if rounds < Self.maximumRounds, await RetryDelay().wait(after: rounds) { return .again }
-        return hasBeen ? .unknown : .tell
-    }
-}
-
-extension ReservationService {
-    func doubt() -> Doubt {
-        Doubt(settling: store.settlingTime, patience: configuration.settlingPatience)
+    /// A round that is one call of the store.
+    static func round<Answer>(
+        _ attempts: inout Int, _ body: () async throws(StoreError) -> Answer
+    ) async -> Result<Answer, StoreError> {
+        do throws(StoreError) {
+            let answer = try await body()
+            attempts += 1
+            return .success(answer)
+        } catch {
+            attempts += error.attempts
+            return .failure(error)
+        }
     }
 }
 

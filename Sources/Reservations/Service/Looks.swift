@@ -34,7 +34,7 @@ extension Shortage {
     var countsOverdue: Bool { overdue > 0 }
 
     /// Whether there will be enough when these holds are ended. Stores look at 1,000 of them at most, so there may be more.
-    fileprivate var mayBeCovered: Bool {
+    var mayBeCovered: Bool {
         guard let state, countsOverdue else { return false }
         return state.available + overdue >= min(requested, 1_000)
     }

@@ -1,5 +1,6 @@
 extension ReservationService {
     /// Asks for a reservation without waiting for its turn: where the strategy has a line, the answer is a ticket.
+    /// What is sold out is refused at once, without one.
     ///
     /// - Parameters: as for ``reserve(_:for:ttl:key:)``; the ticket is found again by the key.
     /// - Throws: as ``reserve(_:for:ttl:key:)``, and ``ReservationError/Code/queueFull(waiting:)`` and
@@ -9,17 +10,9 @@ extension ReservationService {
     ) async throws(ReservationError) -> Submission {
         let claim = try claim(lines, for: holder, ttl: ttl, key: key)
         let strategy = strategy(for: claim.cart)
-        guard let queued = strategy.implementation as? QueuedStrategy else {
-            return .reserved(try await reserve(claim))
-        }
-        let start = ContinuousClock.now
-        do throws(ReservationError) {
-            let submission = try await enter(claim, queued.line, until: nil).submission
-            if case .reserved = submission { observer.replayed("reserve", by: strategy, since: start) }
-            return submission
-        } catch {
-            observer.refused("reserve", error, by: strategy, since: start)
-            throw error
+        guard let line = strategy.line else { return .reserved(try await reserve(claim)) }
+        return try await call("reserve", by: strategy) { () async throws(ReservationError) in
+            try await self.enter(claim, line, by: strategy, until: nil).submission
         }
     }
 
@@ -30,20 +23,20 @@ extension ReservationService {
     public func ticket(_ key: String, for holder: String) async throws(ReservationError) -> TicketStatus {
         try check(holder: holder, key: key)
         let name = RequestName(caller: holder, key: key)
-        let found = try await asking("ticket") { () async throws(StoreError) in
+        let status = try await call("ticket") { () async throws(ReservationError) in try await self.status(of: name) }
+        guard let status else { throw .notFound(attempts: 1) }
+        return status
+    }
+
+    private func status(of name: RequestName) async throws(ReservationError) -> TicketStatus? {
+        let found = try await asking { () async throws(StoreError) in
             try await queueingStore?.requests([name]).first.flatMap { $0 }
         }
-        guard let found else { throw .notFound(attempts: 1) }
-        guard found.state == .waiting else {
-            do throws(ReservationError) {
-                return .decided(.success(try await reservation(from: found.state)))
-            } catch {
-                return .decided(.failure(error))
-            }
-        }
+        guard let found else { return nil }
+        guard found.state == .waiting else { return .decided(await result(of: found.state, seats: found.seats)) }
         guard let line = waitingLines.first(where: { $0.hasPartition(found.partition) }) else { throw .lineElsewhere }
         await line.touch([name], in: found.partition)
-        return .waiting(ticket(found.partition, found.number, name, line))
+        return .waiting(ticket(found.partition, found.number, name, line, seats: found.seats))
     }
 
     /// Leaves the line, unless the request was decided.
@@ -53,45 +46,41 @@ extension ReservationService {
     @discardableResult
     public func withdraw(_ key: String, for holder: String) async throws(ReservationError) -> Reservation? {
         try check(holder: holder, key: key)
-        return try await withdraw(RequestName(caller: holder, key: key)) { (name) async throws(StoreError) in
-            try await queueingStore?.withdraw(name, asker: nil)
+        let name = RequestName(caller: holder, key: key)
+        return try await call("withdraw") { () async throws(ReservationError) in
+            try await self.withdraw(name) { () async throws(StoreError) in
+                try await self.queueingStore?.withdraw(name, asker: nil)
+            }
         }
     }
 
     private func withdraw(
-        _ name: RequestName, _ body: (RequestName) async throws(StoreError) -> QueuedRequest?
+        _ name: RequestName, _ body: () async throws(StoreError) -> QueuedRequest?
     ) async throws(ReservationError) -> Reservation? {
-        let found = try await asking("withdraw") { () async throws(StoreError) in try await body(name) }
-        guard let found else { throw .notFound(attempts: 1) }
+        guard let found = try await asking(body) else { throw .notFound(attempts: 1) }
         guard found.state != .waiting else { throw .waitsElsewhere }
         // Answer tasks of this process that wait for this request now, not when its number is served.
         for line in waitingLines where line.hasPartition(found.partition) {
             line.board.settle(name, in: found.partition, number: found.number, .decided(found.state))
         }
         if case .withdrawn = found.state { return nil }
-        return try await reservation(from: found.state)
+        return try await result(of: found.state, seats: found.seats).get()
     }
 
     // MARK: Within
 
     /// Waits for its turn. A caller that stops waiting gives up its place.
-    func reserveInLine(_ claim: Claim, _ line: WaitingLine) async throws(ReservationError) -> Reservation {
+    func reserve(_ claim: Claim, in line: WaitingLine, by strategy: Strategy) async throws(ReservationError)
+        -> Reservation
+    {
         let start = ContinuousClock.now
-        let strategy = Strategy.queued(line)
-        do throws(ReservationError) {
-            let entered = try await enter(claim, line, until: .now + line.configuration.maximumWait)
-            switch entered.submission {
-            case .reserved(let reservation):
-                observer.replayed("reserve", by: strategy, since: start)
-                return reservation
-            case .queued(let ticket):
-                let reservation = try await wait(on: entered.news, ticket)
-                observer.reserved(reservation, by: strategy, attempts: 1, since: start)
-                return reservation
-            }
-        } catch {
-            observer.refused("reserve", error, by: strategy, since: start)
-            throw error
+        let entered = try await enter(claim, line, by: strategy, until: start + line.configuration.maximumWait)
+        switch entered.submission {
+        case .reserved(let reservation): return reservation
+        case .queued(let ticket):
+            let reservation = try await wait(on: entered.news, ticket)
+            observer.reserved(reservation, by: strategy, attempts: 1, since: start)
+            return reservation
         }
     }
 
@@ -125,7 +114,7 @@ extension ReservationService {
         let (answers, teller) = AsyncStream.makeStream(of: QueuedRequest?.self)
         Task {
             defer { teller.finish() }
-            let found = try await asking("withdraw") { () async throws(StoreError) in
+            let found = try await asking { () async throws(StoreError) in
                 try await ticket.line.leave(ticket)
             }
             teller.yield(found)
@@ -143,14 +132,14 @@ extension ReservationService {
         }
         if request?.state == .waiting { throw .waitsElsewhere }
         guard case .decided(let outcome)? = request?.state, !outcome.isRefusal else { throw reason }
-        return try await reservation(from: .decided(outcome))
+        return try await result(of: .decided(outcome), seats: ticket.seats).get()
     }
 
     /// How long a cancelled caller waits for the outcome of its withdrawal.
     private static let patience: Duration = .seconds(2)
 
     private func leave(_ ticket: Ticket) async throws(ReservationError) -> Reservation? {
-        try await withdraw(ticket.name) { (_) async throws(StoreError) in try await ticket.line.leave(ticket) }
+        try await withdraw(ticket.name) { () async throws(StoreError) in try await ticket.line.leave(ticket) }
     }
 
     private func withdrawLate(_ ticket: Ticket) async throws(ReservationError) -> Reservation? {
@@ -167,21 +156,29 @@ extension ReservationService {
     }
 
     private func enter(
-        _ claim: Claim, _ line: WaitingLine, until limit: ContinuousClock.Instant?
+        _ claim: Claim, _ line: WaitingLine, by strategy: Strategy, until limit: ContinuousClock.Instant?
     ) async throws(ReservationError) -> (submission: Submission, news: AsyncStream<TicketNews>?) {
         guard line.isRunning else { throw .lineClosed(hasEnded: line.board.isClosed) }
+        let (start, seats) = (ContinuousClock.now, claim.cart.seats)
         let entered: (partition: Int, asker: Int64, outcome: IntakeOutcome, news: AsyncStream<TicketNews>?)
         do throws(StoreError) {
-            entered = try await line.enter(claim, until: limit)
+            if let refusal = try await reads.refusal(of: claim) {
+                entered = (0, 0, .decided(refusal), nil)
+            } else {
+                entered = try await line.enter(claim, until: limit)
+            }
         } catch {
             throw ReservationError(error, attempts: 1)
         }
         switch entered.outcome {
         case .waiting(let number):
-            var ticket = ticket(entered.partition, number, claim.name, line)
+            var ticket = ticket(entered.partition, number, claim.name, line, seats: seats)
             (ticket.wanted, ticket.asker) = (TicketBoard.Wanted(claim), entered.asker)
             return (.queued(ticket), entered.news)
-        case .decided(let outcome): return (.reserved(try await reservation(from: .decided(outcome))), nil)
+        case .decided(let outcome):
+            let reservation = try await result(of: .decided(outcome), seats: seats).get()
+            observer.replayed("reserve", by: strategy, since: start)
+            return (.reserved(reservation), nil)
         case .key(let problem): throw .keyProblem(problem, attempts: 1)
         case .full(let waiting):
             throw .queueFull(waiting: waiting, serviceTime: line.board.serviceTime(in: entered.partition))
@@ -190,36 +187,36 @@ extension ReservationService {
         }
     }
 
-    private func ticket(_ partition: Int, _ number: Int64, _ name: RequestName, _ line: WaitingLine) -> Ticket {
+    private func ticket(_ partition: Int, _ number: Int64, _ name: RequestName, _ line: WaitingLine, seats: [Bucket])
+        -> Ticket
+    {
         Ticket(
             holder: name.caller, key: name.key, standing: line.board.standing(of: number, in: partition),
-            partition: partition, number: number, line: line, service: self)
+            partition: partition, number: number, seats: seats, line: line, service: self)
     }
 
     private var waitingLines: [WaitingLine] {
-        ([configuration.strategy] + configuration.strategies.values).compactMap {
-            ($0.implementation as? QueuedStrategy)?.line
-        }
+        ([configuration.strategy] + configuration.strategies.values).compactMap(\.line)
     }
 
     /// Also without a line here: the request may be in one that the item had under another configuration.
     var queueingStore: (any QueueingReservationStore)? { store as? any QueueingReservationStore }
 
     /// What became of a request in a line.
-    func reservation(from state: QueuedRequest.State) async throws(ReservationError) -> Reservation {
-        switch state {
-        case .decided(.held(let reservation)): return reservation
-        case .decided(.replayed(let reservation)): return try await successor(of: reservation) ?? reservation
-        case .decided(.short(let shortages)):
-            throw .shortage(shortages, alternatives: await alternatives(to: shortages), attempts: 1)
-        case .decided(.holdLimit(let current)): throw .holdLimit(configuration.limits.liveHoldsPerHolder, current, 1)
-        case .decided(.key(let problem)): throw .keyProblem(problem, attempts: 1)
-        case .decided(.versionConflict), .decided(.staleFence), .waiting:
-            throw .busy(attempts: 1, strategy: QueuedStrategy.name)
-        case .withdrawn: throw .withdrawn
-        case .skipped: throw .turnMissed
-        case .failed:
-            throw ReservationError(.failed, "The request could not be decided; the log of the service says why.")
+    func result(of state: QueuedRequest.State, seats: [Bucket]) async -> Result<Reservation, ReservationError> {
+        do throws(ReservationError) {
+            switch state {
+            case .decided(let outcome):
+                return .success(
+                    try await reservation(from: outcome, seats: seats, strategy: QueuedStrategy.name, attempts: 1))
+            case .waiting: throw .busy(attempts: 1, strategy: QueuedStrategy.name)
+            case .withdrawn: throw .withdrawn
+            case .skipped: throw .turnMissed
+            case .failed:
+                throw ReservationError(.failed, "The request could not be decided; the log of the service says why.")
+            }
+        } catch {
+            return .failure(error)
         }
     }
 }

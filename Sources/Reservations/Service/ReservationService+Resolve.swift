@@ -3,45 +3,49 @@ extension ReservationService {
         _ kind: Resolution.Kind, _ id: ReservationID, holder: String, key: String?
     ) async throws(ReservationError) -> Reservation {
         try check(holder: holder, key: key)
-        let operation = kind.rawValue
         let isReheld = kind == .confirm && configuration.lateConfirmation == .rehold
-        let request = key.map { RequestKey(caller: holder, key: $0, operation: operation, about: [id.purchase]) }
-        let start = ContinuousClock.now
-        var id = id
-        let ask = { () async throws(StoreError) in
+        let request = key.map { RequestKey(caller: holder, key: $0, operation: kind.rawValue, about: [id.purchase]) }
+        return try await change(id, kind.rawValue) { (id) async throws(StoreError) in
             try await self.store.resolve(
                 Resolution(
                     id: id, holder: holder, kind: kind, replacement: isReheld ? id.replacement : nil, actor: holder,
                     request: request))
         }
-        var asked = try await changing(operation, unless: \.isRefusal, ask)
-        // For a late confirmation, units may still be counted as held by expired holds: end those, then ask again.
-        var looks = Looks()
-        while case .short(let shortages) = asked.answer, await mayFindMore(shortages, &looks) {
-            let before = asked.attempts
-            asked = try await changing(operation, unless: \.isRefusal, ask)
-            asked.attempts += before
-        }
-        // The hold may have been replaced by a late confirmation whose answer got lost: go on with the new one.
-        if case .conflict(let found) = asked.answer, let successor = try await successor(of: found) {
-            id = successor.id
-            asked = try await changing(operation, unless: \.isRefusal, ask)
-        }
-        return try reservation(from: asked, operation, since: start)
     }
 
-    /// The reservation that a late confirmation made in place of an expired hold; `nil` if there is none.
+    /// Ends or extends a reservation.
+    func change(
+        _ id: ReservationID, _ operation: String,
+        _ body: @escaping @Sendable (ReservationID) async throws(StoreError) -> ResolutionOutcome
+    ) async throws(ReservationError) -> Reservation {
+        try await call(operation) { [self] () async throws(ReservationError) in
+            let start = ContinuousClock.now
+            let ask = { (id: ReservationID) async throws(ReservationError) in
+                try await self.changing(unless: \.isRefusal) { () async throws(StoreError) in try await body(id) }
+            }
+            var asked = try await ask(id)
+            // For a late confirmation, units may still be counted as held by expired holds: end those, then ask again.
+            var looks = Looks()
+            while case .short(let shortages) = asked.answer, await mayFindMore(shortages, &looks) {
+                let before = asked.attempts
+                asked = try await ask(id)
+                asked.attempts += before
+            }
+            // The hold may have been replaced by a late confirmation whose answer got lost: go on with the new one.
+            if case .conflict(let found) = asked.answer, let successor = try await successor(of: found) {
+                asked = try await ask(successor.id)
+            }
+            return try reservation(from: asked, operation, since: start)
+        }
+    }
+
     func successor(of reservation: Reservation) async throws(ReservationError) -> Reservation? {
-        guard reservation.state == .expired else { return nil }
-        return try await asking("status") { () async throws(StoreError) in
-            try await self.store.reservation(reservation.id.replacement, holder: reservation.holder)
-        }
+        try await asking { () async throws(StoreError) in try await store.successor(of: reservation) }
     }
 
-    func reservation(
+    private func reservation(
         from asked: Asked<ResolutionOutcome>, _ operation: String, since start: ContinuousClock.Instant
     ) throws(ReservationError) -> Reservation {
-        let error: ReservationError
         switch asked.answer {
         case .done(let reservation):
             observer.resolved(operation, reservation, since: start)
@@ -49,71 +53,19 @@ extension ReservationService {
         case .repeated(let reservation):
             observer.replayed(operation, since: start)
             return reservation
-        case .conflict(let reservation): error = .conflict(reservation, operation, attempts: asked.attempts)
+        case .conflict(let reservation): throw .conflict(reservation, operation, attempts: asked.attempts)
         case .extensionLimit(let reservation) where asked.wasInDoubt:
             // An earlier round of this request may have extended the hold to its hard deadline: that is a success.
             observer.replayed(operation, since: start)
             return reservation
         case .extensionLimit(let reservation):
-            error = ReservationError(
+            throw ReservationError(
                 .extensionLimit(hardDeadline: reservation.hardDeadline),
                 "Reservation \(reservation.id) is held for as long as it may be.",
                 attempts: asked.attempts)
-        case .short(let shortages): error = .shortage(shortages, attempts: asked.attempts)
-        case .notFound: error = .notFound(attempts: asked.attempts)
-        case .key(let problem): error = .keyProblem(problem, attempts: asked.attempts)
-        }
-        observer.refused(operation, error, since: start)
-        throw error
-    }
-
-    /// What the store answered, and how it came to that.
-    struct Asked<Answer: Sendable>: Sendable {
-        var answer: Answer
-        /// How often the store was asked.
-        var attempts: Int
-        /// Whether the effect of an earlier round was unknown.
-        let wasInDoubt: Bool
-    }
-
-    /// Calls the store, and again if it was busy or the answer got lost. So `body` must be safe to repeat.
-    func asking<Answer: Sendable>(
-        _ operation: String, _ body: () async throws(StoreError) -> Answer
-    ) async throws(ReservationError) -> Answer {
-        try await changing(operation, unless: { _ in false }, body).answer
-    }
-
-    /// The same for calls that may be refused: returns a refusal only when it is final.
-    func changing<Answer: Sendable>(
-        _ operation: String, unless refuses: (Answer) -> Bool, _ body: () async throws(StoreError) -> Answer
-    ) async throws(ReservationError) -> Asked<Answer> {
-        let start = ContinuousClock.now
-        var doubt = doubt()
-        var attempts = 0
-        while true {
-            doubt.begin()
-            let failure: StoreError?
-            let verdict: Doubt.Verdict
-            do throws(StoreError) {
-                let answer = try await body()
-                attempts += 1
-                verdict = await refuses(answer) ? doubt.judgeRefusal() : .tell
-                if verdict == .tell { return Asked(answer: answer, attempts: attempts, wasInDoubt: doubt.hasBeen) }
-                failure = nil
-            } catch {
-                attempts += error.attempts
-                verdict = await doubt.judge(error, isWorthAnother: error.code == .busy)
-                failure = error
-            }
-            guard verdict != .again else { continue }
-            let error =
-                if let failure, verdict == .tell {
-                    ReservationError(failure, attempts: attempts)
-                } else {
-                    ReservationError.unknown(failure?.message, doubt, attempts: attempts)
-                }
-            observer.refused(operation, error, since: start)
-            throw error
+        case .short(let shortages): throw .shortage(shortages, attempts: asked.attempts)
+        case .notFound: throw .notFound(attempts: asked.attempts)
+        case .key(let problem): throw .keyProblem(problem, attempts: asked.attempts)
         }
     }
 
@@ -185,5 +137,12 @@ extension ReservationService {
                 korean: "예약 시간은 \(KoreanSentences.text(limits.minimumHold))부터 "
                     + "\(KoreanSentences.text(limits.maximumHold))까지 가능합니다.")
         }
+    }
+}
+
+extension ReservationStore {
+    /// The reservation that a late confirmation made in place of an expired hold; `nil` if there is none.
+    func successor(of hold: Reservation) async throws(StoreError) -> Reservation? {
+        hold.state == .expired ? try await reservation(hold.id.replacement, holder: hold.holder) : nil
     }
 }

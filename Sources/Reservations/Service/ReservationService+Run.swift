@@ -16,7 +16,7 @@ extension ReservationService {
     }
 
     private func round(forgetting: Bool) async {
-        // Failures are told by `asking`, which both go through. The next round tries again.
+        // Failures are told by `call`, which both go through. The next round tries again.
         _ = try? await sweep()
         if forgetting { try? await forgetRequests() }
     }
@@ -25,7 +25,7 @@ extension ReservationService {
         let age = configuration.requestRetention
         var forgotten: Int
         repeat {
-            forgotten = try await asking("forget") { () async throws(StoreError) in
+            forgotten = try await query("forget") { () async throws(StoreError) in
                 try await self.store.forgetRequests(olderThan: age, limit: 1_000)
             }
         } while forgotten == 1_000 && !Task.isCancelled

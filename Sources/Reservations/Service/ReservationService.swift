@@ -17,6 +17,8 @@ public final class ReservationService: Service, Sendable {
     let store: any ReservationStore
     let configuration: Configuration
     let observer: ReservationObserver
+    let reads: SharedReads
+    private let newNames: NewNames
 
     /// Makes a service. It does not bring the schema up to date: call ``ReservationStore/migrate()`` for that.
     ///
@@ -30,7 +32,11 @@ public final class ReservationService: Service, Sendable {
         self.store = store
         self.configuration = configuration
         observer = ReservationObserver(logger: logger)
+        (reads, newNames) = (SharedReads(store: store), NewNames(store: store))
     }
+
+    /// For tests: how many callers wait for a read that has not begun.
+    package var waitingReaders: Int { reads.waitingCount }
 
     // MARK: For buyers
 
@@ -56,10 +62,12 @@ public final class ReservationService: Service, Sendable {
 
     func reserve(_ claim: Claim) async throws(ReservationError) -> Reservation {
         let strategy = strategy(for: claim.cart)
-        if let queued = strategy.implementation as? QueuedStrategy {
-            return try await reserveInLine(claim, queued.line)
+        return try await call("reserve", by: strategy) { () async throws(ReservationError) in
+            guard let line = strategy.line else {
+                return try await Reserving(claim: claim, strategy: strategy, service: self).run()
+            }
+            return try await self.reserve(claim, in: line, by: strategy)
         }
-        return try await Reserving(claim, strategy: strategy, service: self).run()
     }
 
     /// Checks a request and makes its claim.
@@ -141,17 +149,9 @@ public final class ReservationService: Service, Sendable {
         }
         let ttl = ttl ?? configuration.hold
         try check(hold: ttl)
-        let start = ContinuousClock.now
-        var id = id
-        let ask = { () async throws(StoreError) in
+        return try await change(id, "extend") { (id) async throws(StoreError) in
             try await self.store.extend(HoldExtension(id: id, holder: holder, ttl: ttl, request: request))
         }
-        var asked = try await changing("extend", unless: \.isRefusal, ask)
-        if case .conflict(let found) = asked.answer, let successor = try await successor(of: found) {
-            id = successor.id
-            asked = try await changing("extend", unless: \.isRefusal, ask)
-        }
-        return try reservation(from: asked, "extend", since: start)
     }
 
     /// The current state of a reservation. If a hold was confirmed after it had expired, this is the reservation that
@@ -160,23 +160,25 @@ public final class ReservationService: Service, Sendable {
     /// - Throws: ``ReservationError/Code/notFound``, also for somebody else's.
     public func status(_ id: ReservationID, for holder: String) async throws(ReservationError) -> Reservation {
         try check(holder: holder, key: nil)
-        let found = try await asking("status") { () async throws(StoreError) in
-            try await self.store.reservation(id, holder: holder)
+        let found = try await query("status") { [store] () async throws(StoreError) -> Reservation? in
+            guard let found = try await store.reservation(id, holder: holder) else { return nil }
+            return try await store.successor(of: found) ?? found
         }
         guard let found else { throw .notFound(attempts: 1) }
-        return try await successor(of: found) ?? found
+        return found
     }
 
-    /// The buckets of an item, sorted: at most `limit` (1 ... 10,000) behind `last`. For more, ask again with the last one that
-    /// came. Empty for an item that was never stocked.
+    /// The buckets of an item behind `last`, sorted: all, or the first `limit` (at least 1). Empty for an item that was never
+    /// stocked. Each 10,000 are read at a moment of their own.
     public func availability(
-        of item: String, after last: Bucket? = nil, limit: Int = 1_000
+        of item: String, after last: Bucket? = nil, limit: Int = .max
     ) async throws(ReservationError) -> [BucketState] {
         try check(item: item)
         if let flaw = last?.flaw { throw .invalid("/after", flaw) }
-        let limit = min(max(limit, 1), 10_000)
-        return try await asking("availability") { () async throws(StoreError) in
-            try await self.store.states(ofItem: item, after: last, limit: limit)
+        return try await query("availability") { [store] () async throws(StoreError) in
+            try await pages(upTo: limit) { (before: BucketState?, count) async throws(StoreError) in
+                try await store.states(ofItem: item, after: before?.bucket ?? last, limit: count)
+            }
         }
     }
 
@@ -192,7 +194,7 @@ public final class ReservationService: Service, Sendable {
     ///     repeated with the same key within ``Configuration/requestRetention`` does not change the stock again.
     /// - Returns: the bucket as it stands.
     /// - Throws: ``ReservationError/Code/capacityBelowCommitments(_:committed:)``; ``ReservationError/Code/invalidRequest(_:)`` for
-    ///   a new item or seat whose name begins or ends with white space.
+    ///   a new item or seat whose name begins or ends with white space, or differs from an existing one only by Unicode normalization.
     @discardableResult
     public func restock(
         _ bucket: Bucket, by delta: Int, actor: String, key: String
@@ -212,8 +214,18 @@ public final class ReservationService: Service, Sendable {
         guard (-bucket.maximumCapacity...bucket.maximumCapacity).contains(delta) else {
             throw .aboveMaximum(bucket)
         }
-        try await checkIfNew(bucket)
+        return try await call("restock") { () async throws(ReservationError) in
+            try await self.stock(bucket, by: delta, actor: actor, key: key, of: caller)
+        }
+    }
+
+    private func stock(
+        _ bucket: Bucket, by delta: Int, actor: String, key: String, of caller: String
+    ) async throws(ReservationError) -> BucketState {
         let start = ContinuousClock.now
+        if let flaw = try await asking({ () async throws(StoreError) in try await newNames.flaw(of: bucket) }) {
+            throw .invalid("/bucket", flaw)
+        }
         let request = { (caller: String) in
             RequestKey(
                 caller: caller, key: key, operation: "restock",
@@ -225,14 +237,13 @@ public final class ReservationService: Service, Sendable {
         }
         let change = StockChange(bucket: bucket, delta: delta, actor: actor, request: request(caller))
         let ask = { () async throws(StoreError) in try await self.store.restock(change) }
-        var asked = try await changing("restock", unless: \.isRefusal, ask)
+        var asked = try await changing(unless: \.isRefusal, ask)
         // Holds whose time is up may still be counted.
         if case .belowCommitments(let committed) = asked.answer, committed > 0 {
             // Ask again even if no hold was ended here: another process may have ended them first.
             _ = await reap([bucket])
-            asked = try await changing("restock", unless: \.isRefusal, ask)
+            asked = try await changing(unless: \.isRefusal, ask)
         }
-        let error: ReservationError
         switch asked.answer {
         case .done(let state):
             observer.done("restock", since: start)
@@ -241,42 +252,28 @@ public final class ReservationService: Service, Sendable {
             observer.replayed("restock", since: start)
             return state
         case .belowCommitments(let committed):
-            error = ReservationError(
+            throw ReservationError(
                 .capacityBelowCommitments(bucket, committed: committed),
                 "\(bucket) has \(committed) held or sold; its capacity cannot be less.",
                 attempts: asked.attempts)
-        case .aboveMaximum: error = .aboveMaximum(bucket, attempts: asked.attempts)
-        case .key(let problem): error = .keyProblem(problem, attempts: asked.attempts)
+        case .aboveMaximum: throw .aboveMaximum(bucket, attempts: asked.attempts)
+        case .key(let problem): throw .keyProblem(problem, attempts: asked.attempts)
         }
-        observer.refused("restock", error, since: start)
-        throw error
     }
 
     /// What a request has done before, if anything. Stores tell that only in answer to a change: this asks for one that none can make.
     private func replay(_ request: RequestKey, of bucket: Bucket) async throws(ReservationError) -> BucketState? {
         let change = StockChange(
             bucket: bucket, delta: -bucket.maximumCapacity - 1, actor: request.caller, request: request)
-        switch try await asking("restock", { () async throws(StoreError) in try await self.store.restock(change) }) {
+        switch try await asking({ () async throws(StoreError) in try await self.store.restock(change) }) {
         case .replayed(let state): return state
         case .key(let problem): throw .keyProblem(problem, attempts: 1)
         case .done, .belowCommitments, .aboveMaximum: return nil
         }
     }
 
-    /// Asks the store only about a name that a new bucket may not have.
-    private func checkIfNew(_ bucket: Bucket) async throws(ReservationError) {
-        if let flaw = NewName.flaw(of: bucket.item), try await availability(of: bucket.item, limit: 1).isEmpty {
-            throw .invalid("/bucket", flaw)
-        }
-        guard let flaw = NewName.flaw(of: bucket.label) else { return }
-        let found = try await asking("restock") { () async throws(StoreError) in
-            try await self.store.states(of: [bucket])
-        }
-        if found.isEmpty { throw .invalid("/bucket", flaw) }
-    }
-
-    /// The ledger, oldest first: at most `limit` (1 ... 10,000) entries whose ``LedgerEntry/sequence`` is greater than
-    /// `after`.
+    /// The ledger, oldest first: the first `limit` (at least 1) entries whose ``LedgerEntry/sequence`` is greater than
+    /// `after`. Only fewer than `limit` mean that there are no more.
     ///
     /// To follow the ledger, it is not enough to go on from the last number seen. PostgreSQL gives entries their numbers when
     /// they are written, and shows them when their transactions commit: an entry may appear after one with a greater number.
@@ -285,9 +282,10 @@ public final class ReservationService: Service, Sendable {
         ofItem item: String? = nil, after sequence: Int64 = 0, limit: Int = 1_000
     ) async throws(ReservationError) -> [LedgerEntry] {
         if let item { try check(item: item) }
-        let limit = min(max(limit, 1), 10_000)
-        return try await asking("ledger") { () async throws(StoreError) in
-            try await self.store.ledger(ofItem: item, after: sequence, limit: limit)
+        return try await query("ledger") { [store] () async throws(StoreError) in
+            try await pages(upTo: limit) { (before: LedgerEntry?, count) async throws(StoreError) in
+                try await store.ledger(ofItem: item, after: before?.sequence ?? sequence, limit: count)
+            }
         }
     }
 
@@ -297,7 +295,9 @@ public final class ReservationService: Service, Sendable {
     /// see <doc:Operations>.
     public func audit() async throws(ReservationError) -> AuditReport {
         let grace = configuration.sweepInterval * 3 + .seconds(5)
-        return try await asking("audit") { () async throws(StoreError) in try await self.store.audit(grace: grace) }
+        return try await query("audit", isLimited: false) { () async throws(StoreError) in
+            try await self.store.audit(grace: grace)
+        }
     }
 
     /// Ends the holds whose time is up. Returns how many.
@@ -306,12 +306,16 @@ public final class ReservationService: Service, Sendable {
     /// buckets.
     @discardableResult
     public func sweep() async throws(ReservationError) -> Int {
+        try await call("sweep", isLimited: false, sweepBatches)
+    }
+
+    private func sweepBatches() async throws(ReservationError) -> Int {
         var (total, limit) = (0, Self.sweepBatch)
         while true {
             var batch = limit
             let ended: [Reservation]
             do throws(ReservationError) {
-                ended = try await asking("sweep") { () async throws(StoreError) in
+                ended = try await asking { () async throws(StoreError) in
                     do throws(StoreError) {
                         batch = limit
                         return try await self.store.expire(nil, limit: batch)

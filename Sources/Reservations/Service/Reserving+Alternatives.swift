@@ -7,7 +7,7 @@ extension ReservationService {
     /// Free seats near those that are taken. Empty if the store fails: a refusal is complete without them.
     ///
     /// - Parameter asked: the buckets of the request, which are not offered again.
-    func alternatives(to shortages: [Shortage], asked: [Bucket] = []) async -> [Bucket] {
+    func alternatives(to shortages: [Shortage], asked: [Bucket]) async -> [Bucket] {
         guard let wanted = shortages.first?.bucket, shortages.allSatisfy({ $0.bucket.kind == .seat }) else { return [] }
         let neighbours: [BucketState]
         do throws(StoreError) {

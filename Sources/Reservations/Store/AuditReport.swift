@@ -49,6 +49,9 @@ public struct AuditReport: Sendable, Hashable, Codable {
         self.reservations = reservations
     }
 
+    /// Whether the report is full, so that there may be more findings than it has.
+    public var mayHaveMore: Bool { findings.count >= Self.maximumFindings }
+
     /// Whether every rule holds.
     public var isClean: Bool { findings.isEmpty }
 }

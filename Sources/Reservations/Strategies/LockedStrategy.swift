@@ -12,6 +12,8 @@ struct LockedStrategy: ReservationStrategy {
     let options: Strategy.LockOptions
     private let outage = Outage()
     private let known = KnownBuckets()
+    /// Enough to keep the lock busy. The others hear that it is sold out without taking it.
+    private let turns = Turns(width: 32)
 
     init(locks: RedisLocks, options: Strategy.LockOptions) {
         self.locks = locks
@@ -25,6 +27,10 @@ struct LockedStrategy: ReservationStrategy {
             // The store refuses this. If a bucket is made just now, its row still decides.
             return await AtomicStrategy().claim(claim, in: store)
         }
+        return await turns.run(claim, in: store) { await tries(claim, in: store) }
+    }
+
+    private func tries(_ claim: Claim, in store: any ReservationStore) async -> StrategyResult {
         var attempts = 0
         var staleFences = 0
         while true {

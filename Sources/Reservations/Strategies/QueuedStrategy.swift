@@ -8,8 +8,9 @@ struct QueuedStrategy: ReservationStrategy {
     let line: WaitingLine
 
     var name: String { Self.name }
+    var waitingLine: WaitingLine? { line }
 
-    /// Waits for the decision. The service uses the line directly instead, whose answers say more than this one.
+    /// For strategies that wrap this one. The service uses the line, whose answers say more.
     func claim(_ claim: Claim, in store: any ReservationStore) async -> StrategyResult {
         do throws(StoreError) {
             let (_, _, outcome, news) = try await line.enter(claim)
@@ -20,8 +21,14 @@ struct QueuedStrategy: ReservationStrategy {
             case .waiting: break
             }
             guard let news else { throw StoreError(.failed, "A waiting request has nobody to tell.") }
-            for await item in news {
-                if case .decided(.decided(let decided)) = item { return StrategyResult(.success(decided), attempts: 1) }
+            for await case .decided(let state) in news {
+                switch state {
+                case .decided(let decided): return StrategyResult(.success(decided), attempts: 1)
+                case .withdrawn: throw StoreError(.cancelled, ReservationError.withdrawn.message)
+                case .skipped: throw StoreError(.busy, ReservationError.turnMissed.message)
+                case .failed: throw StoreError(.failed, "The request could not be decided in its line.")
+                case .waiting: continue
+                }
             }
             throw StoreError(.cancelled, "The task was cancelled while it waited for its turn.", effect: .unknown)
         } catch {

@@ -10,6 +10,10 @@ public protocol ReservationStrategy: Sendable {
     /// ``ReservationError/Code/invalidRequest(_:)`` before anything is asked. No limit by default.
     var maximumBuckets: Int? { get }
 
+    /// The line in which its requests wait, if any. The service then puts them there itself, gives tickets, and does not call
+    /// ``claim(_:in:)``. None by default.
+    var waitingLine: WaitingLine? { get }
+
     /// Brings the claim to the store.
     ///
     /// Its result must report every effect that it has. After an error whose effect is unknown, a claim may be tried
@@ -20,6 +24,9 @@ public protocol ReservationStrategy: Sendable {
 extension ReservationStrategy {
     /// No limit.
     public var maximumBuckets: Int? { nil }
+
+    /// None.
+    public var waitingLine: WaitingLine? { nil }
 }
 
 /// What a strategy came to.

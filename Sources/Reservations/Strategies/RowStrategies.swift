@@ -25,12 +25,18 @@ struct PessimisticStrategy: ReservationStrategy {
 
 /// Reads versions, decides, and writes only where nothing has changed since: the first to commit wins.
 ///
-/// Choose it where conflicts are rare. When many want the same, most of the work is done in vain.
+/// Choose it where conflicts are rare. When many processes want the same, most of the work is done in vain.
 struct OptimisticStrategy: ReservationStrategy {
     let name = "optimistic"
     let maximumAttempts: Int
+    /// Of several that have read one version, only one can win.
+    let turns = Turns(width: 1)
 
     func claim(_ claim: Claim, in store: any ReservationStore) async -> StrategyResult {
+        await turns.run(claim, in: store) { await tries(claim, in: store) }
+    }
+
+    private func tries(_ claim: Claim, in store: any ReservationStore) async -> StrategyResult {
         var (attempts, rounds) = (0, 0)
         while true {
             rounds += 1
@@ -52,7 +58,8 @@ struct OptimisticStrategy: ReservationStrategy {
                     .busy, "Others were faster \(rounds) times in a row; try again, or choose another strategy.")
                 return StrategyResult(.failure(exhausted), attempts: attempts)
             }
-            guard await RetryDelay().wait(after: rounds) else { return .cancelled(attempts: attempts) }
+            // The others of this process wait meanwhile, and a conflict or two may only be confirmations.
+            if rounds > 2, await !RetryDelay().wait(after: rounds - 2) { return .cancelled(attempts: attempts) }
         }
     }
 }

@@ -4,11 +4,18 @@ import RedisLocks
 public struct Strategy: Sendable {
     /// What it does.
     public let implementation: any ReservationStrategy
+    /// How long it was told to wait for one thing.
+    private(set) var longestWait = Duration.zero
+    /// Whether a claim costs so much that it pays to look for a shortage before each.
+    private(set) var readsFirst = false
 
     /// A strategy of your own.
     public init(_ implementation: any ReservationStrategy) {
         self.implementation = implementation
+        longestWait = line?.configuration.maximumWait ?? .zero
     }
+
+    var line: WaitingLine? { implementation.waitingLine }
 
     /// Its constant name.
     public var name: String { implementation.name }
@@ -16,7 +23,7 @@ public struct Strategy: Sendable {
     /// One conditional update for each bucket, in one transaction: the default.
     public static var atomic: Strategy { Strategy(AtomicStrategy()) }
 
-    /// Reads versions, and writes only where nothing has changed since.
+    /// Reads versions, and writes only where nothing has changed since. Claims of this process for one bucket take turns.
     ///
     /// - Parameter attempts: how often it is tried when others are faster: 1 ... 100.
     public static func optimistic(attempts: Int = 8) -> Strategy {
@@ -27,7 +34,10 @@ public struct Strategy: Sendable {
     ///
     /// - Parameter lockTimeout: how long to wait for a row, 1 ms ... 1 d; then ``ReservationError/Code/busy``.
     public static func pessimistic(lockTimeout: Duration = .seconds(2)) -> Strategy {
-        Strategy(PessimisticStrategy(lockTimeout: min(max(lockTimeout, .milliseconds(1)), .seconds(86_400))))
+        let lockTimeout = min(max(lockTimeout, .milliseconds(1)), .seconds(86_400))
+        var strategy = Strategy(PessimisticStrategy(lockTimeout: lockTimeout))
+        strategy.longestWait = lockTimeout
+        return strategy
     }
 
     /// Takes the distributed locks of all buckets, then writes under their fencing token.
@@ -39,7 +49,9 @@ public struct Strategy: Sendable {
     ///   - locks: the lock client.
     ///   - options: how long to hold and to wait, and what to do without Redis.
     public static func locked(_ locks: RedisLocks, options: LockOptions = LockOptions()) -> Strategy {
-        Strategy(LockedStrategy(locks: locks, options: options))
+        var strategy = Strategy(LockedStrategy(locks: locks, options: options))
+        (strategy.longestWait, strategy.readsFirst) = (options.wait.budget, true)
+        return strategy
     }
 
     /// How ``locked(_:options:)`` uses the lock.

@@ -21,6 +21,44 @@ struct NewNameTests {
         #expect(try await store.states(of: [bucket]).isEmpty)
     }
 
+    @Test(
+        "One that only spells an existing one otherwise is refused, with both spellings",
+        arguments: [
+            ("\u{E9}1", "e\u{301}1"), ("\u{1100}\u{1161}", "\u{AC00}"), ("\u{EA}\u{323}", "\u{1EC7}"),
+            ("\u{212A}1", "K1"), ("K1", "\u{212A}1"),
+        ], [false, true])
+    func twin(names: (String, String), isItem: Bool) async throws {
+        let (old, new) =
+            isItem
+            ? (Bucket.counted(names.0), Bucket.seat(names.1, "A1")) : (.seat("hall", names.0), .seat("hall", names.1))
+        let service = try ReservationService(store: store)
+        try await service.restock(old, by: 1, actor: "test", key: "k")
+        let error = await #expect(throws: ReservationError.self) {
+            try await service.restock(new, by: 1, actor: "test", key: "k")
+        }
+        #expect(error?.message.ranges(of: " is spelled ").count == 2)
+        #expect(try await store.states(of: [new]).isEmpty)
+        // Twins from before are stocked both.
+        try await store.stock(new, 0)
+        #expect(try await service.restock(new, by: 1, actor: "test", key: "k").capacity == 1)
+    }
+
+    @Test(
+        "A hall of more than a page is read whole, and a twin is found in it, also among the seats that were just made")
+    func largeHall() async throws {
+        for number in 0...10_000 { try await store.stock(.seat("hall", "\u{E9}\(number)"), 1) }
+        let service = try ReservationService(store: store)
+        #expect(try await service.availability(of: "hall").count == 10_001)
+        #expect(try await service.availability(of: "hall", limit: 10_000).count == 10_000)
+        #expect(try await service.ledger(ofItem: "hall", limit: 50_000).map(\.sequence) == Array(1...10_001))
+        try await service.restock(.seat("hall", "\u{E9}x"), by: 1, actor: "test", key: "k")
+        for label in ["e\u{301}9999", "e\u{301}x"] {
+            await #expect(throws: ReservationError.self) {
+                try await service.restock(.seat("hall", label), by: 1, actor: "test", key: "k")
+            }
+        }
+    }
+
     @Test("Those that exist are stocked and sold, and their item gets more seats")
     func existing() async throws {
         let (seat, shirt) = (Bucket.seat("hall ", "H1 "), Bucket.counted(" shirt"))

@@ -64,6 +64,8 @@ struct Writer {
         let stock =
             [(Self.shirt, 20), (Self.shirt, -3), (Shop.concert, 5), (Self.cafes[0], 1), (Self.cafes[1], 2)]
             + Self.seats.map { ($0, 1) } + Self.stay.map { ($0.bucket, 4) }
+        // The service makes no such twin, but stores have them.
+        for cafe in Self.cafes { _ = try await shop.store.restock(StockChange(bucket: cafe, delta: 0, actor: "창고")) }
         for (bucket, delta) in stock {
             try await make(.restock(bucket: bucket, by: delta, actor: "창고", key: "입고 \(delta)"))
         }
@@ -100,13 +102,13 @@ struct Writer {
     /// Plays the line's owner, so that every request comes to the end that it is named for.
     private mutating func queue() async throws {
         let (store, queue) = (shop.store, shop.queue)
-        let quantities = [("served", 2), ("never", 6), ("not now", 4), ("skipped", 1), ("failed", 1), ("withdrawn", 1)]
+        let quantities = [("served", 2), ("not now", 4), ("skipped", 1), ("failed", 1), ("withdrawn", 1)]
         for (holder, quantity) in quantities {
             let lines = [Line(Shop.concert, quantity: quantity)]
             let call = Call.reserve(lines: lines, holder: holder, milliseconds: nil, key: "줄")
             _ = try await call.answer(in: shop)
             // The others would enter the line again.
-            if ["served", "never"].contains(holder) { repeatable.append(call) }
+            if holder == "served" { repeatable.append(call) }
         }
         try await shop.service.withdraw("줄", for: "withdrawn")
         let partition = try await shop.request("줄", of: "served").partition

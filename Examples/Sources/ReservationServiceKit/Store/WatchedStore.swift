@@ -120,6 +120,17 @@ package struct WatchedStore: ReservationStore {
         return answer
     }
 
+    package func shortages(for claims: [Claim]) async throws(StoreError) -> [[Shortage]] {
+        let asked = Date()
+        let answers = try await store.shortages(for: claims)
+        for (claim, shortages) in zip(claims, answers) {
+            guard let time = shortages.first?.asOf else { continue }
+            clock.note(time, askedAt: asked, answeredAt: Date())
+            tally.count(claim.cart.buckets.first?.item ?? "") { $0.refused += 1 }
+        }
+        return answers
+    }
+
     package func resolve(_ resolution: Resolution) async throws(StoreError) -> ResolutionOutcome {
         noted(try await store.resolve(resolution))
     }
@@ -165,6 +176,10 @@ package struct WatchedStore: ReservationStore {
         ofItem item: String, after last: Bucket?, limit: Int
     ) async throws(StoreError) -> [BucketState] {
         try await store.states(ofItem: item, after: last, limit: limit)
+    }
+
+    package func items(after last: String?, limit: Int) async throws(StoreError) -> [String] {
+        try await store.items(after: last, limit: limit)
     }
 
     package func ledger(

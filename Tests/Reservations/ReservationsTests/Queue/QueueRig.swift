@@ -33,7 +33,12 @@ struct QueueRig: Sendable {
         var service = ReservationService.Configuration()
         service.strategy = .queued(line)
         service.limits.liveHoldsPerHolder = nil
-        self.service = try ReservationService(store: store, configuration: service)
+        self.service = try ReservationService(store: Unread(queueing: store), configuration: service)
+    }
+
+    /// Tells of no shortage beforehand, so that everybody gets a ticket, however fast the line is.
+    private struct Unread: QueueingStoreWrapper {
+        let queueing: any QueueingReservationStore
     }
 
     /// Runs the lines while `body` does.

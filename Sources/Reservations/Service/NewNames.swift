@@ -1,0 +1,79 @@
+/// What only new buckets are held to: `H1 `, or `É1` in another spelling, would be a second seat that looks like the first.
+actor NewNames {
+    /// The seats of one item, or with `nil` all items. A `Set` finds a `String` in whatever normalization.
+    private struct Listing {
+        let item: Bucket?
+        var names: Set<String>
+        var usesLeft: Int
+        let end = ContinuousClock.now + .seconds(10)
+    }
+
+    private let store: any ReservationStore
+    /// Long ones are used again, once for each hundred names: else stocking a hall would take quadratic time. So a twin of a name
+    /// that another process has made within seconds may pass.
+    private var kept: Listing?
+
+    init(store: any ReservationStore) {
+        self.store = store
+    }
+
+    /// Why the bucket cannot be made; `nil` when it can, or exists. Does not ask the store about plain names.
+    func flaw(of bucket: Bucket) async throws(StoreError) -> Wording? {
+        guard [bucket.item, bucket.label].contains(where: { Self.space(around: $0) != nil || Self.mayHaveTwin($0) }),
+            try await store.states(of: [bucket]).isEmpty
+        else { return nil }
+        if let flaw = Self.space(around: bucket.label) { return flaw }
+        if try await !store.states(ofItem: bucket.item, after: nil, limit: 1).isEmpty {
+            return try await twin(of: bucket.label, in: .counted(bucket.item))
+        }
+        if let flaw = Self.space(around: bucket.item) { return flaw }
+        return try await twin(of: bucket.item, in: nil)
+    }
+
+    // MARK: White space
+
+    /// With the spaces of no width, and the byte order mark of a spreadsheet's first cell.
+    private static func space(around name: String) -> Wording? {
+        let ends = [name.unicodeScalars.first, name.unicodeScalars.last].compactMap(\.self)
+        let space = ends.first { $0.properties.isWhitespace || [0x200B, 0x2060, 0xFEFF].contains($0.value) }
+        return space.map(code).map {
+            Wording(
+                "\"\(name)\" begins or ends with white space (\($0)): leave that out.",
+                korean: "'\(name)' 값의 앞이나 뒤에 있는 공백(\($0))을 지워 주세요.")
+        }
+    }
+
+    private static func code(of scalar: Unicode.Scalar) -> String {
+        let digits = String(scalar.value, radix: 16, uppercase: true)
+        return "U+" + String(repeating: "0", count: max(4 - digits.count, 0)) + digits
+    }
+
+    // MARK: Spellings
+
+    /// Of ASCII, only these three have another spelling.
+    private static func mayHaveTwin(_ name: String) -> Bool {
+        name.utf8.contains { $0 > 0x7F || "K;`".utf8.contains($0) }
+    }
+
+    private func twin(of name: String, in item: Bucket?) async throws(StoreError) -> Wording? {
+        guard Self.mayHaveTwin(name) else { return nil }
+        if kept.map({ $0.item != item || $0.usesLeft <= 0 || $0.end < .now }) ?? true {
+            let names = try await names(in: item)
+            kept = Listing(item: item, names: Set(names), usesLeft: names.count < 1_000 ? 0 : names.count / 100)
+        }
+        kept?.usesLeft -= 1
+        guard let other = kept?.names.insert(name).memberAfterInsert, !other.hasSameBytes(as: name) else { return nil }
+        let spelled = { (text: String) in text.unicodeScalars.map(Self.code).joined(separator: " ") }
+        return Wording(
+            "\"\(name)\" is spelled \(spelled(name)), and the existing \"\(other)\" is spelled \(spelled(other)): use that one.",
+            korean: "'\(name)'(\(spelled(name))) 값은 이미 있는 '\(other)'(\(spelled(other))) 값과 유니코드 표기만 다릅니다. 기존 표기를 써 주세요."
+        )
+    }
+
+    private nonisolated func names(in item: Bucket?) async throws(StoreError) -> [String] {
+        guard let item else { return try await pages(store.items) }
+        return try await pages { (last: BucketState?, count) async throws(StoreError) in
+            try await store.states(ofItem: item.item, after: last?.bucket, limit: count)
+        }.map(\.bucket.label)
+    }
+}

@@ -1,0 +1,62 @@
+extension ReservationService {
+    /// A call of the public API: it has one deadline, and its error is logged and counted.
+    ///
+    /// - Parameter isLimited: `false` for work that grows with the store.
+    func call<Value: Sendable>(
+        _ operation: String, by strategy: Strategy? = nil, isLimited: Bool = true,
+        _ body: @escaping @Sendable () async throws(ReservationError) -> Value
+    ) async throws(ReservationError) -> Value {
+        let start = ContinuousClock.now
+        let waits = [.seconds(20), configuration.settlingPatience, store.settlingTime, strategy?.longestWait ?? .zero]
+        let limit = configuration.timeout ?? waits.reduce(.zero, max) + .seconds(10)
+        do throws(ReservationError) {
+            return try await isLimited ? Deadline.run(within: limit, body) : body()
+        } catch {
+            observer.refused(operation, error, by: strategy, since: start)
+            throw error
+        }
+    }
+
+    /// A call that asks the store one thing.
+    func query<Answer: Sendable>(
+        _ operation: String, isLimited: Bool = true, _ body: @escaping @Sendable () async throws(StoreError) -> Answer
+    ) async throws(ReservationError) -> Answer {
+        try await call(operation, isLimited: isLimited) { () async throws(ReservationError) in
+            try await self.asking(body)
+        }
+    }
+
+    /// What the store answered, and how it came to that.
+    struct Asked<Answer> {
+        let answer: Answer
+        /// How often the store was asked.
+        var attempts: Int
+        /// Whether the effect of an earlier round was unknown.
+        let wasInDoubt: Bool
+    }
+
+    /// Calls the store, and again if it was busy or the answer got lost. So `body` must be safe to repeat.
+    func asking<Answer>(_ body: () async throws(StoreError) -> Answer) async throws(ReservationError) -> Answer {
+        try await changing(unless: { _ in false }, body).answer
+    }
+
+    /// The same for calls that may be refused: returns a refusal only when it is final.
+    func changing<Answer>(
+        unless refuses: (Answer) -> Bool, _ body: () async throws(StoreError) -> Answer
+    ) async throws(ReservationError) -> Asked<Answer> {
+        try await rounds(repeatsBusy: true, unless: refuses) { await Doubt.round(&$0, body) }
+    }
+
+    /// See ``Doubt/ask(repeatsBusy:unless:_:)``.
+    func rounds<Answer>(
+        repeatsBusy: Bool, unless refuses: (Answer) -> Bool, _ round: (inout Int) async -> Result<Answer, StoreError>
+    ) async throws(ReservationError) -> Asked<Answer> {
+        var doubt = Doubt(settling: store.settlingTime, patience: configuration.settlingPatience, maximumRounds: 5)
+        do throws(StoreError) {
+            let answer = try await doubt.ask(repeatsBusy: repeatsBusy, unless: refuses, round)
+            return Asked(answer: answer, attempts: doubt.attempts, wasInDoubt: doubt.hasBeen)
+        } catch {
+            throw ReservationError(error, attempts: doubt.attempts, doubt: doubt.remaining)
+        }
+    }
+}

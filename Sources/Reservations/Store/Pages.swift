@@ -1,0 +1,15 @@
+/// Follows a paged read to its end, or to `limit`.
+///
+/// - Parameter page: reads at most so many behind the last that came.
+func pages<Element>(
+    upTo limit: Int = .max, _ page: (Element?, Int) async throws(StoreError) -> [Element]
+) async throws(StoreError) -> [Element] {
+    var all: [Element] = []
+    repeat {
+        let count = min(max(limit, 1) - all.count, 10_000)
+        let next = try await page(all.last, count)
+        all += next
+        if next.count < count { break }
+    } while all.count < limit
+    return all
+}

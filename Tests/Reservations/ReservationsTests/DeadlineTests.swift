@@ -1,0 +1,96 @@
+import RedisLocksTesting
+import ReservationStoreConformance
+import Reservations
+import Testing
+
+@Suite("The deadline of a call", .timeLimit(.minutes(2)))
+struct DeadlineTests {
+    private let shirt = Bucket.counted("shirt")
+    private let store = InMemoryReservationStore()
+
+    private func service(_ strategy: Strategy = .atomic, over store: any ReservationStore) throws -> ReservationService
+    {
+        var configuration = ReservationService.Configuration()
+        (configuration.strategy, configuration.timeout) = (strategy, .milliseconds(50))
+        return try ReservationService(store: store, configuration: configuration)
+    }
+
+    /// Returns when the task is cancelled.
+    private static func hang() async {
+        let (stream, continuation) = AsyncStream.makeStream(of: Void.self)
+        for await _ in stream {}
+        continuation.finish()
+    }
+
+    @Test("Every call ends by it, as busy when nothing was changed", arguments: 0..<9)
+    func everyCall(number: Int) async throws {
+        try await store.stock(shirt, 2)
+        let id = try await ReservationService(store: store).reserve([Line(shirt)], for: "ann").id
+        var faults = InMemoryReservationStore.Faults()
+        faults.before = { _ in
+            await Self.hang()
+            return nil
+        }
+        store.set(faults)
+        let service = try service(over: store)
+        let error = await #expect(throws: ReservationError.self) {
+            switch number {
+            case 0: _ = try await service.reserve([Line(shirt)], for: "bob")
+            case 1: _ = try await service.confirm(id, for: "ann")
+            case 2: _ = try await service.extend(id, for: "ann")
+            case 3: _ = try await service.status(id, for: "ann")
+            case 4: _ = try await service.restock(shirt, by: 1, actor: "test")
+            case 5: _ = try await service.availability(of: "shirt")
+            case 6: _ = try await service.ledger()
+            case 7: _ = try await service.ticket("k", for: "ann")
+            default: _ = try await service.withdraw("k", for: "ann")
+            }
+        }
+        #expect(error?.code == .busy && error?.message.contains("`timeout`") == true)
+        store.set(nil)
+        #expect(try await store.ledger(ofItem: nil, after: 0, limit: 10).count == 2)
+    }
+
+    @Test("After an answer was lost, the outcome is unknown")
+    func doubt() async throws {
+        try await store.stock(shirt, 1)
+        var faults = InMemoryReservationStore.Faults()
+        faults.before = { _ in
+            await Self.hang()
+            return StoreError(.unavailable, "Injected.", effect: .unknown)
+        }
+        store.set(faults)
+        let error = await #expect(throws: ReservationError.self) {
+            try await service(over: store).reserve([Line(shirt)], for: "ann")
+        }
+        #expect(error?.code == .outcomeUnknown)
+    }
+
+    @Test("A store that does not hear of it is not waited for")
+    func deaf() async throws {
+        let gate = Gate()
+        defer { gate.open() }
+        var faults = InMemoryReservationStore.Faults()
+        faults.before = { _ in
+            await gate.wait()
+            return nil
+        }
+        store.set(faults)
+        let error = await #expect(throws: ReservationError.self) {
+            try await service(over: store).reserve([Line(shirt)], for: "ann")
+        }
+        #expect(error?.code == .outcomeUnknown)
+    }
+
+    @Test("It ends the wait for a lock, whose own clock stands still")
+    func lock() async throws {
+        let bed = try LockTestBed()
+        try await store.stock(shirt, 1)
+        bed.hold("rsv:shirt")
+        let error = await #expect(throws: ReservationError.self) {
+            try await service(.locked(bed.locks), over: store).reserve([Line(shirt)], for: "ann")
+        }
+        #expect(error?.code == .busy)
+        await bed.shutdown()
+    }
+}

@@ -1,0 +1,126 @@
+import RedisLocksTesting
+import ReservationStoreConformance
+import Reservations
+import Synchronization
+import TestSupport
+import Testing
+
+@Suite("Many buyers of one item", .timeLimit(.minutes(2)))
+struct FlashSaleTests {
+    private let shirt = Bucket.counted("shirt")
+
+    /// Counts what reaches the store, and holds it up.
+    private final class Counting: QueueingStoreWrapper {
+        let queueing: any QueueingReservationStore = InMemoryReservationStore()
+        let (claims, readers) = (Tally(), Tally())
+        let reads = Mutex<[Int]>([])
+        let (beforeClaim, afterRead) = (Gate(), Gate())
+
+        func claim(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimOutcome {
+            claims.add()
+            await beforeClaim.wait()
+            return try await inner.claim(claim, by: rule)
+        }
+
+        func shortages(for claims: [Claim]) async throws(StoreError) -> [[Shortage]] {
+            let answers = try await inner.shortages(for: claims)
+            reads.withLock { $0.append(claims.count) }
+            readers.add(claims.count)
+            await afterRead.wait()
+            return answers
+        }
+    }
+
+    private func service(_ store: Counting, _ strategy: Strategy) throws -> ReservationService {
+        var configuration = ReservationService.Configuration()
+        configuration.strategy = strategy
+        return try ReservationService(store: store, configuration: configuration)
+    }
+
+    private func buy(_ service: ReservationService, as holder: String) -> Task<String, Never> {
+        Task {
+            do throws(ReservationError) {
+                return try await service.reserve([Line(shirt)], for: holder, key: "k").state.rawValue
+            } catch {
+                return error.code.name
+            }
+        }
+    }
+
+    private func answers(_ buyers: [Task<String, Never>]) async -> [String: Int] {
+        var counts: [String: Int] = [:]
+        for buyer in buyers { counts[await buyer.value, default: 0] += 1 }
+        return counts
+    }
+
+    @Test(
+        "Those who come during a read share the next, which finds their keys and what has changed",
+        arguments: [false, true])
+    func sharedRead(isRestocked: Bool) async throws {
+        let store = Counting()
+        store.beforeClaim.open()
+        try await store.stock(shirt, 1)
+        let service = try service(store, .atomic)
+        #expect(await buy(service, as: "winner").value == "held")
+        #expect(await buy(service, as: "second").value == "out-of-stock")
+        let claims = store.claims.value
+        let early = buy(service, as: "early")
+        try await waitUntil("a read is under way") { store.readers.value == 1 }
+        if isRestocked { try await store.stock(shirt, 50) }
+        let buyers = (["winner"] + (1...50).map { "buyer \($0)" }).map { buy(service, as: $0) }
+        try await waitUntil("all wait") { service.waitingReaders == 51 }
+        store.afterRead.open()
+        #expect(await early.value == "out-of-stock")
+        #expect(await answers(buyers) == (isRestocked ? ["held": 51] : ["held": 1, "out-of-stock": 50]))
+        #expect(store.reads.withLock { $0 } == [1, 51])
+        #expect(store.claims.value - claims == (isRestocked ? 51 : 1))
+    }
+
+    @Test("Nobody takes a lock or joins a line to hear that it is sold out")
+    func soldOut() async throws {
+        let store = Counting()
+        store.afterRead.open()
+        store.beforeClaim.open()
+        try await store.stock(shirt, 0)
+        try await withQueueRig(store: store) { rig, _ in
+            for strategy in [Strategy.locked(rig.locks), .queued(rig.line)] {
+                #expect(await buy(try service(store, strategy), as: "ann").value == "out-of-stock")
+            }
+            #expect(store.claims.value == 0)
+            #expect(try await store.requests([RequestName(caller: "ann", key: "k")]) == [nil])
+            try await store.stock(shirt, 1)
+            #expect(await buy(try service(store, .queued(rig.line)), as: "ann").value == "held")
+        }
+    }
+
+    @Test("Most of those who wait for the lock when the last unit goes do not take it")
+    func backlog() async throws {
+        let (store, bed) = (Counting(), try LockTestBed())
+        store.afterRead.open()
+        try await store.stock(shirt, 1)
+        let service = try service(store, .locked(bed.locks))
+        let buyers = (1...500).map { buy(service, as: "buyer \($0)") }
+        try await waitUntil("all have seen the unit") { store.readers.value == 500 }
+        store.beforeClaim.open()
+        #expect(await answers(buyers) == ["held": 1, "out-of-stock": 499])
+        #expect(store.claims.value < 250)
+        await bed.shutdown()
+    }
+
+    @Test("Optimistic buyers of one process take turns, and one that leaves holds up nobody")
+    func turns() async throws {
+        let store = Counting()
+        store.afterRead.open()
+        try await store.stock(shirt, 100)
+        let service = try service(store, .optimistic(attempts: 1))
+        let first = buy(service, as: "first")
+        try await waitUntil("the first has read its version") { store.claims.value == 1 }
+        let buyers = (1...150).map { buy(service, as: "buyer \($0)") }
+        let leaver = buy(service, as: "leaver")
+        leaver.cancel()
+        #expect(await leaver.value == "cancelled")
+        #expect(store.claims.value == 1)
+        store.beforeClaim.open()
+        #expect(await answers(buyers + [first]) == ["held": 100, "out-of-stock": 51])
+    }
+}

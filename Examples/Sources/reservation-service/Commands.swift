@@ -47,7 +47,7 @@ struct AuditCommand: AsyncParsableCommand {
         discussion: """
             EXIT STATUS
               0   every invariant holds
-              1   at least one is broken: one line for each on stdout
+              1   at least one is broken: one line for each on stdout, up to 100
               64  bad arguments
               69  the store cannot be reached
               78  there is no such store, or it refuses to work until a setting is changed
@@ -67,7 +67,9 @@ struct AuditCommand: AsyncParsableCommand {
         await store.close()
         for finding in report.findings { Console.print("\(finding.rule.rawValue): \(finding.detail)") }
         Console.print(
-            "\(report.buckets) buckets and \(report.reservations) reservations, \(report.findings.count) findings")
+            "\(report.buckets) buckets and \(report.reservations) reservations, \(report.findings.count) findings"
+                + (report.mayHaveMore
+                    ? "; there may be more, for a report ends there: mend these, and audit again" : ""))
         if !report.isClean { throw ExitCode(1) }
     }
 }

@@ -7,13 +7,14 @@ import unittest
 from playwright.sync_api import expect
 
 from browser_case import BrowserCase
+from hall_tests import LargeHall
 from line_tests import WaitingInLine
 from network_tests import BadNetwork
 from service import ADMIN
 from tab_tests import SeveralTabs
 from wait_tests import WaitingForARelease
 
-__all__ = ["BadNetwork", "SeveralTabs", "WaitingForARelease", "WaitingInLine"]
+__all__ = ["BadNetwork", "LargeHall", "SeveralTabs", "WaitingForARelease", "WaitingInLine"]
 
 
 class Buying(BrowserCase):

@@ -57,10 +57,13 @@ export const waitingLines = {
   },
 };
 
+/** Each is asked for whenever the page is loaded, and the service takes only so many requests at once. */
+export const MOST_KEPT = 30;
+
 /** Ids of this browser's reservations. Their state is asked of the service. */
 export const mine = {
   all: () => read('localStorage', 'reservations') ?? [],
-  add(id) { write('localStorage', 'reservations', JSON.stringify([...new Set([...this.all(), id])].slice(-30))); },
+  add(id) { write('localStorage', 'reservations', JSON.stringify([...new Set([...this.all(), id])].slice(-MOST_KEPT))); },
   remove(id) { write('localStorage', 'reservations', JSON.stringify(this.all().filter(other => other !== id))); },
   /** One was confirmed or has more time. Its id stays the same, and other pages hear only of what is stored anew. */
   tell({ id, state, expiresAt }) { write('localStorage', 'changed', [id, state, expiresAt].join(' ')); },

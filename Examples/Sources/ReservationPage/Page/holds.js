@@ -1,5 +1,5 @@
 // The reservations of this browser: what they are, how long they last, and what can be done with them.
-import { ask, mine, Refusal } from './api.js';
+import { ask, mine, MOST_KEPT, Refusal } from './api.js';
 import { paintRings, paintSeat } from './map.js';
 import { hold } from './reserve.js';
 import { announce, name, notice, unsay } from './say.js';
@@ -143,6 +143,9 @@ function paint() {
   }
   if (list.contains(focused)) focused.focus({ preventScroll: true });
   document.getElementById('holds-empty').hidden = holds.size > 0;
+  const more = document.getElementById('holds-more');
+  more.hidden = mine.all().length < MOST_KEPT;
+  more.textContent = t.holdsMore(MOST_KEPT);
   tick();
 }
 

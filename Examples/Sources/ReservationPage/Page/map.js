@@ -6,6 +6,8 @@ export const SEATS = 'concert';
 const map = document.getElementById('map');
 /** label -> { capacity, held, sold } */
 const seats = new Map();
+/** label -> its element: to search the map for each seat would take a large hall minutes. */
+const buttons = new Map();
 /** Seats that were asked for, and no answer came yet. */
 const busy = new Set();
 /** The seat that the Tab key reaches; from there, arrow keys go on. */
@@ -34,11 +36,11 @@ export function setBusy(labels, isBusy) {
 
 /** What the service says of the seats: all of them, or those that changed. */
 export function onSeats(event, isWhole) {
-  const before = seats.size;
   if (isWhole) seats.clear();
   for (const bucket of event.buckets) seats.set(bucket.seat, bucket);
-  if (isWhole && seats.size !== before || map.children.length === 0) build();
-  for (const label of isWhole ? seats.keys() : event.buckets.map(bucket => bucket.seat)) paintSeat(label);
+  const isNew = seats.size !== buttons.size || event.buckets.some(bucket => !buttons.has(bucket.seat));
+  if (isNew) build();
+  for (const label of isNew ? seats.keys() : event.buckets.map(bucket => bucket.seat)) paintSeat(label);
   const free = [...seats.values()].filter(seat => seat.capacity > seat.held + seat.sold).length;
   const own = heldHere().filter(hold => hold.state === 'held').flatMap(hold => hold.lines).filter(line => line.seat).length;
   document.getElementById('seats-left').textContent = t.seatsLeft(free, event.capacity, Math.max(0, event.held - own));
@@ -46,7 +48,7 @@ export function onSeats(event, isWhole) {
 
 // Painting.
 
-function button(label) { return map.querySelector(`[data-seat="${CSS.escape(label)}"]`); }
+function button(label) { return buttons.get(label); }
 
 export function paintSeat(label) {
   const element = button(label);
@@ -77,9 +79,14 @@ function build() {
     if (!rows.has(row)) rows.set(row, []);
     rows.get(row).push([Number(number), label]);
   }
-  map.replaceChildren(...[...rows].sort().map(([row, places]) => rowElement(row, places)));
-  roving = map.querySelector('.map-row button')?.dataset.seat ?? null;
+  const hadFocus = map.contains(document.activeElement);
+  buttons.clear();
+  const hall = document.createDocumentFragment();
+  for (const row of [...rows.keys()].sort()) hall.append(rowElement(row, rows.get(row)));
+  map.replaceChildren(hall);
+  if (!buttons.has(roving)) roving = buttons.keys().next().value ?? null;
   if (roving) button(roving).tabIndex = 0;
+  if (hadFocus) returnToMap();
 }
 
 function rowElement(row, places) {
@@ -96,6 +103,7 @@ function rowElement(row, places) {
     element.dataset.seat = label;
     element.textContent = number;
     element.tabIndex = -1;
+    buttons.set(label, element);
     line.append(element);
   }
   return line;
@@ -115,13 +123,13 @@ export function focusSeat(label) {
 export function returnToMap() { focusSeat(roving); }
 
 function move(event) {
-  const steps = { ArrowLeft: [0, -1], ArrowRight: [0, 1], ArrowUp: [-1, 0], ArrowDown: [1, 0], Home: [0, -99], End: [0, 99] };
+  const steps = { ArrowLeft: [0, -1], ArrowRight: [0, 1], ArrowUp: [-1, 0], ArrowDown: [1, 0], Home: [0, -Infinity], End: [0, Infinity] };
   const step = steps[event.key];
   const label = event.target.dataset?.seat;
   if (!step || !label) return;
   event.preventDefault();
   const rows = [...map.children].map(row => [...row.querySelectorAll('button')]);
-  const row = rows.findIndex(buttons => buttons.some(element => element.dataset.seat === label));
+  const row = rows.findIndex(elements => elements.some(element => element.dataset.seat === label));
   const column = rows[row].findIndex(element => element.dataset.seat === label);
   const target = rows[Math.max(0, Math.min(rows.length - 1, row + step[0]))];
   focusSeat(target[Math.max(0, Math.min(target.length - 1, column + step[1]))].dataset.seat);

@@ -61,7 +61,7 @@ function paintInvariants(report) {
   const box = $('invariant');
   box.classList.toggle('good', report?.clean === true);
   box.classList.toggle('broken', report?.clean === false);
-  $('invariant-text').textContent = !report ? '–' : report.clean ? t.allHold : t.broken(report.findings.length);
+  $('invariant-text').textContent = !report ? '–' : report.clean ? t.allHold : t.broken(`${report.findings.length}${report.more ? '+' : ''}`);
   if (report) $('invariant-note').textContent = t.checked(report.buckets, report.reservations, new Date(report.checkedAt).toLocaleTimeString(language));
 }
 
@@ -79,7 +79,7 @@ function paintRush(rush) {
     const term = document.createElement('dt');
     term.textContent = label;
     const value = document.createElement('dd');
-    value.textContent = rush[key];
+    value.textContent = key === 'findings' && rush.moreFindings ? `${rush[key]}+` : rush[key];
     box.append(term, value);
     list.append(box);
   }

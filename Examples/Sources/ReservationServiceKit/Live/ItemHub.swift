@@ -12,7 +12,8 @@ package actor ItemHub: Service {
     }
 
     private struct Watched {
-        var states: [Bucket: BucketState] = [:]
+        /// Sorted, as the store has them.
+        var states: [BucketState]
         /// The item's version at which each bucket was seen to change.
         var changed: [Bucket: Int64] = [:]
         /// The version that was seen first: older listeners need everything.
@@ -67,14 +68,13 @@ package actor ItemHub: Service {
         _ item: String, _ number: Int, _ continuation: AsyncStream<Event>.Continuation, _ lastVersion: Int64?
     ) async throws {
         if items[item] == nil {
-            let states = try await service.availability(of: item, limit: 10_000)
+            let states = try await service.allStates(of: item)
             // All may have been let go meanwhile, or this one, which has listened to another item already.
             guard streams.contains(number) else { throw Problem(.tooManyStreams, retryAfter: .seconds(3)) }
             let version = states.reduce(0) { $0 + $1.version }
             // Another caller may have added it meanwhile.
             if items[item] == nil {
-                items[item] = Watched(
-                    states: Dictionary(states.map { ($0.bucket, $0) }) { $1 }, since: version, version: version)
+                items[item] = Watched(states: states, since: version, version: version)
             }
         }
         items[item]?.listeners[number] = continuation
@@ -115,7 +115,7 @@ package actor ItemHub: Service {
     private func round(isHeartbeat: Bool) async {
         for item in items.keys.sorted() {
             // A store that is away has no news; the next round asks again.
-            if let states = try? await service.availability(of: item, limit: 10_000) { publish(item, states) }
+            if let states = try? await service.allStates(of: item) { publish(item, states) }
             if isHeartbeat { send(.heartbeat, to: item) }
         }
     }
@@ -124,13 +124,10 @@ package actor ItemHub: Service {
         guard var watched = items[item] else { return }
         let version = states.reduce(0) { $0 + $1.version }
         guard version > watched.version else { return }
-        var changes: [BucketState] = []
-        for state in states where watched.states[state.bucket] != state {
-            watched.states[state.bucket] = state
-            watched.changed[state.bucket] = version
-            changes.append(state)
-        }
-        watched.version = version
+        let known = Set(watched.states)
+        let changes = states.filter { !known.contains($0) }
+        for state in changes { watched.changed[state.bucket] = version }
+        (watched.states, watched.version) = (states, version)
         items[item] = watched
         send(.text(Self.event("delta", item, watched, changes)), to: item)
     }
@@ -144,17 +141,17 @@ package actor ItemHub: Service {
     // MARK: Events as text
 
     private static func greeting(_ item: String, _ watched: Watched, _ lastVersion: Int64?) -> String {
-        let sorted = watched.states.values.sorted { $0.bucket < $1.bucket }
         guard let lastVersion, lastVersion >= watched.since, lastVersion <= watched.version else {
-            return event("state", item, watched, sorted)
+            return event("state", item, watched, watched.states)
         }
-        return event("delta", item, watched, sorted.filter { watched.changed[$0.bucket, default: 0] > lastVersion })
+        let changes = watched.states.filter { watched.changed[$0.bucket, default: 0] > lastVersion }
+        return event("delta", item, watched, changes)
     }
 
     private static func event(
         _ name: String, _ item: String, _ watched: Watched, _ changes: [BucketState]
     ) -> String {
-        let states = watched.states.values
+        let states = watched.states
         let (capacity, held, sold) = states.reduce((0, 0, 0)) { ($0.0 + $1.capacity, $0.1 + $1.held, $0.2 + $1.sold) }
         let data = JSON.members([
             ("item", .string(item)), ("version", .int(watched.version)), ("capacity", .int(capacity)),

@@ -77,8 +77,13 @@ struct AdminRoutes {
         let id = try context.parameters.require("id")
         guard shop.settings.catalogue.item(id) != nil else { throw Problem(.noSuchResource) }
         let after = try number("after", of: request) ?? 0
-        let limit = try number("limit", of: request) ?? 100
-        let entries = try await shop.service.ledger(ofItem: id, after: after, limit: Int(clamping: limit))
+        let asked = Int(clamping: try number("limit", of: request) ?? 100)
+        let limit = min(max(asked, 1), ReservationService.longestPage)
+        let entries = try await shop.service.ledger(ofItem: id, after: after, limit: limit)
+        var hasMore = false
+        if entries.count == limit, let last = entries.last {
+            hasMore = try await !shop.service.ledger(ofItem: id, after: last.sequence, limit: 1).isEmpty
+        }
         let rows = entries.map { entry in
             JSON.members(
                 [("sequence", .int(entry.sequence)), ("kind", .string(entry.kind.rawValue))] + entry.bucket.members + [
@@ -88,7 +93,10 @@ struct AdminRoutes {
                     ("actor", .string(entry.actor)), ("at", .time(entry.at)),
                 ])
         }
-        return .json(.members([("entries", .array(rows)), ("next", entries.last.map { .int($0.sequence) })]))
+        return .json(
+            .members([
+                ("entries", .array(rows)), ("next", entries.last.map { .int($0.sequence) }), ("more", .bool(hasMore)),
+            ]))
     }
 
     private func number(_ name: String, of request: Request) throws -> Int64? {

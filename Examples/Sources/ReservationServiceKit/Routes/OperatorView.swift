@@ -39,7 +39,7 @@ struct OperatorView {
     static func json(_ report: AuditReport, at time: Date) -> JSON {
         .object([
             ("clean", .bool(report.isClean)), ("checkedAt", .time(time)), ("buckets", .int(report.buckets)),
-            ("reservations", .int(report.reservations)),
+            ("reservations", .int(report.reservations)), ("more", .bool(report.mayHaveMore)),
             (
                 "findings",
                 .array(
@@ -49,4 +49,9 @@ struct OperatorView {
             ),
         ])
     }
+}
+
+extension AuditReport {
+    /// Whether it has as many findings as a report takes, so that others may be left out.
+    package var mayHaveMore: Bool { findings.count >= Self.maximumFindings }
 }

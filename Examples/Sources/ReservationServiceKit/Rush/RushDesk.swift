@@ -1,3 +1,4 @@
+import Reservations
 import ServiceLifecycle
 
 /// Runs rushes that an operator asks for, one after the other, against this very service over HTTP.
@@ -63,6 +64,7 @@ actor RushDesk: Service {
                 ("gaveUp", .int(result.gaveUp.values.reduce(result.unanswered, +))), ("retries", .int(result.retries)),
                 ("oversell", .int(result.oversell)), ("lost", .int(result.lost)),
                 ("duplicates", .int(result.duplicates)), ("findings", result.findings.map { .int($0) }),
+                ("moreFindings", result.findings.map { .bool($0 >= AuditReport.maximumFindings) }),
                 ("acceptedP50", result.accepted.percentile(50).map { .int(Int($0)) }),
                 ("acceptedP99", result.accepted.percentile(99).map { .int(Int($0)) }),
                 ("rejectedP50", result.rejected.percentile(50).map { .int(Int($0)) }),

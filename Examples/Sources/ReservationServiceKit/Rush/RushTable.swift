@@ -1,3 +1,5 @@
+import Reservations
+
 /// The end of a rush, for people.
 extension RushResult {
     package var table: String {
@@ -48,7 +50,10 @@ extension RushResult {
             ("unanswered", "\(unanswered)"),
         ]
         if book != nil { rows.append(("unaccounted", "\(unaccounted)")) }
-        if let findings { rows.append(("invariants broken", "\(findings)")) }
+        if let findings {
+            rows.append(
+                ("invariants broken", "\(findings)" + (findings < AuditReport.maximumFindings ? "" : " or more")))
+        }
         return rows
     }
 

@@ -41,7 +41,7 @@ struct AdminRoutes {
     }
 
     private func stock(_ request: Request, _ context: ShopContext) async throws -> Response {
-        guard let key = request.headers[.idempotencyKey] else { throw Problem(.idempotencyKeyMissing) }
+        guard let sent = request.idempotencyKey else { throw Problem(.idempotencyKeyMissing) }
         guard let item = shop.settings.catalogue.item(try context.parameters.require("id")) else {
             throw Problem(.noSuchResource)
         }
@@ -63,8 +63,9 @@ struct AdminRoutes {
         guard bucket.kind == item.kind else {
             throw Problem.invalid("/seat", "\(item.id) is of the kind \(item.kind.rawValue).")
         }
-        let state = try await shop.service.restock(
-            bucket, by: body.delta, actor: "operator: \(reason)", key: key, of: "operator")
+        let (actor, caller) = ("operator: \(reason)", "operator")
+        let key = try await sent.text(for: .restock(bucket, callers: [actor, caller]), in: shop)
+        let state = try await shop.service.restock(bucket, by: body.delta, actor: actor, key: key, of: caller)
         return .json(
             .members(
                 bucket.members + [

@@ -24,7 +24,7 @@ struct RequestRoutes {
     }
 
     private func one(_ context: ShopContext) async throws -> Response {
-        let (key, holder) = try Self.name(context)
+        let (key, holder) = try await name(context)
         switch try await shop.service.ticket(key, for: holder) {
         case .waiting(let ticket): return waiting(ticket, status: .ok)
         case .decided(.success(let reservation)): return Self.found(reservation)
@@ -33,13 +33,13 @@ struct RequestRoutes {
     }
 
     private func withdraw(_ context: ShopContext) async throws -> Response {
-        let (key, holder) = try Self.name(context)
+        let (key, holder) = try await name(context)
         if let reservation = try await shop.service.withdraw(key, for: holder) { return Self.found(reservation) }
         return .json(.object([("state", .string("withdrawn"))]))
     }
 
     private func events(_ context: ShopContext) async throws -> Response {
-        let (key, holder) = try Self.name(context)
+        let (key, holder) = try await name(context)
         let language = context.language
         switch try await shop.service.ticket(key, for: holder) {
         case .waiting(let ticket):
@@ -58,12 +58,12 @@ struct RequestRoutes {
         }
     }
 
-    private static func name(_ context: ShopContext) throws -> (key: String, holder: String) {
+    private func name(_ context: ShopContext) async throws -> (key: String, holder: String) {
         let caller = try context.requireCaller()
         guard let key = try context.parameters.require("key").removingPercentEncoding else {
             throw Problem(.noSuchResource)
         }
-        return (key, caller.holder)
+        return (try await IdempotencyKey(key).text(for: .reserve(holder: caller.holder), in: shop), caller.holder)
     }
 
     // MARK: As JSON

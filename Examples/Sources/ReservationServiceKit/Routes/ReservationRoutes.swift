@@ -15,19 +15,20 @@ struct ReservationRoutes {
         router.delete("/v1/reservations/{id}") { request, context in
             try await request.refuseParts(upTo: shop.settings.limits.bodyBytes)
             return try await one(request, context) { id, holder, key in
-                try await shop.service.cancel(id, for: holder, key: key)
+                try await shop.service.cancel(id, for: holder, key: key?.text)
             }
         }
         router.post("/v1/reservations/{id}/confirm") { request, context in
             try await request.refuseParts(upTo: shop.settings.limits.bodyBytes)
             return try await one(request, context) { id, holder, key in
-                try await shop.service.confirm(id, for: holder, key: key)
+                let key = try await key?.text(for: .confirm(id, holder: holder), in: shop)
+                return try await shop.service.confirm(id, for: holder, key: key)
             }
         }
         router.post("/v1/reservations/{id}/return") { request, context in
             try await request.refuseParts(upTo: shop.settings.limits.bodyBytes)
             return try await one(request, context) { id, holder, key in
-                try await shop.service.giveBack(id, for: holder, key: key)
+                try await shop.service.giveBack(id, for: holder, key: key?.text)
             }
         }
         router.post("/v1/reservations/{id}/extend") { request, context in
@@ -35,7 +36,8 @@ struct ReservationRoutes {
                 ExtensionRequest.self, upTo: shop.settings.limits.bodyBytes, orEmpty: true)
             let ttl = body.ttl.map { Duration.seconds($0) }
             return try await one(request, context) { id, holder, key in
-                try await shop.service.extend(id, for: holder, ttl: ttl, key: key)
+                let key = try await key?.text(for: .extend(id, holder: holder), in: shop)
+                return try await shop.service.extend(id, for: holder, ttl: ttl, key: key)
             }
         }
     }
@@ -50,13 +52,14 @@ struct ReservationRoutes {
 
     private func create(_ request: Request, _ context: ShopContext) async throws -> Response {
         let caller = try context.requireCaller()
-        guard let key = request.headers[.idempotencyKey] else { throw Problem(.idempotencyKeyMissing) }
+        guard let sent = request.idempotencyKey else { throw Problem(.idempotencyKeyMissing) }
         let body = try await request.decoded(ReservationRequest.self, upTo: shop.settings.limits.bodyBytes)
         let lines = try body.cart(of: shop.settings.catalogue)
         let ttl = body.ttl.map { Duration.seconds($0) }
         guard shop.line.isRunning || !shop.isQueued(lines) else {
             throw Problem(.lineClosed, retryAfter: .seconds(1))
         }
+        let key = try await sent.text(for: .reserve(holder: caller.holder), in: shop)
         switch try await shop.service.submit(lines, for: caller.holder, ttl: ttl, key: key) {
         case .queued(let ticket): return RequestRoutes(shop: shop).accepted(ticket)
         case .reserved(let reservation):
@@ -69,12 +72,12 @@ struct ReservationRoutes {
 
     private func one(
         _ request: Request, _ context: ShopContext,
-        _ act: (ReservationID, String, String?) async throws -> Reservation
+        _ act: (ReservationID, String, IdempotencyKey?) async throws -> Reservation
     ) async throws -> Response {
         let caller = try context.requireCaller()
         guard let id = context.parameters.get("id").flatMap({ ReservationID($0) }) else {
             throw Problem(.noSuchResource)
         }
-        return .json(shop.json(try await act(id, caller.holder, request.headers[.idempotencyKey])))
+        return .json(shop.json(try await act(id, caller.holder, request.idempotencyKey)))
     }
 }

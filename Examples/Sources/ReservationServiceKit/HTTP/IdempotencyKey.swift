@@ -1,0 +1,105 @@
+import Foundation
+import Hummingbird
+import Reservations
+
+/// An `Idempotency-Key` as it was sent: bare, or as a string of RFC 8941, in quotes. Both name the same request.
+///
+/// It is stored bare. But earlier versions stored the quotes, too: a request that the store knows so goes on under that name.
+struct IdempotencyKey {
+    private let sent: String
+    /// `nil` when it is no string in quotes.
+    private let bare: String?
+
+    init(_ sent: String) {
+        self.sent = sent
+        bare = Self.unquoted(sent)
+    }
+
+    private static func unquoted(_ text: String) -> String? {
+        let (quote, backslash) = (UInt8(ascii: "\""), UInt8(ascii: "\\"))
+        var rest = text.utf8[...]
+        guard rest.popFirst() == quote else { return nil }
+        var bytes: [UInt8] = []
+        while let byte = rest.popFirst(), (0x20...0x7E).contains(byte) {
+            if byte == quote { return rest.isEmpty ? String(decoding: bytes, as: UTF8.self) : nil }
+            if byte == backslash {
+                guard let escaped = rest.popFirst(), escaped == quote || escaped == backslash else { return nil }
+                bytes.append(escaped)
+            } else {
+                bytes.append(byte)
+            }
+        }
+        return nil
+    }
+
+    /// What a request is for. Each has keys of its own.
+    enum Use {
+        case reserve(holder: String)
+        case confirm(ReservationID, holder: String)
+        case extend(ReservationID, holder: String)
+        case restock(Bucket, callers: [String])
+    }
+
+    /// For requests that answer the same whenever they are repeated, with whatever key.
+    var text: String { bare ?? sent }
+
+    /// The key to give to the library. Asks the store only about one in quotes.
+    func text(for use: Use, in shop: Shop) async throws -> String {
+        guard let bare else { return sent }
+        guard sent.utf8.count <= ReservationLimits().textLength else { return bare }
+        // Not the watched one: this is no buyer's claim.
+        let store = shop.store.store
+        do throws(StoreError) {
+            let names = storedNames(for: use)
+            if case .reserve = use, try await store.requests(names).contains(where: { $0 != nil }) { return sent }
+            for name in names where try await Self.isUsed(name, in: store) { return sent }
+            return bare
+        } catch {
+            guard error.code != .misconfigured else { throw ReservationError(.misconfigured, error.message) }
+            throw ReservationError(.unavailable, error.message, retryAfter: .seconds(1))
+        }
+    }
+
+    /// As the released library has stored them, which can never change.
+    private func storedNames(for use: Use) -> [RequestName] {
+        func name(_ caller: String, _ parts: String...) -> RequestName {
+            RequestName(caller: caller, key: (parts + [sent]).joined(separator: "\u{1F}"))
+        }
+        switch use {
+        case .reserve(let holder): return [name(holder)]
+        case .confirm(let id, let holder): return [name(holder, "confirm", Self.purchase(id))]
+        case .extend(let id, let holder): return [name(holder, "extend", Self.purchase(id))]
+        case .restock(let bucket, let callers):
+            // A name that cannot be stored is refused by the library, in better words.
+            let parts = bucket.label + bucket.night
+            guard parts.utf8.count <= Bucket.maximumLength, parts.utf8.allSatisfy({ $0 >= 0x20 }) else { return [] }
+            return callers.map { name($0, "restock", bucket.kind.rawValue, bucket.item, bucket.label, bucket.night) }
+        }
+    }
+
+    /// The smaller of an id and that of its replacement, which has the random bits inverted.
+    private static func purchase(_ id: ReservationID) -> String {
+        var other = id.uuid.uuid
+        withUnsafeMutableBytes(of: &other) { bytes in
+            for index in 6..<16 { bytes[index] ^= index == 6 ? 0x0F : index == 8 ? 0x3F : 0xFF }
+        }
+        return min("\(id)", UUID(uuid: other).uuidString.lowercased())
+    }
+
+    /// Stores tell that only in answer to a request. They look at the key first, and this one asks for what does not exist.
+    private static func isUsed(_ name: RequestName, in store: any ReservationStore) async throws(StoreError) -> Bool {
+        let id = ReservationID.make()
+        guard let cart = try? Cart(merging: [Line(.counted("\(id)"))], limits: ReservationLimits()) else {
+            preconditionFailure("an id is a name that an item may have")
+        }
+        let claim = Claim(
+            id: id, holder: name.caller, cart: cart, ttl: .seconds(1), totalHold: .seconds(1), maximumLiveHolds: nil,
+            request: RequestKey(caller: name.caller, key: name.key, operation: "reserve", fingerprint: "none"))
+        if case .key = try await store.claim(claim, by: .atomic) { return true }
+        return false
+    }
+}
+
+extension Request {
+    var idempotencyKey: IdempotencyKey? { headers[.idempotencyKey].map(IdempotencyKey.init) }
+}

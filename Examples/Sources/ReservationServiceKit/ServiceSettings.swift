@@ -67,6 +67,12 @@ package struct ServiceSettings: Sendable {
             connections = room
             streams = min(streams, max(1, room / 2))
         }
+
+        /// How many connections a rush may open in the service's own process, beside those that the service accepts.
+        package func rushConnections(openFiles: Int) -> Int {
+            let spare = openFiles - OpenFiles.reserve - connections
+            return min(RushPlan.mostConnections, max(spare, min(OpenFiles.reserve / 2, openFiles / 4)))
+        }
     }
 
     /// Of every lock that the service takes, so that the client checks its settings against it at the start.

@@ -112,6 +112,13 @@ package final class Shop: Sendable {
         settings.catalogue.item(item)?.strategy ?? settings.strategy
     }
 
+    /// A rush on this service from its own process.
+    package func rushPlan(url: String, item: String) -> RushPlan {
+        var plan = RushPlan(url: url, item: item)
+        plan.connections = settings.limits.rushConnections(openFiles: OpenFiles.limit)
+        return plan
+    }
+
     /// Whether such a cart may have to wait in a line.
     func isQueued(_ lines: [Line]) -> Bool { lines.contains { strategyName(of: $0.bucket.item) == .queued } }
 

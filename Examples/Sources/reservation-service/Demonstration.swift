@@ -12,7 +12,7 @@ struct Demonstration: Sendable {
     func show(_ running: Server.Running) async throws {
         Console.print("The page: \(running.url)")
         Console.print("\nA rush: everybody wants the same, under the distributed lock")
-        var plan = RushPlan(url: running.url, item: "drop-locked")
+        var plan = running.shop.rushPlan(url: running.url, item: "drop-locked")
         (plan.units, plan.buyers, plan.seconds, plan.adminToken) = (units, buyers, 5, token)
         let result = try await RushOnTerminal(plan).run()
         guard result.isClean else { throw ExitCode(1) }

@@ -30,7 +30,8 @@ package struct Caller: Sendable, Hashable {
     /// A new secret.
     package static func makeSecret() -> String {
         // The system's generator: nobody can guess what it gives.
-        let bytes = Data((0..<secretBytes).map { _ in UInt8.random(in: .min ... .max) })
+        // Eight bytes at a time, for each draw is a system call.
+        let bytes = (0..<secretBytes / 8).map { _ in UInt64.random(in: .min ... .max) }.withUnsafeBytes { Data($0) }
         let text = bytes.base64EncodedString().map { $0 == "+" ? "-" : $0 == "/" ? "_" : $0 }
         return prefix + String(text).trimmingCharacters(in: CharacterSet(charactersIn: "="))
     }

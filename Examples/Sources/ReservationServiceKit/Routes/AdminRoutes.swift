@@ -118,7 +118,7 @@ struct AdminRoutes {
         ] where !range.contains(value) {
             throw Problem.invalid("/\(name)", "\(name) is from \(range.lowerBound) to \(range.upperBound).")
         }
-        var plan = RushPlan(url: await shop.rushDesk.ownURL, item: item.id)
+        var plan = shop.rushPlan(url: await shop.rushDesk.ownURL, item: item.id)
         (plan.units, plan.buyers, plan.seconds) = (body.units, body.buyers, Double(body.seconds))
         plan.adminToken = shop.settings.adminToken
         guard await shop.rushDesk.start(plan) else { throw Problem(.rushRunning, retryAfter: .seconds(5)) }

@@ -54,7 +54,8 @@ package struct Rush: Sendable {
             throw RushFailure("--units needs --admin-token: only an operator adds units")
         }
         let answer = try await client.ask(
-            .POST, "/v1/admin/items/\(plan.item)/stock", token: token, key: "rush-stock-\(UUID().uuidString)",
+            .POST, RushClient.path(of: plan.item, under: "/v1/admin") + "/stock", token: token,
+            key: "rush-stock-\(UUID().uuidString)",
             body: "{\"delta\":\(plan.units),\"reason\":\"rush\"}")
         guard answer.status == 200 else { throw RushFailure("the units were not added: \(answer.code)") }
     }

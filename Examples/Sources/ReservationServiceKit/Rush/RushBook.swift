@@ -71,9 +71,8 @@ final class RushBook: Sendable {
     /// Two answers to one request must be of one reservation.
     func compare(_ first: RushClient.Answer?, _ second: RushClient.Answer?) {
         guard let first, let second, first.status == 201, second.status == 201 else { return }
-        let ids = [first, second].map { $0.decode(RushClient.Held.self)?.id }
         state.withLock { state in
-            if ids[0] == ids[1] { state.result.repeated += 1 } else { state.result.duplicates += 1 }
+            if first.id == second.id { state.result.repeated += 1 } else { state.result.duplicates += 1 }
         }
     }
 

@@ -77,18 +77,18 @@ struct RushBuyer: Sendable {
     /// Sends a request again that was answered with this reservation. `nil` when there is no answer.
     func finds(_ id: String) async -> Bool? {
         guard let answer = await reserve(turn: number + 1), answer.isDefinite else { return nil }
-        return answer.status == 201 && answer.decode(RushClient.Held.self)?.id == id
+        return answer.status == 201 && answer.id == id
     }
 
     private func goOn(_ answer: RushClient.Answer?) async -> Story {
         guard let answer, answer.isDefinite else { return Story(end: .unanswered) }
-        guard answer.status == 201, let held = answer.decode(RushClient.Held.self) else {
+        guard answer.status == 201, let id = answer.id else {
             guard answer.code == "out-of-stock" else { return Story(end: .refused(answer.code)) }
             book.rejected(number, after: ContinuousClock.now - came)
             return Story(end: .soldOut)
         }
         book.accepted(number, after: ContinuousClock.now - came)
-        return Story(id: held.id, end: await decide(held.id))
+        return Story(id: id, end: await decide(id))
     }
 
     private func decide(_ id: String) async -> End {

@@ -1,38 +1,47 @@
 import Foundation
+import NIOCore
 import NIOHTTP1
 
 /// The API as a buyer's program sees it.
 struct RushClient: Sendable {
     struct Answer: Sendable {
-        let status: Int
-        let body: Data
-        let retryAfter: Duration?
-        let isReplayed: Bool
+        var status: Int
+        var body = Data()
+        /// Read once.
+        var summary: Summary?
+        var retryAfter: Duration?
         var location: String?
 
         func decode<Body: Decodable>(_ type: Body.Type) -> Body? { try? JSONDecoder().decode(type, from: body) }
 
         func with(status: Int) -> Answer {
-            Answer(status: status, body: body, retryAfter: retryAfter, isReplayed: isReplayed)
+            var answer = self
+            answer.status = status
+            return answer
         }
 
         /// The problem of a request that was refused in its line.
         var refusal: Answer? {
-            guard status == 200, let json = try? JSONSerialization.jsonObject(with: body) as? [String: Any],
-                let problem = json["problem"] as? [String: Any], let status = problem["status"] as? Int,
-                let body = try? JSONSerialization.data(withJSONObject: problem)
-            else { return nil }
-            return Answer(status: status, body: body, retryAfter: nil, isReplayed: false)
+            guard status == 200, let problem = summary?.problem else { return nil }
+            return Answer(status: problem.status, summary: Summary(code: problem.code))
         }
 
-        var code: String { decode(ProblemBody.self)?.code ?? "status-\(status)" }
+        /// Of a reservation.
+        var id: String? { summary?.id }
+        var code: String { summary?.code ?? "status-\(status)" }
     }
 
-    struct ProblemBody: Decodable { let code: String }
+    /// What buyers want to know of a reservation, a problem or a request in a line.
+    struct Summary: Decodable {
+        struct Refusal: Decodable {
+            let status: Int
+            let code: String
+        }
 
-    struct Held: Decodable {
-        let id: String
-        let state: String
+        var id: String?
+        var state: String?
+        var code: String?
+        var problem: Refusal?
     }
 
     struct Item: Decodable {
@@ -57,17 +66,35 @@ struct RushClient: Sendable {
         let entries: [Entry]
     }
 
-    let http: WebClient
+    private enum Wire {
+        case plain(KeptConnections)
+        /// For TLS, which SwiftNIO alone does not have.
+        case foundation(WebClient, url: String)
+    }
+
+    private let wires: [Wire]
     let urls: [String]
     let answerTime: Duration
+    static let longestAnswer = 1 << 22
 
     /// Runs `body` with a client of its own.
     static func with<Result: Sendable>(
-        _ plan: RushPlan, connections: Int = 256, _ body: @Sendable (RushClient) async throws -> Result
+        _ plan: RushPlan, _ body: @Sendable (RushClient) async throws -> Result
     ) async throws -> Result {
-        let http = WebClient(connections: connections)
-        defer { http.close() }
-        return try await body(RushClient(http: http, urls: plan.urls, answerTime: plan.answerTime))
+        let wires = plan.urls.map { url -> Wire in
+            let most = max(1, plan.connections / plan.urls.count)
+            return KeptConnections(url, most: most).map(Wire.plain)
+                ?? .foundation(WebClient(connections: min(most, 256)), url: url)
+        }
+        defer {
+            for wire in wires {
+                switch wire {
+                case .plain(let connections): connections.close()
+                case .foundation(let client, _): client.close()
+                }
+            }
+        }
+        return try await body(RushClient(wires: wires, urls: plan.urls, answerTime: plan.answerTime))
     }
 
     /// - Parameter turn: which of the processes is asked, one after the other.
@@ -75,16 +102,28 @@ struct RushClient: Sendable {
         _ method: HTTPMethod, _ path: String, turn: Int = 0, token: String? = nil, key: String? = nil,
         body: String? = nil
     ) async throws -> Answer {
-        guard !urls.isEmpty else { throw RushFailure("a rush needs the address of a service") }
-        var request = WebClient.Request(method, urls[turn % urls.count] + path)
-        if let token { request.headers.append(("Authorization", "Bearer \(token)")) }
-        if let key { request.headers.append(("Idempotency-Key", key)) }
-        (request.body, request.patience) = (body, answerTime)
-        let (head, body) = try await http.send(request, upTo: 1 << 22)
-        return Answer(
-            status: head.status, body: body,
-            retryAfter: head["Retry-After"].flatMap { Int($0) }.map { .seconds($0) },
-            isReplayed: head["Idempotent-Replayed"] == "true", location: head["Location"])
+        guard !wires.isEmpty else { throw RushFailure("a rush needs the address of a service") }
+        var headers = HTTPHeaders()
+        if let token { headers.add(name: "Authorization", value: "Bearer \(token)") }
+        if let key { headers.add(name: "Idempotency-Key", value: key) }
+        switch wires[turn % wires.count] {
+        case .plain(let connections):
+            let answer = try await connections.send(method, path, headers: headers, body: body, within: answerTime)
+            return Self.answer(Int(answer.head.status.code), Data(answer.body.readableBytesView)) {
+                answer.head.headers.first(name: $0)
+            }
+        case .foundation(let client, let url):
+            var request = WebClient.Request(method, url + path)
+            (request.headers, request.body, request.patience) = (Array(headers), body, answerTime)
+            let (head, body) = try await client.send(request, upTo: Self.longestAnswer)
+            return Self.answer(head.status, body) { head[$0] }
+        }
+    }
+
+    private static func answer(_ status: Int, _ body: Data, header: (String) -> String?) -> Answer {
+        Answer(
+            status: status, body: body, summary: try? JSONDecoder().decode(Summary.self, from: body),
+            retryAfter: header("Retry-After").flatMap { Int($0) }.map { .seconds($0) }, location: header("Location"))
     }
 
     /// Asks one process after the other, for a while, until one is able to answer.
@@ -107,8 +146,13 @@ struct RushClient: Sendable {
 
     private static let maximumTurns = 40
 
+    /// The name was typed, and may have what an address may not.
+    static func path(of item: String, under start: String = "/v1") -> String {
+        "\(start)/items/\(item.addingPercentEncoding(withAllowedCharacters: .urlPathAllowed) ?? item)"
+    }
+
     func item(_ id: String) async throws -> Item {
-        let answer = try await ask(.GET, "/v1/items/\(id)")
+        let answer = try await ask(.GET, Self.path(of: id))
         guard answer.status == 200, let item = answer.decode(Item.self) else {
             throw RushFailure("there is no item \(id) at \(urls.joined(separator: ", ")): \(answer.code)")
         }
@@ -121,7 +165,8 @@ struct RushClient: Sendable {
         while true {
             let after = entries.last?.sequence ?? last
             let answer = try await ask(
-                .GET, "/v1/admin/items/\(item)/ledger?after=\(after)&limit=\(Self.page)", token: token)
+                .GET, Self.path(of: item, under: "/v1/admin") + "/ledger?after=\(after)&limit=\(Self.page)",
+                token: token)
             guard answer.status == 200, let page = answer.decode(Ledger.self) else {
                 throw RushFailure("the book of \(item) cannot be read: \(answer.code)")
             }

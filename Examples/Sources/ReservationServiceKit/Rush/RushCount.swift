@@ -61,7 +61,7 @@ struct RushCount: Sendable {
                 return true
             }
             let answer = try? await client.ask(.GET, "/v1/reservations/\(id)", token: buyer.token)
-            return answer?.decode(RushClient.Held.self)?.state == state
+            return answer?.summary?.state == state
         }
         return checks.filter { !$0 }.count
     }

@@ -27,6 +27,11 @@ package struct RushPlan: Sendable {
     package var linePatience: Duration = .seconds(300)
     /// How many buyers may be active at once; any more are dropped, and counted.
     package var maximumOutstanding = 8_192
+    /// To all processes together. The buyers' other requests wait for one.
+    package var connections = min(Self.mostConnections, OpenFiles.limit - min(64, OpenFiles.limit / 2))
+
+    /// More than a service has requests under way, so that it is the one that queues or refuses; fewer than it accepts.
+    static let mostConnections = 4_096
 
     package init(urls: [String], item: String) {
         self.urls = urls

@@ -10,6 +10,10 @@ package struct ServiceSettings: Sendable {
     package var queueNode: String?
     /// Whether this process decides in waiting lines, or only lets buyers wait in them. At least one must.
     package var decidesInLines = true
+    /// Put before the names of locks and streams. Each store on a Redis needs its own.
+    package var prefix = Self.defaultPrefix
+    /// For a store that has no lines yet. A demonstration has few items, and each line has connections of its own.
+    package var linePartitions = 4
     package var host = "127.0.0.1"
     /// 0 for a free one.
     package var port = 8080
@@ -17,9 +21,10 @@ package struct ServiceSettings: Sendable {
     package var adminToken: String? {
         didSet { if adminToken?.isEmpty == true { adminToken = nil } }
     }
-    /// For a service behind a proxy with TLS: its cookie is sent over nothing else and set by no other host, and the last
-    /// address of `X-Forwarded-For` is believed.
+    /// For a service behind a proxy with TLS: its cookie is sent over nothing else and set by no other host.
     package var isBehindTLS = false
+    /// How many proxies append to `X-Forwarded-For`; `nil` for one behind TLS, else none.
+    package var trustedProxies: Int?
     /// How long a hold lasts when the request does not say.
     package var hold: Duration = .seconds(180)
     package var limits = Limits()
@@ -34,6 +39,8 @@ package struct ServiceSettings: Sendable {
         package var bodyBytes = 16 * 1024
         package var headerBytes = 16 * 1024
         package var connections = 8_192
+        /// How many requests may be under way: a second's worth of a flash sale. As many again for existing reservations and operators.
+        package var requests = 2_048
         /// How long a request may take, without its body.
         package var requestTime: Duration = .seconds(20)
         /// How long a connection may say nothing, in the middle of a request too.
@@ -74,6 +81,12 @@ package struct ServiceSettings: Sendable {
             return min(RushPlan.mostConnections, max(spare, min(OpenFiles.reserve / 2, openFiles / 4)))
         }
     }
+
+    /// With it, all names are the library's defaults, which processes of earlier versions use.
+    package static let defaultPrefix = "rsv:"
+
+    var linePrefix: String { prefix + "line:" }
+    var queuePrefix: String { prefix + "q:" }
 
     /// Of every lock that the service takes, so that the client checks its settings against it at the start.
     var lockTTL: Duration { min(.seconds(5), nodes.maximumTTL) }

@@ -17,12 +17,13 @@ package final class Shop: Sendable {
     package let hub: ItemHub
     let lineHub: LineHub
     let lineWatch: LineWatch
+    let lineCheck: LineCheck
+    /// Apart, so that those who want a hold cannot shut out those who have one.
+    package let admission: (newcomers: Admission, holders: Admission)
     let auditor: Auditor
     let rushDesk: RushDesk
     let logger: Logger
     let started = Date()
-    /// A demonstration has few items, and each line has connections of its own. The store keeps the number.
-    package static let linePartitions = 4
 
     package init(
         settings: ServiceSettings, store: any QueueingReservationStore, locks: RedisLocks, registry: PrometheusRegistry,
@@ -41,6 +42,8 @@ package final class Shop: Sendable {
         hub = ItemHub(service: service, limits: settings.limits, room: room)
         lineHub = LineHub(limits: settings.limits, room: room)
         lineWatch = LineWatch(line: line)
+        lineCheck = LineCheck(settings: settings, store: self.store, locks: locks, logger: logger)
+        admission = (Admission(size: settings.limits.requests), Admission(size: settings.limits.requests))
         auditor = Auditor(service: service)
         rushDesk = RushDesk()
     }
@@ -66,6 +69,7 @@ package final class Shop: Sendable {
     ) -> Strategy {
         var options = Strategy.LockOptions()
         options.ttl = settings.lockTTL
+        options.prefix = settings.prefix
         return switch name {
         case .locked: .locked(locks, options: options)
         case .atomic: .atomic
@@ -75,11 +79,12 @@ package final class Shop: Sendable {
         }
     }
 
-    private static func makeQueue(_ settings: ServiceSettings, _ logger: Logger) throws -> RedisStreamQueue {
+    static func makeQueue(_ settings: ServiceSettings, _ logger: Logger) throws -> RedisStreamQueue {
         guard let url = settings.queueNode ?? settings.nodes.urls.first else {
             throw Failure(.usage, "there is no server for waiting lines: give --queue-node or --node")
         }
         var configuration = RedisStreamQueue.Configuration()
+        configuration.prefix = settings.queuePrefix
         configuration.unsafeAllowPlaintextPasswords = settings.nodes.allowsPlaintextPassword
         // Another server gets the lock nodes' password only if its URL names a user who lacks one.
         if settings.nodes.urls.contains(url) || url.contains(#/://[^/@:]+@/#) {
@@ -98,7 +103,8 @@ package final class Shop: Sendable {
         _ logger: Logger
     ) throws -> WaitingLine {
         var configuration = WaitingLine.Configuration()
-        configuration.partitions = linePartitions
+        configuration.partitions = settings.linePartitions
+        configuration.lockPrefix = settings.linePrefix
         configuration.ownerTTL = settings.lockTTL
         configuration.ownsPartitions = settings.decidesInLines
         configuration.maximumWaiting = settings.limits.waitingInLine

@@ -212,8 +212,9 @@ struct PausedHolderCommand: AsyncParsableCommand {
     @OptionGroup var nodes: NodeOption
 
     @Option var item: String
+    @Option var prefix = ServiceSettings.defaultPrefix
 
     func run() async throws {
-        try await PausedHolder(store: store.value, nodes: nodes.nodeSet(), item: item).run()
+        try await PausedHolder(store: store.value, nodes: nodes.nodeSet(), item: item, prefix: prefix).run()
     }
 }

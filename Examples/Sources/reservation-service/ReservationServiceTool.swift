@@ -125,6 +125,16 @@ struct ServeOptions: ParsableArguments {
     @Option(help: ArgumentHelp("The Redis server of waiting lines; default: the first node.", valueName: "redis://..."))
     var queueNode: String?
 
+    @Option(
+        help: """
+            Put before the names of locks and waiting lines in Redis. The same for all processes of one store, and \
+            another for each store on the same Redis.
+            """)
+    var prefix = ServiceSettings.defaultPrefix
+
+    @Option(help: "How many waiting lines a new store gets: 1 to 1024. A store that has lines keeps their number.")
+    var linePartitions = 4
+
     @Flag(
         name: .customLong("no-line-owner"),
         help: "Let buyers wait in lines, and leave the decisions to other processes.")
@@ -154,6 +164,22 @@ struct ServeOptions: ParsableArguments {
     var behindTls = false
 
     @Option(
+        help: ArgumentHelp(
+            """
+            How many proxies stand before the service and append to X-Forwarded-For: the client is that many from its \
+            right. Default: 1 with --behind-tls, else 0.
+            """, valueName: "n"))
+    var trustedProxies: Int?
+
+    @Option(
+        help: ArgumentHelp(
+            """
+            How many requests may be under way; more get 503 with Retry-After at once. Requests about a reservation \
+            that exists, and the operator's, have as many places again.
+            """, valueName: "n"))
+    var maximumRequests = ServiceSettings.Limits().requests
+
+    @Option(
         help: """
             Requests per second that one caller may send. This does not stop abuse: anybody can pose as many callers. \
             So also limit addresses in the proxy.
@@ -166,6 +192,12 @@ struct ServeOptions: ParsableArguments {
 
     func validate() throws {
         guard (0...65_535).contains(port) else { throw ValidationError("--port is from 0 to 65535") }
+        guard prefix.wholeMatch(of: /[A-Za-z0-9_.:-]{1,64}/) != nil else {
+            throw ValidationError("--prefix has 1 to 64 letters, digits and the signs _ . : -, such as shop2:")
+        }
+        guard (1...1_024).contains(linePartitions) else { throw ValidationError("--line-partitions is from 1 to 1024") }
+        guard trustedProxies ?? 0 >= 0 else { throw ValidationError("--trusted-proxies must be at least 0") }
+        guard maximumRequests >= 1 else { throw ValidationError("--maximum-requests must be at least 1") }
         for choice in itemStrategies where Catalogue.demo.item(choice.item) == nil {
             throw ValidationError("--item-strategy names \(choice.item), which is not in the catalogue")
         }
@@ -183,11 +215,15 @@ struct ServeOptions: ParsableArguments {
         for choice in itemStrategies { _ = settings.catalogue.claim(choice.item, with: choice.strategy) }
         settings.queueNode = queueNode
         settings.decidesInLines = !leavesLinesToOthers
+        settings.prefix = prefix
+        settings.linePartitions = linePartitions
         settings.host = host
         settings.port = port
         settings.adminToken = adminToken ?? Console.environment("RESERVATION_ADMIN_TOKEN")
         settings.hold = hold
         settings.isBehindTLS = behindTls
+        settings.trustedProxies = trustedProxies
+        settings.limits.requests = maximumRequests
         settings.limits.requestsPerSecond = rate
         settings.limits.burst = max(60, rate * 3)
         return settings

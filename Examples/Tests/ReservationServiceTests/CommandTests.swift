@@ -75,6 +75,15 @@ struct CommandTests {
         }
     }
 
+    @Test(
+        "A prefix or a number that cannot work is a bad argument, and is named",
+        arguments: ["--prefix={a}", "--line-partitions=0", "--trusted-proxies=-1", "--maximum-requests=0"])
+    func badOption(option: String) async throws {
+        let result = try await run(["serve", "--store", "sqlite:/nowhere/r.sqlite", option])
+        #expect(result.status == .exited(64))
+        #expect(result.errors.contains("Error: \(option.prefix { $0 != "=" }) "), "\(result.errors)")
+    }
+
     @Test("An empty RESERVATION_STORE counts as none")
     func emptyVariable() async throws {
         let folder = try makeTemporaryDirectory("service")

@@ -112,7 +112,7 @@ struct Chaos {
                 "audit: \(report.buckets) buckets, \(report.reservations) reservations, \(report.findings.count) findings"
             )
             flaws += report.findings.map { "\($0.rule.rawValue): \($0.detail)" }
-            for partition in 0..<Shop.linePartitions {
+            for partition in try await store.lag().indices {
                 let waiting = try await store.waiting(
                     in: partition, after: 0, through: .max, longerThan: .zero, limit: 10)
                 if !waiting.isEmpty { flaws.append("\(waiting.count) requests wait in line \(partition) still") }

@@ -19,12 +19,14 @@ package struct PausedHolder: Sendable {
     package let store: String
     package let nodes: NodeSet
     package let item: String
+    package let prefix: String
     package static let leaseTime: Duration = .seconds(1)
 
-    package init(store: String, nodes: NodeSet, item: String) {
+    package init(store: String, nodes: NodeSet, item: String, prefix: String) {
         self.store = store
         self.nodes = nodes
         self.item = item
+        self.prefix = prefix
     }
 
     package func run() async throws {
@@ -35,6 +37,7 @@ package struct PausedHolder: Sendable {
         try await RedisLocks.with(nodes.lockNodes, configuration: configuration) { locks in
             var options = Strategy.LockOptions()
             options.ttl = Self.leaseTime
+            options.prefix = prefix
             var settings = ReservationService.Configuration()
             settings.strategy = .locked(locks, options: options)
             let service = try ReservationService(store: store, configuration: settings)

@@ -39,7 +39,8 @@ package struct StaleFenceDrill: Sendable {
             throw RushFailure("this program does not know its path")
         }
         // To a process that does not know it, a restarted node is forgetful: it would keep it from voting, for everybody.
-        let arguments = ["paused-holder", "--item", item] + shop.settings.nodes.arguments
+        let arguments =
+            ["paused-holder", "--item", item, "--prefix=\(shop.settings.prefix)"] + shop.settings.nodes.arguments
         var options = PlatformOptions()
         options.teardownSequence = [.send(signal: .kill, allowedDurationToNextStep: .seconds(1))]
         let report = try await Subprocess.run(

@@ -188,8 +188,11 @@ extension Request {
 
     /// A caller who hangs up in the middle is no failure of the service: nobody is to be woken for it.
     private func received(upTo limit: Int) async throws -> ByteBuffer {
+        let result = try await Admission.outside { () -> Result<ByteBuffer, any Error> in
+            do { return .success(try await body.collect(upTo: limit)) } catch { return .failure(error) }
+        }
         do {
-            return try await body.collect(upTo: limit)
+            return try result.get()
         } catch {
             guard !(error is any HTTPResponseError), !(error is CancellationError) else { throw error }
             throw Problem(.malformedBody)

@@ -9,8 +9,10 @@ import Reservations
 package struct Front<Inner: HTTPResponder>: HTTPResponder where Inner.Context == ShopContext {
     let inner: Inner
     let limiter: RateLimiter
-    /// Whether a proxy stands in front: then the client's address is the last one in `X-Forwarded-For`, not the peer's.
+    let admission: (newcomers: Admission, holders: Admission)
     let isBehindTLS: Bool
+    /// How many stand in front: then the client's address is in `X-Forwarded-For`, and not the peer's.
+    let proxies: Int
     let requestTime: Duration
     let catalogue: Catalogue
     let logger: Logger
@@ -36,7 +38,7 @@ package struct Front<Inner: HTTPResponder>: HTTPResponder where Inner.Context ==
                 throw Problem(.rateLimited, retryAfter: wait)
             }
             try refuseOtherSites(request)
-            let response = try await limited(request, context)
+            let response = try await admitted(request, context)
             // The router's own errors lack `Cache-Control`, which all answers of ours have: replace them.
             guard response.status.code >= 400, response.headers[.cacheControl] == nil else { return response }
             return Self.problem(for: response.status).response(in: context.language)
@@ -46,9 +48,16 @@ package struct Front<Inner: HTTPResponder>: HTTPResponder where Inner.Context ==
     }
 
     private func peer(_ request: Request, _ context: ShopContext) -> String {
-        guard isBehindTLS, let last = request.headers[values: .forwardedFor].last?.split(separator: ",").last
-        else { return context.peer }
-        return String(last.drop(while: \.isWhitespace))
+        ForwardedFor.client(in: request.headers[values: .forwardedFor], behind: proxies) ?? context.peer
+    }
+
+    /// An event stream has its place only until it begins.
+    private func admitted(_ request: Request, _ context: ShopContext) async throws -> Response {
+        let path = request.uri.path
+        guard !RateLimiter.free.contains(path) else { return try await limited(request, context) }
+        let isHolder = path.hasPrefix("/v1/reservations/") && path.utf8.split(separator: UInt8(ascii: "/")).count > 2
+        let room = isHolder || path.hasPrefix("/v1/admin/") ? admission.holders : admission.newcomers
+        return try await room.inside { try await limited(request, context) }
     }
 
     /// A form or script of another site must not act for whoever has our page open.

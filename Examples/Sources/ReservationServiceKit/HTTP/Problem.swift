@@ -15,6 +15,7 @@ package struct Problem: Error, Sendable {
         case unsupportedMediaType = "unsupported-media-type"
         case rateLimited = "rate-limited"
         case tooManyStreams = "too-many-streams"
+        case overloaded
         case timedOut = "timed-out"
         case lineClosed = "line-closed"
         case rushRunning = "rush-running"
@@ -88,7 +89,7 @@ extension Problem {
             case .bodyTooLarge: (.contentTooLarge, false)
             case .unsupportedMediaType: (.unsupportedMediaType, false)
             case .rateLimited: (.tooManyRequests, true)
-            case .tooManyStreams, .timedOut, .lineClosed: (.serviceUnavailable, true)
+            case .tooManyStreams, .overloaded, .timedOut, .lineClosed: (.serviceUnavailable, true)
             case .rushRunning: (.conflict, true)
             }
         self.init(
@@ -112,6 +113,7 @@ extension Problem.Own {
         case .unsupportedMediaType: "The request's body must be application/json."
         case .rateLimited: "You are sending requests very quickly. Nothing was changed. Please wait a moment."
         case .tooManyStreams: "Many people are watching at this moment. Live updates will start again shortly."
+        case .overloaded: "Very many people are here at this moment. Nothing was changed. Please try again shortly."
         case .timedOut: "This took too long, and was given up. Please send the same request again."
         case .lineClosed: "The line is not open yet. Please send the same request again in a moment."
         case .rushRunning: "A rush is running. Please wait for its end."
@@ -131,6 +133,7 @@ extension Problem.Own {
         case .unsupportedMediaType: "요청 본문은 application/json이어야 합니다."
         case .rateLimited: "요청이 너무 잦습니다. 변경된 내용은 없습니다. 잠시만 기다려 주세요."
         case .tooManyStreams: "지금 보고 있는 사람이 많습니다. 실시간 표시는 곧 다시 시작됩니다."
+        case .overloaded: "지금 접속한 사람이 매우 많습니다. 변경된 내용은 없습니다. 잠시 후 다시 시도해 주세요."
         case .timedOut: "시간이 너무 오래 걸려 중단했습니다. 같은 요청을 다시 보내 주세요."
         case .lineClosed: "아직 대기열이 열리지 않았습니다. 잠시 후 같은 요청을 다시 보내 주세요."
         case .rushRunning: "이미 시연이 진행 중입니다. 끝날 때까지 기다려 주세요."

@@ -15,7 +15,7 @@ package final class RateLimiter: Sendable {
     private static let maximumCallers = 65_536
     /// What is never limited: monitoring, and the page with its files. Without one of them it is dead, and to refuse one costs as
     /// much as to send it.
-    private static let free = Set(
+    static let free = Set(
         ["/healthz", "/readyz", "/metrics", "/"] + PageFile.assets.map { "/\($0.name)" })
 
     package init(perSecond: Double, burst: Double) {

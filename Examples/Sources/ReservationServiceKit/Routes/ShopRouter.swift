@@ -19,7 +19,8 @@ package enum ShopRouter {
         for (path, routes) in Dictionary(grouping: router.routes, by: \.path.description) {
             var methods = Set(routes.map(\.method))
             if methods.contains(.get) { methods.insert(.head) }
-            let all: Set<HTTPRequest.Method> = [.get, .head, .post, .put, .patch, .delete, .options]
+            let names = ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "TRACE", "QUERY"]
+            let all = Set(names.compactMap { HTTPRequest.Method($0) })
             var problem = Problem(.methodNotAllowed)
             problem.allowed = methods.map(\.rawValue).sorted().joined(separator: ", ")
             for method in all.subtracting(methods) {
@@ -35,7 +36,8 @@ package enum ShopRouter {
         return Front(
             inner: router.buildResponder(),
             limiter: RateLimiter(perSecond: limits.requestsPerSecond, burst: limits.burst),
-            isBehindTLS: shop.settings.isBehindTLS,
+            admission: shop.admission, isBehindTLS: shop.settings.isBehindTLS,
+            proxies: shop.settings.trustedProxies ?? (shop.settings.isBehindTLS ? 1 : 0),
             requestTime: limits.requestTime, catalogue: shop.settings.catalogue, logger: shop.logger)
     }
 }

@@ -32,12 +32,12 @@ struct SystemRoutes {
         let store = await check { _ = try await shop.store.states(of: [.counted("ready?")]) }
         let locks = await check {
             // Among the names of its locks: its Redis user may be allowed no others.
-            let status = try await shop.locks.status(of: Strategy.LockOptions().prefix + "ready?")
+            let status = try await shop.locks.status(of: shop.settings.prefix + "ready?")
             guard status.isHeld != nil else { throw Problem(.timedOut) }
         }
         let strategies = Set(shop.settings.catalogue.items.map { shop.strategyName(of: $0.id) })
         // Before its lines are open, a service that has just begun can take no request for them.
-        var lines = shop.line.isRunning
+        var lines = await shop.lineCheck.isClear && shop.line.isRunning
         if lines, strategies.contains(.queued) { lines = await check { _ = try await shop.queue.lastPosition(of: 0) } }
         // The owner of a line holds a lock, too.
         let isReady = store && lines && (locks || strategies.isDisjoint(with: [.locked, .queued]))

@@ -39,6 +39,7 @@ struct TestService: Sendable {
     /// Runs a service on a free port, with servers and a store of its own, for as long as `body` takes.
     static func with(
         _ kind: StoreKind = .sqlite, store: String? = nil, nodes: [String] = [],
+        logger: Logger = Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() }),
         _ adjust: (inout ServiceSettings) -> Void = { _ in },
         _ body: @escaping @Sendable (TestService) async throws -> Void
     ) async throws {
@@ -59,8 +60,6 @@ struct TestService: Sendable {
         settings.limits.requestsPerSecond = 10_000
         settings.limits.burst = 10_000
         adjust(&settings)
-        var logger = Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() })
-        logger.logLevel = .critical
         let server = Server(settings: settings, registry: registry, logger: logger)
         let http = WebClient()
         defer { http.close() }

@@ -1,0 +1,43 @@
+import Synchronization
+
+/// Limits how many requests are under way. One more is refused at once: it would only make all wait longer.
+package final class Admission: Sendable {
+    private let size: Int
+    private let taken = Mutex(0)
+
+    /// Where the request of this task has its place.
+    @TaskLocal private static var current: Admission?
+
+    init(size: Int) {
+        self.size = size
+    }
+
+    package var count: Int { taken.withLock { $0 } }
+
+    /// Runs `body` in a place; throws a problem when there is none.
+    package func inside<Result>(_ body: () async throws -> Result) async throws -> Result {
+        let isIn = change(by: 1) <= size
+        defer { change(by: -1) }
+        guard isIn else { throw Self.full }
+        return try await Self.$current.withValue(self, operation: body)
+    }
+
+    /// Leaves the request's place to others while it waits for its sender, who may take any time.
+    static func outside<Result>(_ body: () async -> Result) async throws(Problem) -> Result {
+        guard let current else { return await body() }
+        current.change(by: -1)
+        let result = await body()
+        guard current.change(by: 1) <= current.size else { throw full }
+        return result
+    }
+
+    @discardableResult
+    private func change(by number: Int) -> Int {
+        taken.withLock { taken in
+            taken += number
+            return taken
+        }
+    }
+
+    private static var full: Problem { Problem(.overloaded, retryAfter: .seconds(1)) }
+}

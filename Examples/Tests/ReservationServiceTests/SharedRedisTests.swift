@@ -1,0 +1,120 @@
+import Foundation
+import RedisLocks
+import RedislockKit
+import ReservationServiceKit
+import Reservations
+import TestSupport
+import Testing
+
+@Suite("Services with different stores on one Redis")
+struct SharedRedisTests {
+    /// A service that owns all its lines.
+    private static func withFirst(
+        _ kind: StoreKind = .sqlite, _ body: @escaping @Sendable (TestService, RedisTestServer) async throws -> Void
+    ) async throws {
+        try await RedisTestServer.with { redis in
+            try await TestService.with(kind, nodes: [redis.url]) { _ in
+            } _: { first in
+                for line in 0..<4 {
+                    try await waitUntil("it owns line \(line)") {
+                        try await first.shop.locks.status(of: "rsv:line:\(line)").isHeld == true
+                    }
+                }
+                try await body(first, redis)
+            }
+        }
+    }
+
+    private static func sellInLine(_ service: TestService) async throws {
+        let (buyer, key) = (Buyer(), UUID().uuidString)
+        try await service.shop.service.restock(.counted("drop-queued"), by: 1, actor: "test", key: key)
+        try await waitUntil("its line has moved") {
+            try await service.hold("{\"item\":\"drop-queued\"}", as: buyer, key: key).status == 201
+        }
+        #expect(try await service.send(.GET, "/readyz").status == 200)
+    }
+
+    @Test(
+        "The second refuses to start, and names --prefix; one of the same store starts", arguments: StoreKind.allCases)
+    func refusal(kind: StoreKind) async throws {
+        try await Self.withFirst(kind) { first, redis in
+            let failure = await #expect(throws: Failure.self) {
+                try await TestService.with(kind, nodes: [redis.url], { _ in }, { _ in })
+            }
+            #expect(failure?.status == .configuration)
+            #expect(failure?.sentence.contains("--prefix") == true)
+            try await TestService.with(store: first.shop.settings.store, nodes: [redis.url], { _ in }, Self.sellInLine)
+            try await Self.sellInLine(first)
+        }
+    }
+
+    @Test("With another prefix both sell, and the default names are the library's")
+    func sideBySide() async throws {
+        try await Self.withFirst { first, redis in
+            try await TestService.with(nodes: [redis.url]) {
+                $0.prefix = "two:"
+            } _: { second in
+                try await Self.sellInLine(first)
+                try await Self.sellInLine(second)
+                try await first.shop.locks.withLock(Strategy.LockOptions().prefix + "poster") { _ in
+                    let held = try await second.hold("{\"item\":\"poster\"}", as: Buyer())
+                    #expect(held.status == 201)
+                    #expect(try await first.hold("{\"item\":\"poster\"}", as: Buyer()).code == "busy")
+                }
+                let keys = try redis.send(["KEYS", "*"]).description
+                for name in [
+                    WaitingLine.Configuration().lockPrefix, RedisStreamQueue.Configuration().prefix, "two:line:",
+                    "two:q:",
+                ] {
+                    #expect(keys.contains(name), "\(keys)")
+                }
+            }
+        }
+    }
+
+    @Test("Locks that an owner has left behind, crashed or paused, are no reason to refuse")
+    func leftBehind() async throws {
+        try await RedisTestServer.with { redis in
+            let keys = (0..<4).map { "rsv:line:\($0)" }
+            for key in keys { _ = try redis.send(["SET", key, "of the crashed", "PX", "600000"]) }
+            try await TestService.with(nodes: [redis.url]) { _ in
+            } _: { service in
+                let status = try await service.shop.locks.status(of: keys[0])
+                #expect(status.isHeld == true)
+                #expect(try await service.send(.GET, "/readyz").status == 200)
+            }
+        }
+    }
+
+    @Test("One that has started before the other took the lines is not ready, until the other is gone")
+    func atTheSameMoment() async throws {
+        try await RedisTestServer.with { redis in
+            try await TestService.with(nodes: [redis.url]) {
+                $0.decidesInLines = false
+            } _: { loser in
+                try await TestService.with(nodes: [redis.url]) { _ in
+                } _: { winner in
+                    try await waitUntil("it is not ready") { try await loser.send(.GET, "/readyz").status == 503 }
+                    #expect(try await loser.send(.GET, "/readyz").json["lines"] as? Bool == false)
+                    try await Self.sellInLine(winner)
+                }
+                try await waitUntil("it is ready") { try await loser.send(.GET, "/readyz").status == 200 }
+            }
+        }
+    }
+
+    @Test("A store keeps its number of lines, and a new one gets that of the settings", arguments: StoreKind.allCases)
+    func partitions(kind: StoreKind) async throws {
+        try await withTemporaryDirectory { folder in
+            let store = kind == .sqlite ? "sqlite:\(folder)/r.sqlite" : try await TestService.makeDatabase()
+            for wanted in [8, 4] {
+                try await TestService.with(store: store) {
+                    $0.linePartitions = wanted
+                } _: { service in
+                    #expect(try await service.shop.line.lag().count == 8)
+                    try await Self.sellInLine(service)
+                }
+            }
+        }
+    }
+}

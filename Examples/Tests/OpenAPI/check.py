@@ -1,0 +1,28 @@
+"""Validates openapi.json, and lets schemathesis compare a service of its own with it. Run by scripts/test.d/openapi.sh."""
+
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+from service import ADMIN, Service
+
+HERE = Path(__file__).resolve().parent
+DOCUMENT = HERE.parents[1] / "Sources/ReservationPage/Page/openapi.json"
+
+
+def passes(tool, *arguments, **variables):
+    environment = {**os.environ, "no_proxy": "*", **variables}
+    return subprocess.run([Path(sys.executable).with_name(tool), *arguments], env=environment).returncode == 0
+
+
+results = [passes("openapi-spec-validator", DOCUMENT)]
+service = Service("--rate", "100000")
+try:
+    results.append(passes(
+        "schemathesis", "--config-file", HERE / "schemathesis.toml", "run", DOCUMENT, "--url", service.url,
+        BUYER=service.ask("POST", "/v1/sessions")[1]["token"], OPERATOR=ADMIN))
+finally:
+    service.close()
+print(f"{results.count(True)} passed, {results.count(False)} failed")
+sys.exit(not all(results))

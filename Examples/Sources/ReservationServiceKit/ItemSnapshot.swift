@@ -39,21 +39,6 @@ struct ItemSnapshot: Sendable {
     }
 }
 
-extension ReservationService {
-    /// The most that the library answers at once.
-    static let longestPage = 10_000
-
-    /// Every bucket of an item, sorted. A later page may be newer than an earlier one.
-    func allStates(of item: String) async throws(ReservationError) -> [BucketState] {
-        var states: [BucketState] = []
-        while true {
-            let page = try await availability(of: item, after: states.last?.bucket, limit: Self.longestPage)
-            states += page
-            if page.count < Self.longestPage { return states }
-        }
-    }
-}
-
 extension Reservation {
     /// - Parameter now: by the store's clock, as the reservation's own times are.
     func json(strategy: StrategyName, now: Date) -> JSON {

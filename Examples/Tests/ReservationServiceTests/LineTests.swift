@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 extension TestService {
-    fileprivate func stockDrop(_ units: Int) async throws {
+    func stockDrop(_ units: Int) async throws {
         let body = "{\"delta\":\(units),\"reason\":\"test\"}"
         #expect(
             try await admin(.POST, "/v1/admin/items/drop-queued/stock", key: UUID().uuidString, body: body).status

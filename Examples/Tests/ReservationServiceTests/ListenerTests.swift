@@ -30,6 +30,7 @@ struct ListenerTests {
                     settings.limits.heartbeat = .seconds(1)
                 },
                 { service in
+                    try await service.stockDrop(1)
                     let buyer = Buyer()
                     #expect(try await service.hold("{\"item\":\"drop-queued\"}", as: buyer, key: "a").status == 202)
                     var text = ""

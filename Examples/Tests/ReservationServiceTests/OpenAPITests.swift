@@ -161,16 +161,23 @@ private final class Walk {
         let name = ["key": "in-line"]
         let none = "{\"lines\":[{\"item\":\"drop-queued\"}]}"
         let drop = ["id": "drop-queued"]
-        try await ask(.POST, "/v1/reservations", as: buyer, key: "in-line", body: none, expect: 202)
-        try await waitUntil("it was refused") {
-            try await service.send(.GET, "/v1/requests/in-line", as: buyer).state == "refused"
-        }
-        try await ask(.GET, request, name, as: buyer, expect: 200)
-        try await ask(.GET, request + "/events", name, as: buyer, expect: 200)
-        try await ask(.DELETE, request, name, as: buyer, expect: 409)
+        try await ask(.POST, "/v1/reservations", as: buyer, key: "held", body: none, expect: 409)
         try await ask(
             .POST, "/v1/admin/items/{id}/stock", drop, token: TestService.adminToken, key: "more",
             body: "{\"delta\":1,\"reason\":\"more\"}", expect: 200)
+        // Who has too many holds is refused in the line.
+        let hoarder = Buyer()
+        for number in 1...service.shop.settings.limits.liveHolds {
+            let seat = "{\"lines\":[{\"item\":\"concert\",\"seat\":\"G\(number)\"}]}"
+            try await ask(.POST, "/v1/reservations", as: hoarder, key: "\(number)", body: seat, expect: 201)
+        }
+        try await ask(.POST, "/v1/reservations", as: hoarder, key: "in-line", body: none, expect: 202)
+        try await waitUntil("it was refused") {
+            try await service.send(.GET, "/v1/requests/in-line", as: hoarder).state == "refused"
+        }
+        try await ask(.GET, request, name, as: hoarder, expect: 200)
+        try await ask(.GET, request + "/events", name, as: hoarder, expect: 200)
+        try await ask(.DELETE, request, name, as: hoarder, expect: 409)
         try await ask(.POST, "/v1/reservations", as: buyer, key: "held", body: none, expect: 202)
         try await waitUntil("it was decided") {
             try await service.send(.GET, "/v1/requests/held", as: buyer).status == 303

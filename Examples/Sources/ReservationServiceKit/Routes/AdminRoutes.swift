@@ -5,6 +5,7 @@ import Reservations
 /// What an operator does, with the token. Without one in the settings there is nothing at these addresses.
 struct AdminRoutes {
     let shop: Shop
+    private static let longestPage = 10_000
 
     func add(to router: Router<ShopContext>) {
         router.get("/v1/admin/overview") { request, context in
@@ -79,7 +80,7 @@ struct AdminRoutes {
         guard shop.settings.catalogue.item(id) != nil else { throw Problem(.noSuchResource) }
         let after = try number("after", of: request) ?? 0
         let asked = Int(clamping: try number("limit", of: request) ?? 100)
-        let limit = min(max(asked, 1), ReservationService.longestPage)
+        let limit = min(max(asked, 1), Self.longestPage)
         let entries = try await shop.service.ledger(ofItem: id, after: after, limit: limit)
         var hasMore = false
         if entries.count == limit, let last = entries.last {

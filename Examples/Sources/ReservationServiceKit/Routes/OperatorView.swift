@@ -50,8 +50,3 @@ struct OperatorView {
         ])
     }
 }
-
-extension AuditReport {
-    /// Whether it has as many findings as a report takes, so that others may be left out.
-    package var mayHaveMore: Bool { findings.count >= Self.maximumFindings }
-}

@@ -39,7 +39,10 @@ struct MistakeTests {
             if action == "return" { _ = try await service.send(.POST, own + "/confirm", as: buyer) }
             let before = try await service.send(.GET, own, as: buyer).state
             let (method, path) = action.isEmpty ? (HTTPMethod.DELETE, own) : (.POST, "\(own)/\(action)")
-            let parts = [#"{"lines":[{"item":"poster"}]}"#, #"{"Quantity":1}"#, #"[{"seat":"A1"}]"#, "why=x&seats=A1"]
+            let parts = [
+                #"{"lines":[{"item":"poster"}]}"#, #"{"Quantity":1}"#, #"[{"seat":"A1"}]"#, "why=x&seats=A1",
+                #"{"items":[{"seat":"A1"}]}"#, "{lines:[]}", #"{"lines" :[1]"#, "seats%5B%5D=A1",
+            ]
             for body in parts {
                 let answer = try await service.send(method, path, as: buyer, body: body)
                 #expect(answer.status == 422 && answer.text.contains("whole reservation"), "\(body): \(answer.text)")

@@ -175,15 +175,23 @@ extension Request {
         let bytes = Data(try await received(upTo: limit).readableBytesView)
         let names: [String]
         if let json = try? JSONSerialization.jsonObject(with: bytes) {
-            names = (json as? [Any] ?? [json]).flatMap { ($0 as? [String: Any] ?? [:]).keys }
+            names = Self.names(in: json)
         } else {
-            let fields = String(decoding: bytes, as: UTF8.self).split(separator: "&").filter { $0.contains("=") }
-            names = fields.map { String($0.prefix { $0 != "=" }) }
+            // A form, or JSON that is broken or has lost its quotes in a shell.
+            let text = String(decoding: bytes, as: UTF8.self).replacing("%5B", with: "[")
+            let words = text.split { !$0.isLetter }
+            names = words.filter { text[$0.endIndex...].first { !"\"' ".contains($0) }.map(":=[".contains) ?? false }
+                .map(String.init)
         }
         let parts = ["line", "lines", "seat", "seats", "night", "nights", "quantity", "quantities", "qty"]
         guard let name = names.sorted().first(where: { parts.contains($0.lowercased()) }) else { return }
         throw Problem.invalid(
             "/\(name)", "This acts on the whole reservation, never on a part: send it without \"\(name)\".")
+    }
+
+    private static func names(in json: Any) -> [String] {
+        if let members = json as? [String: Any] { return members.keys + members.values.flatMap(names) }
+        return (json as? [Any])?.flatMap(names) ?? []
     }
 
     /// A caller who hangs up in the middle is no failure of the service: nobody is to be woken for it.

@@ -55,6 +55,7 @@ struct ListenerTests {
                     settings.limits.heartbeat = .seconds(86_400)
                 },
                 { service in
+                    try await service.stockDrop(1)
                     let buyers = [Buyer(), Buyer()]
                     for buyer in buyers {
                         #expect(try await service.hold("{\"item\":\"drop-queued\"}", as: buyer, key: "a").status == 202)

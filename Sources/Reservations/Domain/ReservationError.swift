@@ -150,6 +150,8 @@ public struct ReservationError: Error, Sendable {
     public let retryAfter: Duration?
     /// How often the store was asked, the store's own repetitions included; 0 when it was not.
     public let attempts: Int
+    /// Whether the call ended and its request stayed in a line, for another task that waits for it.
+    var keepsPlace = false
 
     /// For tests of code that handles errors.
     public init(_ code: Code, _ message: String, retryAfter: Duration? = nil, attempts: Int = 0) {

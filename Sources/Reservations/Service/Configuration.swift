@@ -36,8 +36,9 @@ extension ReservationService {
         /// ``ReservationError/Code/busy`` if nothing was changed, else as ``ReservationError/Code/outcomeUnknown``. To learn which
         /// may take up to 4 s more. Audits, sweeps and the wait for a ``Ticket`` have no limit.
         ///
-        /// By default 30 s; or, if you have set a wait of more than 20 s, 10 s more than that: ``settlingPatience``, the store's
-        /// ``ReservationStore/settlingTime``, or the strategy's wait for a row, a lock or a line.
+        /// By default 30 s; or 10 s more than one of these, if it is above 20 s: ``settlingPatience``, the store's
+        /// ``ReservationStore/settlingTime``, or how long `reserve` may wait for a row, a lock or its turn in a line. With a strategy
+        /// of your own, `reserve` has no limit by default.
         public var timeout: Duration?
         /// How often ``ReservationService/run()`` ends holds whose time is up: 100 ms ... 1 h. Default 1 s.
         public var sweepInterval: Duration = .seconds(1)

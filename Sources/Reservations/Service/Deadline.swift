@@ -27,7 +27,8 @@ final class Deadline<Value: Sendable>: Sendable {
                 deadline.tell(.success(try await body()))
             } catch {
                 let isLate = error.code == .cancelled && deadline.state.withLock { $0.isOver }
-                deadline.tell(.failure(isLate ? .timedOut(.busy, after: limit, attempts: error.attempts) : error))
+                let code: ReservationError.Code = error.keepsPlace ? .outcomeUnknown : .busy
+                deadline.tell(.failure(isLate ? .timedOut(code, after: limit, attempts: error.attempts) : error))
             }
         }
         let alarm = Task {
@@ -67,7 +68,7 @@ final class Deadline<Value: Sendable>: Sendable {
 
 extension ReservationError {
     fileprivate static func timedOut(_ code: Code, after limit: Duration, attempts: Int) -> ReservationError {
-        let effect = code == .busy ? "nothing was changed" : "the store has not told whether it took effect"
+        let effect = code == .busy ? "nothing was changed" : "it may have taken effect, or still may"
         return ReservationError(
             code, "The call was given up after its `timeout` of \(limit); \(effect).",
             retryAfter: RetryAdvice.busy(attempts: attempts), attempts: attempts)

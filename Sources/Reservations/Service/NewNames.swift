@@ -1,17 +1,16 @@
 /// What only new buckets are held to: `H1 `, or `É1` in another spelling, would be a second seat that looks like the first.
 actor NewNames {
-    /// The seats of one item, or with `nil` all items. A `Set` finds a `String` in whatever normalization.
+    /// A `Set` finds a `String` in whatever normalization.
     private struct Listing {
-        let item: Bucket?
         var names: Set<String>
         var usesLeft: Int
         let end = ContinuousClock.now + .seconds(10)
     }
 
     private let store: any ReservationStore
-    /// Long ones are used again, once for each hundred names: else stocking a hall would take quadratic time. So a twin of a name
-    /// that another process has made within seconds may pass.
-    private var kept: Listing?
+    /// The seats of each item, and under `nil` all items. Long ones are used again, once for each hundred names: else
+    /// stocking a hall would take quadratic time. So a twin of a name that another process has made within seconds may pass.
+    private var kept: [Bucket?: Listing] = [:]
 
     init(store: any ReservationStore) {
         self.store = store
@@ -57,12 +56,15 @@ actor NewNames {
 
     private func twin(of name: String, in item: Bucket?) async throws(StoreError) -> Wording? {
         guard Self.mayHaveTwin(name) else { return nil }
-        if kept.map({ $0.item != item || $0.usesLeft <= 0 || $0.end < .now }) ?? true {
+        kept = kept.filter { $0.value.usesLeft > 0 && $0.value.end > .now }
+        if kept[item] == nil {
             let names = try await names(in: item)
-            kept = Listing(item: item, names: Set(names), usesLeft: names.count < 1_000 ? 0 : names.count / 100)
+            kept[item] = Listing(names: Set(names), usesLeft: names.count < 1_000 ? 0 : names.count / 100)
         }
-        kept?.usesLeft -= 1
-        guard let other = kept?.names.insert(name).memberAfterInsert, !other.hasSameBytes(as: name) else { return nil }
+        kept[item]?.usesLeft -= 1
+        guard let other = kept[item]?.names.insert(name).memberAfterInsert, !other.hasSameBytes(as: name) else {
+            return nil
+        }
         let spelled = { (text: String) in text.unicodeScalars.map(Self.code).joined(separator: " ") }
         return Wording(
             "\"\(name)\" is spelled \(spelled(name)), and the existing \"\(other)\" is spelled \(spelled(other)): use that one.",

@@ -1,16 +1,19 @@
 extension ReservationService {
     /// A call of the public API: it has one deadline, and its error is logged and counted.
     ///
-    /// - Parameter isLimited: `false` for work that grows with the store.
+    /// - Parameters:
+    ///   - wait: how long it was told to wait for one thing; `nil` if that is not known.
+    ///   - isLimited: `false` for work that grows with the store.
     func call<Value: Sendable>(
-        _ operation: String, by strategy: Strategy? = nil, isLimited: Bool = true,
+        _ operation: String, by strategy: Strategy? = nil, wait: Duration? = .zero, isLimited: Bool = true,
         _ body: @escaping @Sendable () async throws(ReservationError) -> Value
     ) async throws(ReservationError) -> Value {
         let start = ContinuousClock.now
-        let waits = [.seconds(20), configuration.settlingPatience, store.settlingTime, strategy?.longestWait ?? .zero]
-        let limit = configuration.timeout ?? waits.reduce(.zero, max) + .seconds(10)
+        let usual = max(.seconds(20), configuration.settlingPatience, store.settlingTime)
+        let limit = configuration.timeout ?? wait.map { max($0, usual) + .seconds(10) }
         do throws(ReservationError) {
-            return try await isLimited ? Deadline.run(within: limit, body) : body()
+            guard isLimited, let limit else { return try await body() }
+            return try await Deadline.run(within: limit, body)
         } catch {
             observer.refused(operation, error, by: strategy, since: start)
             throw error

@@ -92,14 +92,16 @@ extension ReservationService {
         } catch {
             // Keep the place if the line has closed in this process, for another process can still answer, and if
             // another task waits for the same request.
-            guard error.code == .cancelled, ticket.line.board.observers(of: ticket.name) == 0 else { throw error }
+            guard error.code == .cancelled, ticket.line.board.observers(of: ticket.name) == 0 else {
+                throw error.keepingPlace
+            }
             return try await stopWaiting(ticket, because: error)
         }
         // The caller has waited for `maximumWait`.
         do throws(ReservationError) {
             if let reservation = try await withdrawLate(ticket) { return reservation }
         } catch {
-            guard Task.isCancelled, ticket.line.board.observers(of: ticket.name) == 0 else { throw error }
+            guard Task.isCancelled, ticket.line.board.observers(of: ticket.name) == 0 else { throw error.keepingPlace }
             return try await stopWaiting(ticket, because: error)
         }
         throw .busy(attempts: 1, strategy: QueuedStrategy.name)
@@ -222,6 +224,12 @@ extension ReservationService {
 }
 
 extension ReservationError {
+    fileprivate var keepingPlace: ReservationError {
+        var error = self
+        error.keepsPlace = true
+        return error
+    }
+
     /// The buyer has also asked in another process, or may have, and the answer is for that one. Nobody knows whether it still waits.
     fileprivate static var waitsElsewhere: ReservationError {
         ReservationError(

@@ -62,7 +62,8 @@ public final class ReservationService: Service, Sendable {
 
     func reserve(_ claim: Claim) async throws(ReservationError) -> Reservation {
         let strategy = strategy(for: claim.cart)
-        return try await call("reserve", by: strategy) { () async throws(ReservationError) in
+        return try await call("reserve", by: strategy, wait: strategy.longestWait) {
+            () async throws(ReservationError) in
             guard let line = strategy.line else {
                 return try await Reserving(claim: claim, strategy: strategy, service: self).run()
             }

@@ -55,7 +55,8 @@ final class SharedReads: Sendable {
                 var answers = try await store.shortages(for: callers.map(\.claim))[...]
                 for caller in callers { caller.teller.yield(.success(answers.popFirst() ?? [])) }
             } catch {
-                for caller in callers { caller.teller.yield(.failure(error)) }
+                // Claims try again when the store is busy.
+                for caller in callers { caller.teller.yield(error.code == .busy ? .success([]) : .failure(error)) }
             }
         }
     }

@@ -4,15 +4,18 @@ import RedisLocks
 public struct Strategy: Sendable {
     /// What it does.
     public let implementation: any ReservationStrategy
-    /// How long it was told to wait for one thing.
-    private(set) var longestWait = Duration.zero
+    /// How long it was told to wait for one thing; `nil` if that is not known.
+    let longestWait: Duration?
     /// Whether a claim costs so much that it pays to look for a shortage before each.
-    private(set) var readsFirst = false
+    let readsFirst: Bool
 
     /// A strategy of your own.
     public init(_ implementation: any ReservationStrategy) {
-        self.implementation = implementation
-        longestWait = line?.configuration.maximumWait ?? .zero
+        self.init(implementation, longestWait: implementation.waitingLine?.configuration.maximumWait)
+    }
+
+    private init(_ implementation: any ReservationStrategy, longestWait: Duration?, readsFirst: Bool = false) {
+        (self.implementation, self.longestWait, self.readsFirst) = (implementation, longestWait, readsFirst)
     }
 
     var line: WaitingLine? { implementation.waitingLine }
@@ -21,13 +24,13 @@ public struct Strategy: Sendable {
     public var name: String { implementation.name }
 
     /// One conditional update for each bucket, in one transaction: the default.
-    public static var atomic: Strategy { Strategy(AtomicStrategy()) }
+    public static var atomic: Strategy { Strategy(AtomicStrategy(), longestWait: .zero) }
 
     /// Reads versions, and writes only where nothing has changed since. Claims of this process for one bucket take turns.
     ///
     /// - Parameter attempts: how often it is tried when others are faster: 1 ... 100.
     public static func optimistic(attempts: Int = 8) -> Strategy {
-        Strategy(OptimisticStrategy(maximumAttempts: min(max(attempts, 1), 100)))
+        Strategy(OptimisticStrategy(maximumAttempts: min(max(attempts, 1), 100)), longestWait: .zero)
     }
 
     /// Locks the rows, reads, decides, writes.
@@ -35,9 +38,7 @@ public struct Strategy: Sendable {
     /// - Parameter lockTimeout: how long to wait for a row, 1 ms ... 1 d; then ``ReservationError/Code/busy``.
     public static func pessimistic(lockTimeout: Duration = .seconds(2)) -> Strategy {
         let lockTimeout = min(max(lockTimeout, .milliseconds(1)), .seconds(86_400))
-        var strategy = Strategy(PessimisticStrategy(lockTimeout: lockTimeout))
-        strategy.longestWait = lockTimeout
-        return strategy
+        return Strategy(PessimisticStrategy(lockTimeout: lockTimeout), longestWait: lockTimeout)
     }
 
     /// Takes the distributed locks of all buckets, then writes under their fencing token.
@@ -49,9 +50,7 @@ public struct Strategy: Sendable {
     ///   - locks: the lock client.
     ///   - options: how long to hold and to wait, and what to do without Redis.
     public static func locked(_ locks: RedisLocks, options: LockOptions = LockOptions()) -> Strategy {
-        var strategy = Strategy(LockedStrategy(locks: locks, options: options))
-        (strategy.longestWait, strategy.readsFirst) = (options.wait.budget, true)
-        return strategy
+        Strategy(LockedStrategy(locks: locks, options: options), longestWait: options.wait.budget, readsFirst: true)
     }
 
     /// How ``locked(_:options:)`` uses the lock.

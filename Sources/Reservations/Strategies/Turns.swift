@@ -13,95 +13,124 @@ final class Turns: Sendable {
 
     private final class Waiter: Sendable {
         let (news, teller) = AsyncStream.makeStream(of: News.self)
+        let buckets: [Bucket]
         /// It has looked for itself, and found that it is not sold out.
         let hasLooked: Bool
 
-        init(hasLooked: Bool) {
-            self.hasLooked = hasLooked
+        init(_ buckets: [Bucket], hasLooked: Bool) {
+            (self.buckets, self.hasLooked) = (buckets, hasLooked)
         }
     }
 
-    private struct Queue {
-        var trying: [Waiter] = []
-        var waiting: Deque<Waiter> = []
+    /// A cart joins the queues of all its buckets at once, so all queues have one order, and the oldest waits for nobody.
+    private struct Queues {
+        let width: Int
+        private var queues: [Bucket: Deque<Waiter>] = [:]
+        /// Those in the queues whose turn has not come.
+        private var waiting: Set<ObjectIdentifier> = []
+
+        init(width: Int) {
+            self.width = width
+        }
+
+        /// - Returns: whether it is its turn.
+        mutating func join(_ waiter: Waiter) -> Bool {
+            for bucket in waiter.buckets { queues[bucket, default: []].append(waiter) }
+            if isAhead(waiter) { return true }
+            waiting.insert(ObjectIdentifier(waiter))
+            return false
+        }
+
+        /// Those that the news is for leave, too.
+        ///
+        /// - Returns: whom to tell what.
+        mutating func leave(_ waiter: Waiter, telling news: [Bucket: News]) -> [(Waiter, News)] {
+            remove(waiter)
+            var told: [(Waiter, News)] = []
+            for (bucket, news) in news {
+                for other in queues[bucket] ?? [] where waiting.contains(ObjectIdentifier(other)) {
+                    if case .soldOut = news, other.hasLooked { continue }
+                    remove(other)
+                    told.append((other, news))
+                }
+            }
+            for bucket in Set(waiter.buckets + told.flatMap(\.0.buckets)) {
+                for next in queues[bucket, default: []].prefix(width)
+                where waiting.contains(ObjectIdentifier(next)) && isAhead(next) {
+                    waiting.remove(ObjectIdentifier(next))
+                    told.append((next, .turn))
+                }
+            }
+            return told
+        }
+
+        private func isAhead(_ waiter: Waiter) -> Bool {
+            waiter.buckets.allSatisfy { queues[$0]?.prefix(width).contains { $0 === waiter } == true }
+        }
+
+        private mutating func remove(_ waiter: Waiter) {
+            waiting.remove(ObjectIdentifier(waiter))
+            for bucket in waiter.buckets {
+                if let index = queues[bucket]?.firstIndex(where: { $0 === waiter }) {
+                    queues[bucket]?.remove(at: index)
+                }
+                if queues[bucket]?.isEmpty == true { queues[bucket] = nil }
+            }
+        }
     }
 
-    private let width: Int
-    private let queues = Mutex<[Bucket: Queue]>([:])
+    private let queues: Mutex<Queues>
 
     init(width: Int) {
-        self.width = width
+        queues = Mutex(Queues(width: width))
     }
 
     func run(_ claim: Claim, in store: any ReservationStore, _ body: () async -> StrategyResult) async -> StrategyResult
     {
-        var taken: [(bucket: Bucket, waiter: Waiter)] = []
-        var result: StrategyResult?
         var hasLooked = false
-        let buckets = claim.cart.buckets
-        // In the order of the cart, so that no two wait for each other.
-        while result == nil, taken.count < buckets.count {
-            let (bucket, waiter) = (buckets[taken.count], Waiter(hasLooked: hasLooked))
-            switch await wait(waiter, at: bucket) {
-            case .turn: taken.append((bucket, waiter))
-            case .failure(let error): result = StrategyResult(.failure(error), attempts: 0)
-            case .soldOut: (result, hasLooked) = (await Self.look(for: claim, in: store), true)
+        while true {
+            // A claim that was not made by the service may name a bucket twice.
+            let waiter = Waiter(Array(Set(claim.cart.buckets)), hasLooked: hasLooked)
+            switch await wait(waiter) {
+            case .turn:
+                let result = await body()
+                leave(waiter, telling: Self.news(of: result, for: waiter.buckets))
+                return result
+            case .failure(let error): return StrategyResult(.failure(error), attempts: 0)
+            case .soldOut:
+                if let result = await Self.look(for: claim, in: store) { return result }
+                hasLooked = true
             }
         }
-        let outcome = if let result { result } else { await body() }
-        for (bucket, waiter) in taken {
-            leave(waiter, at: bucket, telling: result == nil ? Self.news(of: outcome, for: bucket) : nil)
-        }
-        return outcome
     }
 
-    private func wait(_ waiter: Waiter, at bucket: Bucket) async -> News {
-        let isFree = queues.withLock { queues in
-            let isFree = queues[bucket]?.trying.count ?? 0 < width
-            if isFree {
-                queues[bucket, default: Queue()].trying.append(waiter)
-            } else {
-                queues[bucket]?.waiting.append(waiter)
-            }
-            return isFree
-        }
-        if isFree { return .turn }
+    private func wait(_ waiter: Waiter) async -> News {
+        if queues.withLock({ $0.join(waiter) }) { return .turn }
         for await news in waiter.news { return news }
-        leave(waiter, at: bucket, telling: nil)
+        leave(waiter, telling: [:])
         return .failure(StoreError(.cancelled, "The task was cancelled while it waited for its turn.", attempts: 0))
     }
 
-    private func leave(_ waiter: Waiter, at bucket: Bucket, telling news: News?) {
-        let told: [(Waiter, News)] = queues.withLock { queues in
-            guard var queue = queues.removeValue(forKey: bucket) else { return [] }
-            defer { if !queue.trying.isEmpty { queues[bucket] = queue } }
-            if let index = queue.trying.firstIndex(where: { $0 === waiter }) {
-                queue.trying.remove(at: index)
-            } else if let index = queue.waiting.firstIndex(where: { $0 === waiter }) {
-                queue.waiting.remove(at: index)
-            }
-            var told: [(Waiter, News)] = []
-            if let news {
-                let isTold = { (other: Waiter) in if case .soldOut = news { !other.hasLooked } else { true } }
-                told = queue.waiting.filter(isTold).map { ($0, news) }
-                queue.waiting.removeAll(where: isTold)
-            }
-            guard queue.trying.count < width, let next = queue.waiting.popFirst() else { return told }
-            queue.trying.append(next)
-            return told + [(next, .turn)]
-        }
-        for (waiter, news) in told { waiter.teller.yield(news) }
+    private func leave(_ waiter: Waiter, telling news: [Bucket: News]) {
+        for (other, news) in queues.withLock({ $0.leave(waiter, telling: news) }) { other.teller.yield(news) }
     }
 
     /// What those who wait would find out, one after the other.
-    private static func news(of result: StrategyResult, for bucket: Bucket) -> News? {
+    private static func news(of result: StrategyResult, for buckets: [Bucket]) -> [Bucket: News] {
+        var news: [Bucket: News] = [:]
         switch result.outcome {
         case .success(.short(let shortages)):
-            shortages.contains { $0.bucket == bucket && $0.state?.available == 0 && !$0.countsOverdue } ? .soldOut : nil
-        case .failure(let error) where error.code == .unavailable || error.code == .busy && result.attempts == 0:
-            .failure(StoreError(error.code, error.message, attempts: 0))
-        default: nil
+            for short in shortages where short.state?.available == 0 && !short.countsOverdue {
+                news[short.bucket] = .soldOut
+            }
+        case .failure(let error):
+            // Of a cart it is not known which lock was busy.
+            let isLockBusy = error.code == .busy && result.attempts == 0 && buckets.count == 1
+            guard isLockBusy || error.code == .unavailable else { break }
+            for bucket in buckets { news[bucket] = .failure(StoreError(error.code, error.message, attempts: 0)) }
+        case .success: break
         }
+        return news
     }
 
     private static func look(for claim: Claim, in store: any ReservationStore) async -> StrategyResult? {
@@ -109,7 +138,7 @@ final class Turns: Sendable {
             let refusal = ClaimOutcome(final: try await store.shortages(for: [claim]).first ?? [])
             return refusal.map { StrategyResult(.success($0), attempts: 1) }
         } catch {
-            return StrategyResult(.failure(error), attempts: error.attempts)
+            return error.code == .busy ? nil : StrategyResult(.failure(error), attempts: error.attempts)
         }
     }
 }

@@ -1,6 +1,7 @@
 import RedisLocksTesting
 import ReservationStoreConformance
 import Reservations
+import TestSupport
 import Testing
 
 @Suite("The deadline of a call", .timeLimit(.minutes(2)))
@@ -80,6 +81,29 @@ struct DeadlineTests {
             try await service(over: store).reserve([Line(shirt)], for: "ann")
         }
         #expect(error?.code == .outcomeUnknown)
+    }
+
+    @Test("A request that keeps its place in a line, for another task, has an unknown outcome")
+    func keptPlace() async throws {
+        let gate = Gate()
+        defer { gate.open() }
+        try await store.stock(shirt, 1)
+        try await withQueueRig(store: ProbedQueueStore(store, closedBy: gate)) { rig, _ in
+            defer { gate.open() }
+            let other = Task { await rig.reserved("ann") }
+            try await waitUntil("Ann waits") { rig.line.board.observers(of: RequestName(caller: "ann", key: "k")) == 1 }
+            let impatient = try service(.queued(rig.line), over: rig.store)
+            // On a slow machine the time may be up before it has entered: then nothing was changed.
+            var code = ReservationError.Code.busy
+            while code == .busy, !Task.isCancelled {
+                do throws(ReservationError) {
+                    _ = try await impatient.reserve([Line(shirt)], for: "ann", key: "k")
+                } catch { code = error.code }
+            }
+            #expect(code == .outcomeUnknown)
+            gate.open()
+            #expect(await other.value == "held")
+        }
     }
 
     @Test("It ends the wait for a lock, whose own clock stands still")

@@ -107,6 +107,23 @@ struct FlashSaleTests {
         await bed.shutdown()
     }
 
+    @Test("Optimistic carts that overlap take turns, too")
+    func carts() async throws {
+        let store = Counting()
+        store.afterRead.open()
+        store.beforeClaim.open()
+        let buckets = ["a", "b", "c"].map(Bucket.counted)
+        for bucket in buckets { try await store.stock(bucket, 1_000) }
+        let service = try service(store, .optimistic(attempts: 1))
+        // Each set of the three, twenty times.
+        let buyers = (0..<140).map { number in
+            let lines = buckets.indices.filter { (number % 7 + 1) >> $0 & 1 == 1 }.map { Line(buckets[$0]) }
+            return Task { try await service.reserve(lines, for: "buyer \(number)") }
+        }
+        for buyer in buyers { _ = try await buyer.value }
+        #expect(try await store.states(of: buckets).map(\.held) == [80, 80, 80])
+    }
+
     @Test("Optimistic buyers of one process take turns, and one that leaves holds up nobody")
     func turns() async throws {
         let store = Counting()

@@ -78,7 +78,8 @@ package struct Front<Inner: HTTPResponder>: HTTPResponder where Inner.Context ==
     /// Cancels the handler when its time is up, and waits for its answer: nothing is left half done.
     private func limited(_ request: Request, _ context: ShopContext) async throws -> Response {
         try await withThrowingTaskGroup(of: Response?.self) { group in
-            group.addTask { try await inner.respond(to: request, context: context) }
+            // Before the crowd that is only parsed and sent away: this one may get a lock or a turn that others wait for.
+            group.addTask(priority: .high) { try await inner.respond(to: request, context: context) }
             group.addTask {
                 try? await Task.sleep(for: requestTime)
                 return nil

@@ -126,12 +126,15 @@ package final class PrometheusRegistry: MetricsFactory, Sendable {
     }
 
     private static func name(_ label: String) -> String {
+        // Asked for several times in each request.
+        if label.utf8.allSatisfy({ $0 == UInt8(ascii: "_") || (0x61...0x7A).contains($0) }) { return label }
         let name = label.map { $0.isASCII && ($0.isLetter || $0.isNumber) || $0 == "_" || $0 == ":" ? $0 : "_" }
         return (name.first?.isNumber == true ? "_" : "") + String(name)
     }
 
     private static func labels(_ dimensions: [(String, String)]) -> String {
         dimensions.map { pair in
+            guard pair.1.utf8.contains(where: "\\\"\n".utf8.contains) else { return "\(name(pair.0))=\"\(pair.1)\"" }
             let value = pair.1.map { character in
                 switch character {
                 case "\\": "\\\\"

@@ -61,7 +61,9 @@ struct ProviderTests {
     func contract() async throws {
         try await withPooler(size: 3) { url in
             for check in StoreConformance.storeChecks + StoreConformance.queueChecks {
-                try await withStore(url: url) { try await check.run(Rig(PostgreSQLHarness(postgres: $0))) }
+                await #expect(throws: Never.self, "\(check)") {
+                    try await withStore(url: url) { try await check.run(Rig(PostgreSQLHarness(postgres: $0))) }
+                }
             }
         }
     }

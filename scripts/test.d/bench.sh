@@ -32,7 +32,7 @@ json_is_right() {
     python3 - "$work/run.json" <<'PYTHON'
 import json, sys
 rows = [json.loads(line) for line in open(sys.argv[1])]
-assert [row["impl"] for row in rows if row["impl"] in ("library", "raw", "plain")] == ["library", "raw", "plain"], rows
+assert [row["impl"] for row in rows] == ["library, withLock", "raw", "plain"], rows
 fields = """workload impl nodes workers ops_per_s p50_us p99_us p999_us ratio_to_raw commands_per_op client_cpu_us_per_op
     fairness errors server_version machine""".split()
 for row in rows:
@@ -44,10 +44,8 @@ for row in rows:
     percentiles = [row[name] for name in ("p50_us", "p99_us", "p999_us") if row[name] is not None]
     assert row["ops_per_s"] > 0 and 0 < percentiles[0] and percentiles == sorted(percentiles), row
     assert row["server_cpu_us_per_op"] > 0, row
-    assert row["quick"] is True and "target" not in row, row
+    assert row["quick"] is True, row
 assert next(row for row in rows if row["impl"] == "raw")["ratio_to_raw"] == 1
-# The plain loop waits for its releases, and so is no measure for those that do not.
-assert [row["ratio_to_plain"] for row in rows if "release pipelined" in row["impl"]] == [None, None], rows
 PYTHON
 }
 
@@ -65,49 +63,49 @@ for nodes in (1, 5):
     assert find("hand-off", "library", nodes)["owner_changes_per_s"] > 0
     assert find("hand-off", "library, no hand-off", nodes)["commands_per_op"] > find("hand-off", "library", nodes)["commands_per_op"]
     assert find("hand-off", "library, withLock", nodes)["owner_changes_per_s"] > 0
-    owners = find("owners", "library", nodes)
+    owners = find("many-processes", "library", nodes)
     # In so short a time one process may have had it all.
     assert owners["owner_changes_per_s"] >= owners["process_changes_per_s"] >= 0, owners
     assert owners["owner_changes_to_raw"] > 0 and 0 <= owners["least_share"] <= 1, owners
-    assert find("owners", "raw", nodes)["ops_per_s"] > 0
+    assert find("many-processes", "raw", nodes)["ops_per_s"] > 0
 # Four commands for each of five nodes; a node that is slow gets a script for three of them.
 assert find("hand-off", "library, no hand-off", 5)["commands_per_op"] > 15.5
-hold = find("hold", "library")
+hold = find("contention", "library")
 assert 0 <= hold["share_of_ideal_min"] <= hold["share_of_ideal"] <= hold["holds_to_ideal"] <= 1 and hold["holds_to_ideal"] > 0, hold
-for impl in ("library", "raw waiter", "raw waiter, told to a task"):
-    assert find("wake", impl)["p50_us"] > 0
-assert find("wake", "library")["p50_ratio"] > 0 and find("wake", "library")["p50_ratio_to_task"] > 0
-crowd = find("crowd", "library")
+assert find("wake-up", "library")["p50_us"] > 0
+crowd = find("many-waiters", "library")
 assert crowd["commands"] == 0 and crowd["cancel_ms"] > 0, crowd
-renewed = find("crowd", "library, renewed")
-assert renewed["cancel_ms"] > 0 and renewed["raw_percent_of_a_core"] > 0, renewed
+assert find("many-waiters", "library, renewed")["cancel_ms"] > 0
 PYTHON
 }
 
-# With several nodes there are two raw loops, and the library stands beside both.
+# The library stands beside both loops, and the rows of a curve say where they are on it.
 others_are_right() {
     python3 - "$work/others.json" <<'PYTHON'
 import json, sys
 rows = [json.loads(line) for line in open(sys.argv[1])]
 find = lambda workload, impl: next(row for row in rows if (row["workload"], row["impl"]) == (workload, impl))
 assert {row["errors"] for row in rows} == {0}, rows
-assert find("d", "raw, majority")["ratio_to_majority"] == 1
-assert find("d", "library")["ratio_to_raw"] > 0 and find("d", "library")["ratio_to_majority"] > 0
-assert find("b", "library")["ratio_to_majority"] is None
+for workload in ("many-tasks", "many-tasks-redlock"):
+    ours = find(workload, "library, withLock")
+    assert ours["ratio_to_raw"] > 0 and ours["ratio_to_plain"] > 0, ours
+assert find("fencing", "fenced, 5 nodes")["cost_of_fencing"] > 0
+assert {row["axis"] for row in rows if row["workload"] == "scale"} == {"nodes", "waiters", "clients", "names"}
 PYTHON
 }
 
 # One page: well-formed charts, and nothing that a browser would fetch.
 html_is_right() {
     python3 - "$work/run.html" <<'PYTHON'
-import re, sys, xml.dom.minidom
+import base64, re, sys, xml.dom.minidom
 page = open(sys.argv[1]).read()
-charts = re.findall(r"<svg.*?</svg>", page, re.S)
-assert len(charts) >= 3, len(charts)
-for chart in charts:
-    xml.dom.minidom.parseString(chart)
-assert "prefers-color-scheme: dark" in page
-assert not re.search(r"https?:|<script|<link|<img|@import|url\(", page)
+sources = re.findall(r'src="([^"]*)"', page)
+assert len(sources) >= 3, len(sources)
+for source in sources:
+    kind, chart = source.split(",")
+    assert kind == "data:image/svg+xml;base64", kind
+    xml.dom.minidom.parseString(base64.b64decode(chart))
+assert not re.search(r"https?:|<script|<link|@import|url\(", page)
 assert page.count("<tr>") >= 4
 PYTHON
 }
@@ -155,22 +153,23 @@ PYTHON
 
 # What is to be written is named as seen from where the script is called.
 from_elsewhere() {
-    (cd "$work" && "$bench" --quick --only a --json "$work/run.json" --html run.html --markdown=run.md)
+    (cd "$work" && "$bench" --quick --only a --json "$work/run.json" --markdown=run.md)
 }
 
-check 'a quick run of one workload' from_elsewhere
+check 'a quick run of one workload, by its former name' from_elsewhere
 check 'its lines of JSON' json_is_right
-check 'its page' html_is_right
-check 'its table in Markdown' grep -qE '^\| a +\| raw' "$work/run.md"
+check 'its table in Markdown' grep -qE '^\| raw \|' "$work/run.md"
 check 'a quick run of what contends' \
-    "$bench" --quick --only hand-off --only owners --only hold --only wake --only crowd --json "$work/contention.json"
+    "$bench" --quick --only hand-off --only many-processes --only contention --only wake-up --only many-waiters \
+    --json "$work/contention.json"
 check 'its lines of JSON, with changes of owner' contention_is_right
 check 'a quick run of the other workloads of locks' \
-    "$bench" --quick --only b --only d --only e --only f --only g --only scale --charts "$work" \
-    --json "$work/others.json"
+    "$bench" --quick --only many-tasks --only many-tasks-redlock --only renewal --only stopped-node --only fencing \
+    --only scale --html "$work/run.html" --charts "$work" --json "$work/others.json"
 check 'its lines of JSON, with both raw loops' others_are_right
-check 'its charts, each in a file' grep -q '^<svg xmlns=' "$work/locks-raw.svg"
-check 'its curves, each in a file' grep -q '^<svg xmlns=' "$work/pairs-per-second-by-names.svg"
+check 'its charts, each in a file' grep -q '>library, withLock<' "$work/many-tasks-throughput.svg"
+check 'its curves, each in a file' grep -q '>names<' "$work/scale-by-names.svg"
+check 'its page' html_is_right
 check 'errors of another library' peer_errors_are_counted
 check 'another library ends with the harness' peer_ends_with_its_input
 expected='There is no workload nonsense'

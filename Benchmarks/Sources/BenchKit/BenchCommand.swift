@@ -33,7 +33,7 @@ public struct BenchCommand: AsyncParsableCommand {
     @Option(help: "Writes a report with charts to this file: one page that needs no network.")
     var html: String?
 
-    @Option(help: "Writes each chart to a file of its own in this folder: SVG for the light and the dark.")
+    @Option(help: "Writes each chart as an SVG file into this folder.")
     var charts: String?
 
     @Option(help: ArgumentHelp("The interpreter that has the other libraries.", visibility: .hidden))
@@ -61,12 +61,13 @@ public struct BenchCommand: AsyncParsableCommand {
         return options
     }
 
-    static let workloads = Workload.all.map(\.name)
+    static let workloads = Workload.all.map(\.name) + Workload.formerNames.keys.sorted()
 
     /// Refuses what cannot work.
     public func validate() throws {
         for name in only where !Self.workloads.contains(name) {
-            throw ValidationError("There is no workload \(name); there are \(Self.workloads.joined(separator: ", ")).")
+            let names = Workload.all.map(\.name).joined(separator: ", ")
+            throw ValidationError("There is no workload \(name); there are \(names).")
         }
         if options.rounds < 1 || options.rounds > 1000 { throw ValidationError("--rounds: 1 to 1000.") }
         guard options.seconds > 0, options.seconds <= 600 else {
@@ -115,17 +116,17 @@ public struct BenchCommand: AsyncParsableCommand {
         }
         let machine = Machine.current.description
         let version = try Self.serverVersion(servers.endpoints[0])
-        var report = Report(rows: [], curves: [], machine: machine, serverVersion: version, isQuick: quick)
+        var report = Report(machine: machine, serverVersion: version, isQuick: quick)
         for workload in workloads {
             do {
-                report.add(try await workload.run(context))
+                report.add(try await workload.run(context), of: workload)
             } catch {
                 // What was measured before is still worth something.
                 report.failures.append("\(workload.name): \(error)")
             }
         }
         progress.finish()
-        try publish(report)
+        try await publish(report)
     }
 
     private static func serverVersion(_ endpoint: Endpoint) throws -> String {
@@ -134,36 +135,33 @@ public struct BenchCommand: AsyncParsableCommand {
         return line.map { String($0.dropFirst("redis_version:".count)) } ?? "unknown"
     }
 
-    private func publish(_ report: Report) throws {
+    private func publish(_ report: Report) async throws {
         // Whoever reads the table or a file through a pipe may go before its end: the other files are written all the same.
         signal(SIGPIPE, SIG_IGN)
-        let rows = report.rows
-        let table = ResultTable(rows: rows).table
-        print("Redis \(report.serverVersion); \(report.machine)")
-        if report.isQuick { print(Report.quickWarning) }
-        if !rows.isEmpty { print(table.text) }
-        for row in rows where !row.extra.isEmpty { print("\(row.workload), \(row.impl): \(Figure.text(of: row))") }
-        let problems = report.problems + write(report)
+        print(report.text)
+        var problems = report.problems
+        problems += write(report.jsonLines, to: json) + write({ report.markdown }, to: markdown)
+        var pictures: [Chart] = []
+        if html != nil || charts != nil, !report.rows.isEmpty {
+            do { pictures = try await Chart.draw(report) } catch { problems.append("There are no charts: \(error)") }
+        }
+        problems += write({ report.html(charts: pictures) }, to: html)
+        for picture in pictures {
+            problems += write(
+                { String(decoding: picture.svg, as: UTF8.self) }, to: charts.map { "\($0)/\(picture.name)" })
+        }
         for problem in problems { FileHandle.standardError.write(Data((problem + "\n").utf8)) }
         if !problems.isEmpty { throw ExitCode.failure }
     }
 
-    /// Writes every file that was asked for, whatever becomes of the others, and says which could not be written.
-    private func write(_ report: Report) -> [String] {
-        var files: [(path: String?, text: () throws -> String)] = [
-            (json, report.jsonLines), (markdown, { report.markdown }), (html, { HTMLReport(report).text }),
-        ]
-        for picture in charts == nil ? [] : HTMLReport(report).pictures {
-            files.append((charts.map { "\($0)/\(picture.name).svg" }, { picture.file }))
-        }
-        return files.compactMap { path, text in
-            guard let path else { return nil }
-            do {
-                try OutputFile(path: path).write(try text())
-                return nil
-            } catch {
-                return "\(path) cannot be written: \(error.localizedDescription)"
-            }
+    /// Writes a file, if it was asked for. Returns what went wrong, so that the other files are still written.
+    private func write(_ text: () throws -> String, to path: String?) -> [String] {
+        guard let path else { return [] }
+        do {
+            try OutputFile(path: path).write(try text())
+            return []
+        } catch {
+            return ["\(path) cannot be written: \(error.localizedDescription)"]
         }
     }
 }

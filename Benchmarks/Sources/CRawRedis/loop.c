@@ -50,11 +50,6 @@ static void make_owner(raw_lock *lock, uint64_t *state) {
     }
 }
 
-void raw_make_owner(raw_lock *lock, uint64_t *state) {
-    make_owner(lock, state);
-    make_token(lock);
-}
-
 static int proposes_token(const raw_command *command) {
     int index;
     for (index = 0; index < command->count; index++)
@@ -62,7 +57,7 @@ static int proposes_token(const raw_command *command) {
     return 0;
 }
 
-int raw_answers(const raw_command *command) {
+static int answers_to(const raw_command *command) {
     int index, answers = 1;
     for (index = 0; index < command->count; index++) answers += command->arguments[index].hole == RAW_HOLE_NEXT;
     return answers;
@@ -101,7 +96,7 @@ static int append_spelt(redisContext *context, int count, const char **arguments
     return redisAppendFormattedCommand(context, command, (size_t)(out - command));
 }
 
-static int append_one(redisContext *context, const raw_argument *parts, int part_count, const raw_lock *lock, int spells) {
+static int append_one(redisContext *context, const raw_argument *parts, int part_count, const raw_lock *lock) {
     static _Thread_local char filled[MAXIMUM_ARGUMENTS][ARGUMENT_LENGTH];
     const char *arguments[2 * MAXIMUM_ARGUMENTS];
     size_t lengths[2 * MAXIMUM_ARGUMENTS];
@@ -132,31 +127,28 @@ static int append_one(redisContext *context, const raw_argument *parts, int part
         memcpy(out + argument->prefix_length + middle_length, argument->suffix, argument->suffix_length);
         arguments[count++] = out;
     }
-    return spells ? append_spelt(context, count, arguments, lengths) : redisAppendCommandArgv(context, count, arguments, lengths);
+    return append_spelt(context, count, arguments, lengths);
 }
 
-static int append(redisContext *context, const raw_command *command, const raw_lock *lock, int spells) {
+static int append(redisContext *context, const raw_command *command, const raw_lock *lock) {
     int first = 0, index;
     for (index = 0; index <= command->count; index++) {
         if (index < command->count && command->arguments[index].hole != RAW_HOLE_NEXT) continue;
-        if (append_one(context, command->arguments + first, index - first, lock, spells) != REDIS_OK) return REDIS_ERR;
+        if (append_one(context, command->arguments + first, index - first, lock) != REDIS_OK) return REDIS_ERR;
         first = index + 1;
     }
     return REDIS_OK;
 }
 
-// Appends a template, filled in, to the connection's output.
-int raw_append(redisContext *context, const raw_command *command, const raw_lock *lock) { return append(context, command, lock, 0); }
-
 // Our script answers {1, token, ...}, or 2 when a rival's token came first. SET NX answers OK, XADD an id, PEXPIRETIME a time. ZADD
 // answers how many lanes it has raised: none when a rival's token came first.
-int raw_is_grant(const redisReply *reply) {
+static int is_grant(const redisReply *reply) {
     if (reply->type == REDIS_REPLY_ARRAY)
         return reply->elements > 0 && reply->element[0]->type == REDIS_REPLY_INTEGER && reply->element[0]->integer >= 1;
     return reply->type == REDIS_REPLY_STATUS || reply->type == REDIS_REPLY_STRING || reply->type == REDIS_REPLY_INTEGER;
 }
 
-int raw_is_deletion(const redisReply *reply) { return reply->type == REDIS_REPLY_INTEGER && reply->integer == 1; }
+static int is_deletion(const redisReply *reply) { return reply->type == REDIS_REPLY_INTEGER && reply->integer == 1; }
 
 // How many commands a node was sent, and how many it has answered. It answers in order, and the halves take turns: so the number
 // of an answer says what was asked.
@@ -166,17 +158,17 @@ typedef struct expectation {
 } expectation;
 
 static int is_next_a_release(const raw_plan *plan, const expectation *expected) {
-    int64_t acquires = (int64_t)plan->depth * raw_answers(plan->acquires);
-    int64_t releases = (int64_t)plan->depth * raw_answers(plan->releases);
+    int64_t acquires = (int64_t)plan->depth * answers_to(plan->acquires);
+    int64_t releases = (int64_t)plan->depth * answers_to(plan->releases);
     if (plan->skip_acquire || plan->skip_release) return plan->skip_acquire;
     return expected->answered % (acquires + releases) >= acquires;
 }
 
 static void count_reply(const raw_plan *plan, redisReply *reply, expectation *expected, raw_result *result) {
     if (is_next_a_release(plan, expected)) {
-        if (raw_is_deletion(reply)) result->completed_releases++;
+        if (is_deletion(reply)) result->completed_releases++;
         else result->refused_releases++;
-    } else if (!raw_is_grant(reply)) {
+    } else if (!is_grant(reply)) {
         result->refused_acquires++;
     }
     expected->answered++;
@@ -251,17 +243,16 @@ static int append_all(const raw_plan *plan, const raw_command *commands, const r
     int node, index;
     for (node = 0; node < plan->nodes; node++)
         for (index = 0; index < plan->depth; index++)
-            if (append(plan->connections[node]->context, &commands[node], &locks[index], plan->spells_commands) != REDIS_OK)
+            if (append(plan->connections[node]->context, &commands[node], &locks[index]) != REDIS_OK)
                 return fail(result, "command", plan->connections[node]->context);
     return 0;
 }
 
-static int half(const raw_plan *plan, const raw_command *commands, const raw_lock *locks, expectation *expected, int is_awaited,
-                raw_result *result) {
+static int half(const raw_plan *plan, const raw_command *commands, const raw_lock *locks, expectation *expected, raw_result *result) {
     int node;
     if (append_all(plan, commands, locks, result) != 0) return -1;
-    for (node = 0; node < plan->nodes; node++) expected[node].sent += plan->depth * raw_answers(commands);
-    return is_awaited ? exchange(plan, expected, plan->awaits_majority ? plan->nodes / 2 + 1 : plan->nodes, result) : 0;
+    for (node = 0; node < plan->nodes; node++) expected[node].sent += plan->depth * answers_to(commands);
+    return exchange(plan, expected, plan->nodes / 2 + 1, result);
 }
 
 static int run_batches(const raw_plan *plan, raw_lock *locks, raw_result *result) {
@@ -282,24 +273,16 @@ static int run_batches(const raw_plan *plan, raw_lock *locks, raw_result *result
             if (needs_token) make_token(&locks[index]);
             name = name + 1 == plan->names ? 0 : name + 1;
         }
-        if (!plan->skip_acquire && half(plan, plan->acquires, locks, expected, 1, result) != 0) return -1;
-        if (plan->hold_ns > 0) {
-            struct timespec hold = {(time_t)(plan->hold_ns / 1000000000u), (long)(plan->hold_ns % 1000000000u)};
-            nanosleep(&hold, NULL);
-        }
-        if (!plan->skip_release &&
-            half(plan, plan->releases, locks, expected, !plan->pipelined_release, result) != 0)
-            return -1;
+        if (!plan->skip_acquire && half(plan, plan->acquires, locks, expected, result) != 0) return -1;
+        if (!plan->skip_release && half(plan, plan->releases, locks, expected, result) != 0) return -1;
         now = raw_now_ns();
         raw_count_time(result->times, now - before);
         result->pairs += (uint64_t)plan->depth;
         before = now;
     }
-    // Releases that nobody has waited for.
-    if (plan->pipelined_release && exchange(plan, expected, plan->nodes, result) != 0) return -1;
     result->elapsed_ns = raw_now_ns() - start;
     // No pair needed what some nodes still owe, but it must not be taken for answers to the next run.
-    return plan->awaits_majority ? exchange(plan, expected, plan->nodes, result) : 0;
+    return exchange(plan, expected, plan->nodes, result);
 }
 
 int raw_run(const raw_plan *plan, raw_result *result) {

@@ -44,7 +44,7 @@ static int prepare(loop *loop, const char *path, const raw_transaction *transact
     return 0;
 }
 
-static int run_once(loop *loop, const raw_transaction *transaction, int place) {
+static int run_once(loop *loop, const raw_transaction *transaction) {
     uint64_t id[2] = {next_random(loop), next_random(loop)};
     int row = (int)(next_random(loop) % (uint64_t)transaction->rows);
     char holder[40], name[200];
@@ -54,8 +54,6 @@ static int run_once(loop *loop, const raw_transaction *transaction, int place) {
     for (index = 0; index < loop->count; index++) {
         sqlite3_stmt *statement = loop->statements[index];
         int holes = sqlite3_bind_parameter_count(statement), status;
-        if (index == 0 && place != 0) continue;
-        if (index == loop->count - 1 && place != transaction->per_commit - 1) continue;
         if (holes >= 1) sqlite3_bind_blob(statement, 1, id, sizeof id, SQLITE_STATIC);
         if (holes >= 2) sqlite3_bind_text(statement, 2, holder, -1, SQLITE_STATIC);
         if (holes >= 3) sqlite3_bind_int64(statement, 3, transaction->first_row + row);
@@ -75,10 +73,7 @@ int64_t raw_sqlite_run(const char *path, const raw_transaction *transaction, uin
     if (prepare(&loop, path, transaction) == 0) {
         uint64_t end = now_ns() + duration_ns;
         done = 0;
-        while (done >= 0 && (now_ns() < end || done % transaction->per_commit != 0)) {
-            int place = (int)(done % transaction->per_commit);
-            done = run_once(&loop, transaction, place) == 0 ? done + 1 : -1;
-        }
+        while (done >= 0 && now_ns() < end) done = run_once(&loop, transaction) == 0 ? done + 1 : -1;
     }
     if (done < 0) snprintf(error, error_size, "%s", loop.database == NULL ? "no memory" : sqlite3_errmsg(loop.database));
     for (index = 0; index < loop.count; index++) sqlite3_finalize(loop.statements[index]);

@@ -73,19 +73,6 @@ import Testing
         #expect(commands.acquire.verbs == ["set", "zadd", "pexpiretime"])
     }
 
-    @Test func `the cost of fencing is taken apart one command at a time`() {
-        let plain = LockCommands.plain(ttl: 1, releaseDigest: "d")
-        let steps = { (added: [String]) in
-            let parts = plain.acquire.parts + added.flatMap { [.next, .literal($0), .literal("key")] }
-            let ours = LockCommands(acquire: CommandTemplate(parts), release: plain.release)
-            return FencingWorkload.variants(ours: [ours], plain: [plain]).map {
-                $0.commands[0].acquire.filled(name: "n", owner: "o").map { $0[0] }.joined(separator: " ")
-            }
-        }
-        #expect(steps(["ZADD", "PEXPIRETIME"]) == ["SET ZADD PEXPIRETIME", "SET ZADD", "SET PING", "SET"])
-        #expect(steps(["XADD"]) == ["SET XADD", "SET PING", "SET"])
-    }
-
     @Test func `more commands than a lock needs are not measured as if they were two`() {
         #expect(throws: BenchmarkError.self) { try CommandCapture.commands(in: [["PING"]], name: "seat") }
         #expect(throws: BenchmarkError.self) {

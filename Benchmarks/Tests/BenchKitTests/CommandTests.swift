@@ -9,8 +9,9 @@ import Testing
     @Test func `without arguments everything but the curves is run, at length`() throws {
         let command = try BenchCommand.parse([])
         #expect(command.options == RunOptions(rounds: 5, seconds: 2))
-        let names = ["a", "a'", "b", "c", "d", "e", "f", "g", "hand-off", "owners", "hold", "wake", "crowd"]
-        #expect(Workload.selected(command.only).map(\.name) == names)
+        let names = Workload.selected(command.only).map(\.name)
+        #expect(names.first == "one-task" && names.contains("contention"))
+        #expect(!names.contains("scale") && !names.contains("reservations"))
     }
 
     @Test func `what is asked for is run, and no more servers than it needs`() throws {
@@ -90,9 +91,17 @@ import Testing
     @Test func `the script knows the same workloads, so that it can refuse others before it builds`() throws {
         let root = (1...4).reduce(URL(fileURLWithPath: #filePath)) { url, _ in url.deletingLastPathComponent() }
         let script = try String(contentsOf: root.appendingPathComponent("scripts/bench"), encoding: .utf8)
-        let line = script.split(separator: "\n").first { $0.hasPrefix("workloads=(") }
-        let names = line?.dropFirst("workloads=(".count).dropLast().replacing("\"", with: "").split(separator: " ")
-        #expect(names?.map(String.init) == BenchCommand.workloads)
+        let list = try #require(script.firstMatch(of: /\nworkloads=\(([^)]*)\)\nformer_names=\(([^)]*)\)/))
+        let names = "\(list.1) \(list.2)".replacing("\"", with: "").split(whereSeparator: \.isWhitespace)
+        #expect(names.map(String.init).sorted() == BenchCommand.workloads.sorted())
+    }
+
+    @Test func `a former name runs the same workload, which is reported under the name that was used`() {
+        for (former, name) in Workload.formerNames {
+            #expect(Workload.selected([former]).map(\.name) == [former])
+            #expect(Workload.selected([former]).map(\.title) == Workload.all.filter { $0.name == name }.map(\.title))
+        }
+        #expect(Workload.selected(["one-task", "a"]).map(\.name) == ["one-task"])
     }
 
     @Test func `each worker has names of its own, and every name is somebody's`() {

@@ -32,12 +32,11 @@ import Testing
             }
             return try HoldHistory(holds, workersPerProcess: 1)
         }
-        let workload = try #require(ContestWorkload.all.first { $0.name == "hold" })
-        var row = ResultRow(workload: "hold", impl: "library", nodes: 1, workers: 8)
+        let workload = try #require(ContestWorkload.all.first { $0.name == "contention" })
+        var row = ResultRow(workload: "contention", impl: "library", nodes: 1, workers: 8)
         workload.add(histories[...], beside: [], to: &row)
         #expect(row.extra["holds_to_ideal"] == 1)
         #expect(row.spreads["share_of_ideal"] == Spread([0.002, 0.998]))
-        #expect(row.targets.map { $0.isMet(by: row) } == [false])
         let line = try row.json()
         #expect(line.contains("\"share_of_ideal_min\":0.002") && line.contains("\"share_of_ideal_max\":0.998"))
     }
@@ -88,35 +87,11 @@ import Testing
             .contest(
                 name: "n", firstWorker: 4, workers: 2, holdMicroseconds: 2000, isPrivate: true,
                 urls: ["redis://a", "redis://b"]),
-            .contestRaw(name: "n", worker: 7, holdMicroseconds: 2000, url: "redis://a"),
-            .wait(url: "redis://a"), .waitRaw(url: "redis://a"),
+            .wait(url: "redis://a"),
             .crowd(prefix: "c:", names: 10, tasks: 100, url: "redis://a"),
         ]
         for role in roles { #expect(ContenderRole(arguments: role.arguments) == role) }
         #expect(ContenderRole(arguments: ["contest", "n", "x", "2", "3", "true", "redis://a"]) == nil)
         #expect(ContenderRole(arguments: []) == nil)
-    }
-
-    @Test func `a command's parts survive a line each`() {
-        let parts: [CommandTemplate.Part] = [
-            .literal("EVALSHA"), .literal(""), .name(before: "{", after: "}:fence"), .name(before: "", after: ""),
-            .owner, .token, .trim, .next,
-        ]
-        #expect(parts.map { TaughtCommands.part(TaughtCommands.line($0)) } == parts)
-    }
-
-    @Test func `contests have charts with their raw loop beside them, and other workloads have none`() {
-        var library = ResultRow(workload: "owners", impl: "library", nodes: 5, workers: 32)
-        library.extra = ["owner_changes_per_s": 900, "least_share": 0.7]
-        library.targets = [Target(kind: .atLeast, value: 0.5, of: "least_share")]
-        var raw = ResultRow(workload: "owners", impl: "raw, one after the other", nodes: 5, workers: 1)
-        raw.opsPerSecond = Spread([4000])
-        var other = ResultRow(workload: "a", impl: "raw", nodes: 1, workers: 1)
-        other.opsPerSecond = Spread([8000])
-        let charts = ContentionCharts([library, raw, other]).all
-        #expect(charts.map(\.name) == ["contention-owners", "contention-share"])
-        for text in ["owners, 5 nodes", ">900<", ">4,000<"] { #expect(charts[0].svg.contains(text)) }
-        #expect(charts[1].svg.contains("class=\"target\"") && !charts[0].svg.contains("class=\"target\""))
-        #expect(ContentionCharts([other]).all.isEmpty)
     }
 }

@@ -15,22 +15,18 @@ import Testing
         try await RedisTestServer.with(options) { server in
             try await withTemporaryDirectory { folder in
                 let node = server.url(user: "bench", password: "secret")
-                let (json, html) = ("\(folder)/run.json", "\(folder)/run.html")
+                let (json, markdown) = ("\(folder)/gone/run.json", "\(folder)/run.md")
                 try FileManager.default.createDirectory(atPath: "\(folder)/gone", withIntermediateDirectories: true)
                 let command = try BenchCommand.parse([
                     "--node", node, "--only", "a", "--rounds", "1", "--seconds", "0.05", "--json", json,
-                    "--markdown", "\(folder)/gone/run.md", "--html", html,
+                    "--markdown", markdown,
                 ])
                 try FileManager.default.removeItem(atPath: "\(folder)/gone")
                 await #expect(throws: ExitCode.self) { try await command.run() }
-                let rows = try String(contentsOfFile: json, encoding: .utf8).split(separator: "\n").map {
-                    try #require(try JSONSerialization.jsonObject(with: Data($0.utf8)) as? [String: Any])
-                }
-                #expect(rows.contains { $0["impl"] as? String == "library" && $0["errors"] as? Int == 0 })
-                // The plain loop waits for its releases, and so is no measure for those that do not.
-                let pipelined = rows.filter { ($0["impl"] as? String)?.hasSuffix("release pipelined") == true }
-                #expect(pipelined.count == 2 && pipelined.allSatisfy { $0["ratio_to_plain"] is NSNull })
-                #expect(try String(contentsOfFile: html, encoding: .utf8).contains("library"))
+                let report = try String(contentsOfFile: markdown, encoding: .utf8)
+                let rows = report.split(separator: "\n").filter { $0.hasPrefix("| ") }.dropFirst(2)
+                #expect(rows.map { $0.split(separator: "|")[0] } == [" library, withLock ", " raw ", " plain "])
+                #expect(rows.allSatisfy { $0.hasSuffix("| 0 |") }, "no errors")
             }
         }
     }

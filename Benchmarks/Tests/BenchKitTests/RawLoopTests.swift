@@ -9,19 +9,19 @@ import Testing
 @Suite(.serialized) struct RawLoopTests {
     private static func contender(
         _ servers: Servers, _ commands: [LockCommands], depth: Int = 1, names: Int, half: RawContender.Half = .both,
-        pairs: Int, hasPipelinedRelease: Bool = false
+        pairs: Int
     ) throws -> RawContender {
         try RawContender(
             "raw", nodes: servers.endpoints, commands: commands,
             settings: .init(
-                depth: depth, prefix: "seat:", names: names, hasPipelinedRelease: hasPipelinedRelease, half: half,
+                depth: depth, prefix: "seat:", names: names, half: half,
                 maximumPairs: pairs))
     }
 
     private static func majority(_ servers: Servers, pairs: Int) throws -> RawContender {
         try RawContender(
-            "raw, majority", nodes: servers.endpoints, commands: try LockWorkload.plainCommands(on: servers.endpoints),
-            settings: .init(prefix: "seat:", names: 1, awaitsMajority: true, maximumPairs: pairs))
+            "plain", nodes: servers.endpoints, commands: try LockWorkload.plainCommands(on: servers.endpoints),
+            settings: .init(prefix: "seat:", names: 1, maximumPairs: pairs))
     }
 
     /// The plain loop releases by a script.
@@ -92,36 +92,6 @@ import Testing
         }
     }
 
-    @Test(arguments: [1, 3]) func `a loop that spells its commands sends as many bytes, to the same effect`(nodes: Int)
-        async throws
-    {
-        let servers = try await Servers.start(nodes)
-        defer { servers.cleanUp() }
-        try await OpenedLibrary.with(servers) { library in
-            let connection = try RawConnection(servers.endpoints[0])
-            let received = {
-                let lines = try connection.query(["INFO", "stats"]).split(whereSeparator: \.isNewline)
-                return try #require(
-                    lines.first { $0.hasPrefix("total_net_input_bytes:") }.flatMap { Int($0.dropFirst(22)) })
-            }
-            var bytes: [Int] = []
-            for isSpelt in [false, true] {
-                // A name whose length has three digits.
-                let loop = try RawContender(
-                    "raw", nodes: servers.endpoints, commands: library.commands,
-                    settings: .init(
-                        prefix: String(repeating: "x", count: 99), names: 1, spellsCommands: isSpelt,
-                        maximumPairs: 1_000, seed: 1))
-                let before = try received()
-                let sample = try await loop.run(seconds: 100)
-                #expect(sample.operations == 1_000 && sample.errors == 0)
-                bytes.append(try received() - before)
-            }
-            // Less than a byte for each pair: other connections may have said something.
-            #expect(abs(bytes[0] - bytes[1]) < 1_000 && bytes[0] > 300_000)
-        }
-    }
-
     @Test func `with several nodes every node is asked, in batches too`() async throws {
         let servers = try await Servers.start(3)
         defer { servers.cleanUp() }
@@ -139,7 +109,7 @@ import Testing
         }
     }
 
-    @Test func `a majority is enough for one loop, and what the others answer later is counted`() async throws {
+    @Test func `a majority is enough, and what the others answer later is counted`() async throws {
         let servers = try await Servers.start(3)
         defer { servers.cleanUp() }
         let contender = try Self.majority(servers, pairs: 3)
@@ -197,87 +167,17 @@ import Testing
         #expect(try Self.value("seat:19", on: servers).isEmpty)
     }
 
-    @Test func `releases that are not waited for are counted, and all of them arrive`() async throws {
-        let servers = try await Servers.start(1)
-        defer { servers.cleanUp() }
-        let commands = try LockWorkload.plainCommands(on: servers.endpoints)
-        let sample = try await Self.contender(
-            servers, commands, names: 1, pairs: 50, hasPipelinedRelease: true
-        ).run(seconds: 30)
-        #expect(sample.operations == 50 && sample.errors == 0)
-        #expect(try Self.value("seat:0", on: servers).isEmpty)
-    }
-
-    @Test func `a hold is kept between the halves`() async throws {
-        let servers = try await Servers.start(1)
-        defer { servers.cleanUp() }
-        let commands = try LockWorkload.plainCommands(on: servers.endpoints)
-        let contender = try RawContender(
-            "raw", nodes: servers.endpoints, commands: commands,
-            settings: .init(prefix: "seat:", names: 1, maximumPairs: 5, holdMicroseconds: 10_000))
-        let sample = try await contender.run(seconds: 30)
-        #expect(sample.operations == 5 && sample.errors == 0 && sample.seconds >= 0.05)
-    }
-
-    @Test(arguments: [1, 3])
-    func `what is told to a task are real locks on every node, too`(nodes: Int) async throws {
-        let servers = try await Servers.start(nodes)
-        defer { servers.cleanUp() }
-        try await OpenedLibrary.with(servers) { library in
-            let before = try await library.locks.acquire("seat")
-            try await before.release()
-            let contender = try RelayContender(nodes: servers.endpoints, commands: library.commands, key: "seat")
-            for _ in 0..<2 {
-                let sample = try await contender.run(seconds: 0.05)
-                #expect(sample.operations > 0 && sample.errors == 0)
-            }
-            for node in 0..<nodes {
-                let counter = try #require(try Self.lastToken(on: servers, node: node))
-                #expect(counter > before.fencingToken)
-                #expect(try Self.value("seat", on: servers, node: node).isEmpty)
-            }
-            let after = try await library.locks.acquire("seat")
-            let refused = try await contender.run(seconds: 0.01)
-            #expect(refused.errors == refused.operations)
-            try await after.release()
-        }
-    }
-
-    @Test(arguments: [1, 3])
-    func `a thread that serves many tasks takes real locks for them`(nodes: Int) async throws {
-        let servers = try await Servers.start(nodes)
-        defer { servers.cleanUp() }
-        try await OpenedLibrary.with(servers) { library in
-            let contender = try CrowdRelayContender(
-                nodes: servers.endpoints, commands: library.commands, prefix: "seat:", workers: 8)
-            for _ in 0..<2 {
-                let sample = try await contender.run(seconds: 0.05)
-                #expect(sample.operations > 0 && sample.errors == 0 && sample.byWorker.count == 8)
-            }
-            let taken = try await library.locks.acquire("seat:3")
-            #expect(try await contender.run(seconds: 0.05).errors > 0)
-            try await taken.release()
-            for worker in 0..<8 { #expect(try Self.value("seat:\(worker)", on: servers).isEmpty) }
-        }
-    }
-
     @Test func `a server that stands still ends the run, whoever waits for its answer`() async throws {
         let servers = try await Servers.start(1)
         defer { servers.cleanUp() }
         let (nodes, patience) = (servers.endpoints, Duration.milliseconds(100))
         let commands = try LockWorkload.plainCommands(on: nodes)
-        let contenders: [any Contender] = [
-            try RawContender(
-                "raw", nodes: nodes, commands: commands, settings: .init(prefix: "a", names: 1, patience: patience)),
-            try RelayContender(nodes: nodes, commands: commands, key: "b", patience: patience),
-            try CrowdRelayContender(nodes: nodes, commands: commands, prefix: "c", workers: 2, patience: patience),
-        ]
+        let contender = try RawContender(
+            "raw", nodes: nodes, commands: commands, settings: .init(prefix: "a", names: 1, patience: patience))
         let watcher = try RawConnection(nodes[0], patience: patience)
         try servers.pause(0)
-        for contender in contenders {
-            let error = await #expect(throws: BenchmarkError.self) { try await contender.run(seconds: 30) }
-            #expect(error?.description.contains("no answer in time") == true)
-        }
+        let failure = await #expect(throws: BenchmarkError.self) { try await contender.run(seconds: 30) }
+        #expect(failure?.description.contains("no answer in time") == true)
         let error = #expect(throws: BenchmarkError.self) { try watcher.query(["PING"]) }
         #expect(error?.description.contains("did not answer PING: no answer in time") == true)
     }

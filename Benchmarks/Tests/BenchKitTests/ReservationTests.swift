@@ -112,20 +112,6 @@ import Testing
             #expect(row.errors == 1 && row.firstError == faults.sentence && row.firstError != nil)
         }
     }
-
-    @Test func `curves of a store share a chart, each strategy a line`() {
-        var curves = Curves(chart: "Holds", xTitle: "items", yTitle: "holds/s")
-        for (items, speed) in [(1, 10.0), (10, 20)] {
-            for impl in ["postgresql atomic", "postgresql queued", "sqlite atomic"] {
-                var row = ResultRow(workload: "w", impl: "\(impl), \(items) items", nodes: 1, workers: 1)
-                row.opsPerSecond = Spread([speed])
-                curves.add(row, at: Double(items))
-            }
-        }
-        #expect(curves.all.map(\.chart) == ["Holds, postgresql", "Holds, postgresql", "Holds, sqlite"])
-        #expect(curves.all.map(\.name) == ["atomic", "queued", "atomic"])
-        #expect(curves.all[0].points == [Curve.Point(x: 1, y: 10), Curve.Point(x: 10, y: 20)])
-    }
 }
 
 @Suite struct SituationTests {
@@ -213,14 +199,11 @@ import Testing
 }
 
 @Suite struct BareSQLiteTests {
-    /// The time of the last one is up long before its first commit, which must come all the same.
-    @Test(arguments: [(1, 0.1), (16, 0.1), (1_000, 0.000_1)])
-    func `the loop without the library makes holds that the store takes for its own`(
-        perCommit: Int, seconds: Double
-    ) async throws {
+    @Test func `the loop without the library makes holds that the store takes for its own`() async throws {
+        let seconds = 0.1
         try await withTemporaryDirectory { folder in
             let bare = try await BareSQLite(in: folder)
-            let speed = try await bare.run(items: 3, seconds: seconds, perCommit: perCommit)
+            let speed = try await bare.run(items: 3, seconds: seconds)
             let store = try await SQLiteReservationStore.open("\(folder)/bare.db")
             let held = try await store.states(of: (1...4).map { .counted("\(StoreStatements.itemPrefix)\($0)") })
                 .map(\.held)

@@ -58,7 +58,6 @@ import Testing
         let row = StoppedNodeWorkload.row("stopped", stopped, besides: quick)
         #expect(abs((row.extra["p50_ratio"] ?? 0) - 1) < 0.01)
         #expect(row.extra["p99_ratio"] ?? 0 > 40)
-        #expect(row.targets.map { $0.isMet(by: row) } == [true, false])
     }
 
     @Test func `commands of scripts are not taken for commands of the client`() {
@@ -82,15 +81,11 @@ import Testing
         #expect(ServerDelta().adding(delta).processorSeconds == nil)
     }
 
-    @Test func `the library is compared with whichever other one was the fastest in a round`() throws {
+    @Test func `the library is compared with whichever other one was the fastest in a round`() {
         let rounds = { (pairs: [Int]) in pairs.map { Sample(operations: $0, seconds: 1) } }
-        let workload = try #require(LockWorkload.all.first { $0.name == "d" })
-        var row = ResultRow(workload: "d", impl: "library", nodes: 5, workers: 64)
-        workload.compare(&row, rounds([60, 60]), with: [])
-        #expect(row.targets.isEmpty)
-        workload.compare(&row, rounds([60, 60]), with: [rounds([20, 5]), rounds([10, 15])])
-        #expect(row.spreads["ratio_to_best_peer"] == Spread([3, 4]))
-        #expect(row.targets.map { $0.isMet(by: row) } == [false])
+        #expect(LockWorkload.ratio(of: rounds([60, 60]), toBestOf: []) == nil)
+        #expect(
+            LockWorkload.ratio(of: rounds([60, 60]), toBestOf: [rounds([20, 5]), rounds([10, 15])]) == Spread([3, 4]))
     }
 
     @Test func `who registers a name sends two commands, though scripts use the second one, too`() {

@@ -30,20 +30,7 @@ struct CommandCapture {
     ) async throws -> [LockCommands] {
         let name = "\(Context.mark):capture:\(UInt64.random(in: 0 ... .max))"
         try await locks.acquire(name, ttl: ttl).release()
-        let free = try seen(of: name, by: monitors, nodes)
-        let held = "\(name):held"
-        for node in nodes { try RawConnection(node).query(["SET", held, "somebody else", "PX", "10000"]) }
-        _ = try await locks.acquireIfAvailable(held, ttl: ttl)
-        let refused = try seen(of: held, by: monitors, nodes)
-        for node in nodes { try RawConnection(node).query(["DEL", held]) }
-        return try zip(alike(free.map { try commands(in: $0, name: name) }), refused).map { free, refused in
-            var commands = free
-            let script = refused.first { $0.first == "EVALSHA" }
-            if let script, let owner = script.first(where: { isOwner($0, in: script, name: held) }) {
-                commands.contendedAcquire = CommandTemplate(seen: [script], name: held, owner: owner)
-            }
-            return commands
-        }
+        return try alike(seen(of: name, by: monitors, nodes).map { try commands(in: $0, name: name) })
     }
 
     private static func seen(of name: String, by monitors: [RawConnection], _ nodes: [Endpoint]) throws -> [[[String]]]

@@ -57,12 +57,6 @@ struct CommandTemplate: Sendable, Equatable {
         return verbs
     }
 
-    /// Without the commands that begin with this verb.
-    func removing(_ verb: String) -> CommandTemplate {
-        let others = parts.split(separator: .next).filter { $0.first != .literal(verb) }
-        return CommandTemplate(Array(others.joined(separator: [.next])))
-    }
-
     func filled(name: String, owner: String, token: String = "") -> [[String]] {
         parts.split(separator: .next).map { parts in
             parts.flatMap { part -> [String] in
@@ -83,17 +77,8 @@ struct CommandTemplate: Sendable, Equatable {
 struct LockCommands: Sendable, Equatable {
     var acquire: CommandTemplate
     var release: CommandTemplate
-    /// What the library sends instead of ``acquire`` for a name that others probably have.
-    var contendedAcquire: CommandTemplate
 
     var verbs: Set<String> { acquire.verbs.union(release.verbs) }
-
-    /// - Parameter contendedAcquire: `nil`: the same.
-    init(acquire: CommandTemplate, release: CommandTemplate, contendedAcquire: CommandTemplate? = nil) {
-        self.acquire = acquire
-        self.release = release
-        self.contendedAcquire = contendedAcquire ?? acquire
-    }
 
     /// What other libraries send: a key that must not exist, and a script that deletes it if it is still ours.
     static func plain(ttl: Int, releaseDigest: String) -> LockCommands {

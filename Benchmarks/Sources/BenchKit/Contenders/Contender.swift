@@ -4,8 +4,6 @@ protocol Contender: AnyObject, Sendable {
     var name: String { get }
     /// What it sends, in lower case; for counting commands.
     var verbs: Set<String> { get }
-    /// Whose figures the ratio to raw is taken from.
-    var baseline: String { get }
     /// Whether it may be run for some milliseconds at a time.
     var takesShortTurns: Bool { get }
     /// Takes and releases locks for so long.
@@ -14,7 +12,6 @@ protocol Contender: AnyObject, Sendable {
 }
 
 extension Contender {
-    var baseline: String { "raw" }
     var takesShortTurns: Bool { true }
 
     func close() async {}

@@ -3,7 +3,7 @@ import Histogram
 import RedisLocks
 import Synchronization
 
-/// The library, as a program uses it: `acquire`, then `release`, by so many tasks that share one client.
+/// The library, as a program uses it: `withLock` around an empty body, by so many tasks that share one client.
 final class LibraryContender: Contender {
     let name: String
     let verbs: Set<String>
@@ -11,14 +11,9 @@ final class LibraryContender: Contender {
     private let workers: Int
     private let nameOf: @Sendable (_ worker: Int, _ turn: Int) -> String
     private let ttl: Duration
-    private let pair: LibraryPairs.Pair
-    let baseline: String
-    /// A client that has blocked in vain does not for a while, which would pass while the others run.
-    let takesShortTurns: Bool
 
     init(
         _ name: String, _ library: OpenedLibrary, workers: Int, ttl: Duration,
-        pair: @escaping LibraryPairs.Pair = LibraryPairs.awaited, baseline: String = "raw",
         nameOf: @escaping @Sendable (_ worker: Int, _ turn: Int) -> String
     ) {
         self.name = name
@@ -27,9 +22,6 @@ final class LibraryContender: Contender {
         self.workers = workers
         self.ttl = ttl
         self.nameOf = nameOf
-        self.pair = pair
-        self.baseline = baseline
-        takesShortTurns = !library.mayBlock
     }
 
     func run(seconds: Double) async throws -> Sample {
@@ -66,7 +58,7 @@ final class LibraryContender: Contender {
         var turn = 0
         while before < end {
             do {
-                try await pair(locks, nameOf(worker, turn), ttl)
+                try await locks.withLock(nameOf(worker, turn), ttl: ttl) { _ in }
                 sample.operations += 1
             } catch {
                 sample.errors += 1

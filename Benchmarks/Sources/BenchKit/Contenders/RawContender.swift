@@ -2,10 +2,11 @@ import CRawRedis
 import Histogram
 
 /// A baseline: a loop in C over hiredis, with nothing of the library in it.
+///
+/// It waits for what the library waits for: a majority of the nodes, for the acquire and for the release.
 final class RawContender: Contender {
     let name: String
     var verbs: Set<String> { nodes.verbs }
-    var baseline: String { settings.hasPipelinedRelease ? name : "raw" }
     private let nodes: RawNodes
     private let settings: Settings
 
@@ -15,17 +16,8 @@ final class RawContender: Contender {
         var prefix: String
         /// Names in turn.
         var names: Int
-        var hasPipelinedRelease = false
-        /// Goes on as soon as most nodes have answered; otherwise all are awaited.
-        var awaitsMajority = false
-        /// Hands hiredis the commands as they cross the wire, as the library does; otherwise hiredis formats them.
-        var spellsCommands = false
         var half = Half.both
         var maximumPairs = 0
-        /// For how long each batch is held.
-        var holdMicroseconds = 0
-        /// Of the owner values; `nil`: another one for each run.
-        var seed: UInt64?
         var patience = RawConnection.patience
     }
 
@@ -94,16 +86,12 @@ final class RawContender: Contender {
                         plan.name_prefix = prefix
                         plan.names = Int64(settings.names)
                         // With halves, what the one takes the other must release.
-                        plan.seed = settings.seed ?? (settings.half == .both ? UInt64.random(in: 1 ... .max) : 1)
+                        plan.seed = settings.half == .both ? UInt64.random(in: 1 ... .max) : 1
                         plan.owners_by_name = settings.half == .both ? 0 : 1
                         plan.duration_ns = UInt64(seconds * 1e9)
                         plan.maximum_pairs = UInt64(settings.maximumPairs)
                         plan.skip_acquire = settings.half == .release ? 1 : 0
                         plan.skip_release = settings.half == .acquire ? 1 : 0
-                        plan.pipelined_release = settings.hasPipelinedRelease ? 1 : 0
-                        plan.awaits_majority = settings.awaitsMajority ? 1 : 0
-                        plan.spells_commands = settings.spellsCommands ? 1 : 0
-                        plan.hold_ns = UInt64(settings.holdMicroseconds) * 1000
                         return body(&plan)
                     }
                 }

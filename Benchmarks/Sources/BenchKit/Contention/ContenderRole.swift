@@ -7,12 +7,8 @@ enum ContenderRole: Sendable, Equatable {
     /// Takes part in a contest: `go SECONDS FILE`, answered by `done CPU` when its holds are in the file.
     case contest(
         name: String, firstWorker: Int, workers: Int, holdMicroseconds: Int, isPrivate: Bool, urls: [String])
-    /// The same without the library (``RawRival``), one worker; its commands come as for `waitRaw`.
-    case contestRaw(name: String, worker: Int, holdMicroseconds: Int, url: String)
     /// Waits for a name: `wait NAME`, answered by when it got it. Or takes one and keeps it, to be killed: `hold NAME`.
     case wait(url: String)
-    /// The same without the library (``RawWaiter``); the commands come by `acquire` and `release`, a part in each line.
-    case waitRaw(url: String)
     /// Many tasks wait: `start` (or `sleep`: without a lock), `spend SECONDS` (its processor time), `memory`, `cancel`
     /// (how long that took).
     case crowd(prefix: String, names: Int, tasks: Int, url: String)
@@ -21,9 +17,7 @@ enum ContenderRole: Sendable, Equatable {
         switch self {
         case .contest(let name, let first, let workers, let hold, let isPrivate, let urls):
             ["contest", name, "\(first)", "\(workers)", "\(hold)", "\(isPrivate)"] + urls
-        case .contestRaw(let name, let worker, let hold, let url): ["contest-raw", name, "\(worker)", "\(hold)", url]
         case .wait(let url): ["wait", url]
-        case .waitRaw(let url): ["wait-raw", url]
         case .crowd(let prefix, let names, let tasks, let url): ["crowd", prefix, "\(names)", "\(tasks)", url]
         }
     }
@@ -37,11 +31,7 @@ enum ContenderRole: Sendable, Equatable {
             self = .contest(
                 name: arguments[1], firstWorker: first, workers: workers, holdMicroseconds: hold,
                 isPrivate: isPrivate, urls: Array(arguments[6...]))
-        case ("contest-raw", 5):
-            guard let worker = Int(arguments[2]), let hold = Int(arguments[3]) else { return nil }
-            self = .contestRaw(name: arguments[1], worker: worker, holdMicroseconds: hold, url: arguments[4])
         case ("wait", 2): self = .wait(url: arguments[1])
-        case ("wait-raw", 2): self = .waitRaw(url: arguments[1])
         case ("crowd", 5):
             guard let names = Int(arguments[2]), let tasks = Int(arguments[3]) else { return nil }
             self = .crowd(prefix: arguments[1], names: names, tasks: tasks, url: arguments[4])
@@ -61,10 +51,7 @@ public enum ContenderMain {
             }
             switch role {
             case .contest: try await contest(role)
-            case .contestRaw(let name, let worker, let hold, let url):
-                try await RawRival(url, name: name, worker: worker, holdMicroseconds: hold).serve()
             case .wait(let url): try await wait(url)
-            case .waitRaw(let url): try await RawWaiter(url).serve()
             case .crowd(let prefix, let names, let tasks, let url):
                 try await Crowd.with(prefix: prefix, names: names, tasks: tasks, url: url) { try await $0.serve() }
             }

@@ -61,25 +61,6 @@ final class ProcessContest: ContestContender {
         }
     }
 
-    /// One worker in each process, and no library: ``RawRival``.
-    init(
-        _ name: String, lock: String, processes: Int, holdMicroseconds: Int, url: String, commands: LockCommands
-    ) throws {
-        self.name = name
-        verbs = ["evalsha", ServerDelta.registration]
-        workers = 1
-        files = try OwnFolder("contest")
-        children = try (0..<processes).map {
-            try ContenderProcess(
-                .contestRaw(name: lock, worker: $0, holdMicroseconds: holdMicroseconds, url: url))
-        }
-        for child in children {
-            for line in TaughtCommands.lines(acquire: commands.contendedAcquire, release: commands.release) {
-                try child.say(line)
-            }
-        }
-    }
-
     var histories: [HoldHistory] { past.withLock { $0 } }
 
     func run(seconds: Double) async throws -> Sample {

@@ -15,11 +15,14 @@ struct ContestWorkload: Sendable {
         ContestWorkload(
             name: "hand-off", title: "32 tasks of one process, one name", processes: 1, workers: [32], nodes: [1, 5]),
         ContestWorkload(
-            name: "owners", title: "8 processes with 4 tasks each, one name", processes: 8, workers: [4], nodes: [1, 5]),
+            name: "many-processes", title: "8 processes with 4 tasks each, one name", processes: 8, workers: [4],
+            nodes: [1, 5]),
         ContestWorkload(
-            name: "hold", title: "8 processes, one name, held for 2 ms", processes: 8, workers: [1, 4],
+            name: "contention", title: "8 processes, one name, held for 2 ms", processes: 8, workers: [1, 4],
             holdMicroseconds: 2_000, nodes: [1]),
     ]
+
+    var workload: Workload { Workload(name: name, title: title, nodes: nodes.max() ?? 1) { try await run($0) } }
 
     func run(_ context: Context) async throws -> Outcome {
         var outcome = Outcome()
@@ -43,13 +46,12 @@ struct ContestWorkload: Sendable {
         let urls = servers.endpoints.map(\.url)
         let alone = try RedisLocks(urls.count == 1 ? .node(urls[0]) : .redlock(urls), configuration: off)
         let contests = try await contests(for: lock, on: servers, library, without: alone, tasks: tasks)
-        // Nobody else wants its name: with a hold, what is left of the ideal is what the round trips and the timer take.
         let raw = try RawContender(
-            holdMicroseconds > 0 ? "raw, alone" : "raw, one after the other", nodes: servers.endpoints,
+            "raw, one after the other", nodes: servers.endpoints,
             commands: library.commands,
-            settings: .init(prefix: "\(lock):raw:", names: 1, holdMicroseconds: holdMicroseconds))
+            settings: .init(prefix: "\(lock):raw:", names: 1))
         let rounds = try Rounds(context, on: servers)
-        let all: [any Contender] = contests + [raw]
+        let all: [any Contender] = contests + (holdMicroseconds > 0 ? [] : [raw])
         let samples: [[Sample]]
         do {
             samples = try await rounds.run(all) { context.progress.step(name, $0) }
@@ -60,7 +62,7 @@ struct ContestWorkload: Sendable {
         }
         for contest in contests { await contest.close() }
         await alone.shutdown()
-        let serial = samples[contests.count]
+        let serial = samples.dropFirst(contests.count).first ?? []
         return zip(all, samples).map { contender, samples in
             // A lease that is passed on is no pair, so there is no ratio of pairs to the raw loop: `add` compares changes of owner.
             var row = ResultRow.of(
@@ -69,8 +71,6 @@ struct ContestWorkload: Sendable {
             row.impl += workers.count > 1 && contender.name.hasPrefix("library") ? ", \(tasks) task(s) each" : ""
             if let contest = contender as? any ContestContender {
                 add(contest.histories.dropFirst(), beside: serial, to: &row)
-            } else if holdMicroseconds > 0 {
-                row.set("holds_to_ideal", to: Spread(serial.map { shareOfIdeal($0.perSecond) }))
             }
             return row
         }
@@ -93,13 +93,7 @@ struct ContestWorkload: Sendable {
                 "library", lock: lock, processes: processes, workers: tasks, holdMicroseconds: holdMicroseconds,
                 servers: servers, verbs: verbs)
         }
-        guard holdMicroseconds > 0, tasks == 1, let commands = library.commands.first else { return [ours] }
-        let raw = try await onThread {
-            try ProcessContest(
-                "raw, \(processes) processes", lock: "\(lock):rivals", processes: processes,
-                holdMicroseconds: holdMicroseconds, url: servers.endpoints[0].url, commands: commands)
-        }
-        return [ours, raw]
+        return [ours]
     }
 
     func add(_ histories: ArraySlice<HoldHistory>, beside serial: [Sample], to row: inout ResultRow) {
@@ -117,26 +111,8 @@ struct ContestWorkload: Sendable {
         } else {
             row.set("owner_changes_to_raw", to: Spread.ratio(of: changes, to: serial.map(\.perSecond)))
         }
-        row.targets = row.impl.hasPrefix("library") && !row.impl.contains("no hand-off") ? targets(of: row) : []
     }
 
     /// Of holds that follow each other with nothing in between.
     private func shareOfIdeal(_ perSecond: Double) -> Double { perSecond * Double(holdMicroseconds) / 1e6 }
-
-    private func targets(of row: ResultRow) -> [Target] {
-        let isQuorum = row.nodes > 1
-        switch name {
-        case "hand-off":
-            return [
-                Target(kind: .atLeast, value: isQuorum ? 50_000 : 100_000, of: "owner_changes_per_s"),
-                Target(kind: .atMost, value: 1.1, of: "fairness"),
-            ]
-        case "owners":
-            return [
-                Target(kind: .atLeast, value: isQuorum ? 0.5 : 1.4, of: "owner_changes_to_raw"),
-                Target(kind: .atLeast, value: 0.5, of: "least_share"),
-            ]
-        default: return [Target(kind: .atLeast, value: 0.85, of: "share_of_ideal")]
-        }
-    }
 }

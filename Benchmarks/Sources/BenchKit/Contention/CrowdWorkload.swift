@@ -2,7 +2,7 @@ import RedisLocks
 
 /// Ten thousand tasks of one process wait for a thousand names that another process holds, for a minute.
 struct CrowdWorkload {
-    static let name = "crowd"
+    static let name = "many-waiters"
 
     private let context: Context
     private let tasks: Int
@@ -24,22 +24,12 @@ struct CrowdWorkload {
         }
         let sleepers = try await onThread { [tasks] in try Self.memoryOfSleepers(tasks: tasks, url: endpoint.url) }
         quiet.extra["bytes_per_sleeping_task"] = sleepers / Double(tasks)
-        quiet.targets.append(Target(kind: .atMost, value: 0, of: "commands"))
         var outcome = Outcome(rows: [quiet])
         for clients in context.options.isQuick ? [2] : [1, 100] {
             let impl = "library, renewed by \(Figure.count(clients, "client"))"
-            var row = try await withHolders(clients, on: endpoint, ttl: Context.ttl) {
+            let row = try await withHolders(clients, on: endpoint, ttl: Context.ttl) {
                 try await measure(impl, waitingFor: $0, on: endpoint, ttl: Context.ttl)
             }
-            // With holders of its own: renewals of leases that began together spread more and more.
-            row.extra["raw_percent_of_a_core"] = try await withHolders(clients, on: endpoint, ttl: Context.ttl) {
-                try await follow($0, on: endpoint)
-            }
-            row.targets += [
-                // The ends of the measurement cut through some renewals, and a few come too late to be known as such.
-                Target(kind: .atMost, value: 1.01, of: "reads_per_renewal"),
-                Target(kind: .atMost, value: 0.05, of: "acquires_per_renewal"),
-            ]
             outcome.rows.append(row)
         }
         return outcome
@@ -104,23 +94,7 @@ struct CrowdWorkload {
         row.extra["bytes_per_waiter"] = memory / Double(tasks)
         row.extra["cancel_ms"] = end[0] / 1000
         row.extra.merge(Self.commands(in: delta, seconds: seconds)) { $1 }
-        row.targets = [
-            Target(kind: .atMost, value: 1, of: "percent_of_a_core"),
-            Target(kind: .atMost, value: 2048, of: "bytes_per_waiter"),
-            Target(kind: .atMost, value: 100, of: "cancel_ms"),
-        ]
         return row
-    }
-
-    /// The share of a core that a loop in C takes, over the same time in the life of the leases as the crowd.
-    private func follow(_ prefix: String, on endpoint: Endpoint) async throws -> Double {
-        context.progress.step(Self.name, "a loop in C follows the renewals for \(Int(seconds)) s")
-        let follower = try await onThread { [names] in
-            try RawFollower(endpoint, names: (0..<names).map { "\(prefix)\($0)" })
-        }
-        // sleep: the first renewals are about to begin then
-        try await Task.sleep(for: Context.ttl * 0.3)
-        return try await onThread { [seconds] in try follower.percentOfACore(seconds: seconds) }
     }
 
     /// What those who wait have sent. The holders' renewals are scripts, too, and the only ones that call `PEXPIRE`.

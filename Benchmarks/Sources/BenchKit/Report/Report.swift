@@ -1,7 +1,6 @@
 /// What a run found, before anybody draws it.
 struct Report: Sendable {
-    var rows: [ResultRow]
-    var curves: [Curve]
+    var rows: [ResultRow] = []
     var machine: String
     var serverVersion: String
     var isQuick: Bool
@@ -11,14 +10,12 @@ struct Report: Sendable {
     static let quickWarning = "A quick run: it shows that everything works, not how fast it is."
 
     /// Adds what a workload found.
-    mutating func add(_ outcome: Outcome) {
+    mutating func add(_ outcome: Outcome, of workload: Workload) {
         for var row in outcome.rows {
+            row.workload = workload.name
             (row.machine, row.serverVersion, row.isQuick) = (machine, serverVersion, isQuick)
-            // So little says nothing about a target, neither way.
-            if isQuick { row.targets = [] }
             rows.append(row)
         }
-        curves += outcome.curves
     }
 
     /// Why this run has failed: nothing, when it has not.
@@ -30,37 +27,53 @@ struct Report: Sendable {
             }
     }
 
-    /// One line for each row. The points of the curves are rows, too.
+    /// One line for each row.
     func jsonLines() throws -> String {
         try rows.map { try $0.json() + "\n" }.joined()
     }
 
-    /// The table, what only some rows have, and the curves as tables.
+    /// What stands above the tables.
+    var preface: [String] {
+        ["Redis \(serverVersion); \(machine)."] + (isQuick ? [Self.quickWarning] : [])
+            + (rows.contains { $0.impl == "raw" } ? [Self.lockBaselines] : [])
+            + (rows.contains { $0.isReservation && $0.ratioToRaw != nil } ? [Self.holdBaselines] : [])
+    }
+
+    private static let lockBaselines = """
+        A pair is one lock, acquired and released. raw is a loop in C that sends the library's commands. plain is the same \
+        loop with SET NX PX and a compare-and-delete script, and has no fencing token. Like the library, both wait for a \
+        majority of the nodes after each acquire and each release.
+        """
+
+    private static let holdBaselines = """
+        A hold is a reservation that is committed to disk. raw is the same transaction without the library: pgbench with \
+        the store's own function call, or a loop in C with the store's statements for SQLite. plain is pgbench with the \
+        statements of that function, one by one.
+        """
+
+    /// A table for each workload, and for each unit that it counts.
+    var sections: [(title: String, results: ResultTable)] {
+        var names: [String] = []
+        for row in rows where !names.contains(row.workload) { names.append(row.workload) }
+        return names.flatMap { name in
+            let title = ([name] + Workload.selected([name]).map(\.title)).joined(separator: ": ")
+            return ResultRow.Unit.allCases.compactMap { unit in
+                let own = rows.filter { $0.workload == name && $0.unit == unit }
+                return own.isEmpty ? nil : (unit == .refusal ? "\(name): refusals" : title, ResultTable(rows: own))
+            }
+        }
+    }
+
+    /// For a terminal.
+    var text: String {
+        let tables = sections.map { ([$0.title, $0.results.table.text] + $0.results.notes).joined(separator: "\n") }
+        return ([preface.joined(separator: "\n")] + tables).joined(separator: "\n\n")
+    }
+
     var markdown: String {
-        var parts = ["Redis \(serverVersion); \(machine)."]
-        if isQuick { parts.append(Self.quickWarning) }
-        if !rows.isEmpty { parts.append(ResultTable(rows: rows).table.markdown) }
-        let extras = rows.filter { !$0.extra.isEmpty }.map {
-            "- \($0.workload), \($0.impl): \(Figure.text(of: $0))"
+        let tables = sections.flatMap { title, results in
+            ["## \(title)", results.table.markdown, results.notes.map { "- \($0)" }.joined(separator: "\n")]
         }
-        if !extras.isEmpty { parts.append(extras.joined(separator: "\n")) }
-        for chart in charts { parts.append("\(chart.title)\n\n" + Self.table(of: chart.curves).markdown) }
-        return parts.joined(separator: "\n\n") + "\n"
-    }
-
-    /// The curves of each chart, in the order in which they came.
-    var charts: [(title: String, curves: [Curve])] {
-        var titles: [String] = []
-        for curve in curves where !titles.contains(curve.chart) { titles.append(curve.chart) }
-        return titles.map { title in (title, curves.filter { $0.chart == title }) }
-    }
-
-    static func table(of curves: [Curve]) -> TextTable {
-        var table = TextTable([curves.first?.xTitle ?? ""] + curves.map(\.name), leftColumns: 0)
-        let positions = Set(curves.flatMap { $0.points.map(\.x) }).sorted()
-        for x in positions {
-            table.add([x.formatted(0)] + curves.map { curve in curve.points.first { $0.x == x }?.y.short ?? "" })
-        }
-        return table
+        return (preface + tables).filter { !$0.isEmpty }.joined(separator: "\n\n") + "\n"
     }
 }

@@ -12,6 +12,14 @@ struct ResultRow: Sendable, Equatable, Codable {
         case refusal
     }
 
+    /// Where a row stands in a line chart.
+    struct Point: Sendable, Equatable, Codable {
+        var curve: String
+        /// What `x` counts.
+        var axis: String
+        var x: Double
+    }
+
     var workload: String
     var impl: String
     var nodes: Int
@@ -29,8 +37,6 @@ struct ResultRow: Sendable, Equatable, Codable {
     var p999: Double?
     /// Rounds compared one by one.
     var ratioToRaw: Spread?
-    /// To the raw loop that goes on when most nodes have answered.
-    var ratioToMajority: Spread?
     var ratioToPlain: Spread?
     var commandsPerOp: Double?
     var readsPerOp: Double?
@@ -46,7 +52,7 @@ struct ResultRow: Sendable, Equatable, Codable {
     var fairness: Double?
     var errors = 0
     var firstError: String?
-    var targets: [Target] = []
+    var point: Point?
     /// What only this workload has, such as the processor share of renewals.
     var extra: [String: Double] = [:]
     /// Of those figures of ``extra`` that are the median of the rounds.
@@ -58,31 +64,6 @@ struct ResultRow: Sendable, Equatable, Codable {
     mutating func set(_ name: String, to spread: Spread?) {
         (extra[name], spreads[name]) = (spread?.median, spread)
     }
-}
-
-/// What a row should reach.
-struct Target: Sendable, Equatable, Codable {
-    enum Kind: String, Codable { case atLeast, atMost }
-
-    var kind: Kind
-    var value: Double
-    /// Which figure it is about: `ratio_to_raw`, `fairness`, or a name of `extra`.
-    var of: String
-
-    func isMet(by row: ResultRow) -> Bool? {
-        guard let figure = figure(in: row) else { return nil }
-        return kind == .atLeast ? figure >= value : figure <= value
-    }
-
-    private func figure(in row: ResultRow) -> Double? {
-        switch of {
-        case "ratio_to_raw": row.ratioToRaw?.median
-        case "fairness": row.fairness
-        default: row.extra[of]
-        }
-    }
-
-    var text: String { (kind == .atLeast ? ">= " : "<= ") + value.formatted(2) }
 }
 
 extension ResultRow {
@@ -111,17 +92,17 @@ extension ResultRow {
             "errors": .number(Double(errors)), "server_version": .text(serverVersion), "machine": .text(machine),
         ]
         let ratios = [
-            ("ratio_to_raw", ratioToRaw), ("ratio_to_majority", ratioToMajority), ("ratio_to_plain", ratioToPlain),
+            ("ratio_to_raw", ratioToRaw), ("ratio_to_plain", ratioToPlain),
+            // Deprecated: the raw loop itself waits for a majority.
+            ("ratio_to_majority", nodes > 1 ? ratioToRaw : nil),
         ]
         for (name, spread) in ratios + spreads.map({ ($0.key, $0.value) }) {
             fields[name] = .optional(spread?.median)
             fields["\(name)_min"] = .optional(spread?.min)
             fields["\(name)_max"] = .optional(spread?.max)
         }
-        for target in targets {
-            let name = target.of == "ratio_to_raw" ? "target" : "target_\(target.of)"
-            fields[name] = .number(target.value)
-            fields["\(name)_met"] = target.isMet(by: self).map { .flag($0) } ?? .null
+        if let point {
+            (fields["curve"], fields["axis"], fields["x"]) = (.text(point.curve), .text(point.axis), .number(point.x))
         }
         if let firstError { fields["first_error"] = .text(firstError) }
         for (name, value) in extra { fields[name] = .number(value) }

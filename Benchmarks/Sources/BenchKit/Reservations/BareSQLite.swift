@@ -15,12 +15,12 @@ struct BareSQLite: Sendable {
         statements = try await StoreStatements.make(at: path, items: Self.items).texts
     }
 
-    /// Holds per second, so many of them in a commit.
-    func run(items: Int, seconds: Double, perCommit: Int = 1) async throws -> Double {
-        try await onThread { try runHere(items: items, seconds: seconds, perCommit: perCommit) }
+    /// Holds per second, each in a transaction of its own.
+    func run(items: Int, seconds: Double) async throws -> Double {
+        try await onThread { try runHere(items: items, seconds: seconds) }
     }
 
-    private func runHere(items: Int, seconds: Double, perCommit: Int) throws -> Double {
+    private func runHere(items: Int, seconds: Double) throws -> Double {
         let copies = statements.map { strdup($0) }
         let prefix = strdup(StoreStatements.itemPrefix)
         defer { for copy in copies + [prefix] { free(copy) } }
@@ -29,7 +29,7 @@ struct BareSQLite: Sendable {
         let done = texts.withUnsafeBufferPointer { texts in
             var transaction = raw_transaction(
                 statements: texts.baseAddress, count: Int32(texts.count), first_row: StoreStatements.firstRow,
-                name_prefix: prefix, rows: Int32(min(items, Self.items)), per_commit: Int32(perCommit),
+                name_prefix: prefix, rows: Int32(min(items, Self.items)),
                 seed: .random(in: 0 ... .max))
             return raw_sqlite_run(path, &transaction, UInt64(seconds * 1e9), &error, error.count)
         }

@@ -1,17 +1,14 @@
 /// A hold without the library.
 enum Baseline: Hashable, Sendable {
     case pgbench(Pgbench.Script)
-    /// The store's statements, sent by a loop in C, with so many holds in a commit.
-    case sqlite(perCommit: Int)
-
-    var isSQLite: Bool { if case .sqlite = self { true } else { false } }
+    /// The store's statements, sent by a loop in C.
+    case sqlite
 
     /// For people.
     var title: String {
         switch self {
         case .pgbench(let script): "postgresql pgbench \(script.title)"
-        case .sqlite(1): "sqlite loop in C"
-        case .sqlite(let count): "sqlite loop in C, \(count) holds in a commit"
+        case .sqlite: "sqlite loop in C"
         }
     }
 }
@@ -42,8 +39,8 @@ struct BaselineTurns {
     private func measure(_ baseline: Baseline) async throws -> Double {
         let seconds = stage.context.options.seconds
         switch baseline {
-        case .sqlite(let perCommit):
-            return try await stage.sqlite.run(items: items, seconds: seconds, perCommit: perCommit)
+        case .sqlite:
+            return try await stage.sqlite.run(items: items, seconds: seconds)
         case .pgbench(let script):
             // How many that are is known after the first round.
             let expected = speeds[baseline]?.last ?? 500
@@ -56,7 +53,7 @@ struct BaselineTurns {
         speeds.sorted { $0.key.title < $1.key.title }.map { baseline, speeds in
             var row = ResultRow(
                 workload: workload, impl: "\(baseline.title), \(Figure.count(items, "item"))", nodes: 1,
-                workers: baseline.isSQLite ? 1 : stage.pgbench.connections)
+                workers: baseline == .sqlite ? 1 : stage.pgbench.connections)
             (row.unit, row.isBaseline) = (.hold, true)
             row.rounds = speeds.count
             row.opsPerSecond = Spread(speeds)

@@ -3,7 +3,6 @@ import Reservations
 /// Strategy by store, on one item that all want or spread over many, in turns with the same without the library.
 struct ComparisonWorkload: Sendable {
     static let name = "reservations"
-    static let crossover = "crossover"
 
     let name: String
     let itemCounts: [Int]
@@ -16,21 +15,14 @@ struct ComparisonWorkload: Sendable {
 
     static let all = [
         ComparisonWorkload(name: name, itemCounts: [1, 1_000]),
-        ComparisonWorkload(name: crossover, itemCounts: [1, 10, 100, 1_000], hasStatements: false),
+        ComparisonWorkload(name: "many-items", itemCounts: [1, 10, 100, 1_000], hasStatements: false),
     ]
 
     func run(_ context: Context) async throws -> Outcome {
         try await ReservationStage.with(context) { stage in
             try await stage.stockBench()
             var outcome = Outcome()
-            var curves = Curves(chart: "Holds per second by items", xTitle: "items", yTitle: "holds/s")
-            for items in itemCounts {
-                let rows = try await measure(stage, items)
-                outcome.rows += rows
-                for row in rows where !row.isBaseline { curves.add(row, at: Double(items)) }
-            }
-            // Two points are no curve.
-            outcome.curves = itemCounts.count > 2 ? curves.all : []
+            for items in itemCounts { outcome.rows += try await measure(stage, items) }
             return outcome
         }
     }
@@ -81,10 +73,6 @@ struct ComparisonWorkload: Sendable {
                 return true
             })
         lane.calls.append(try await bench.speed(of: lane.field.entrant.baseline))
-        // How far it helps SQLite to have many in a commit, whoever does it.
-        if lane.workers == crowd, lane.field.entrant.baseline.isSQLite {
-            _ = try await bench.speed(of: .sqlite(perCommit: 256))
-        }
         guard hasStatements, let statements = lane.field.entrant.statements else { return }
         lane.statements.append(try await bench.speed(of: statements))
     }
@@ -96,41 +84,11 @@ struct ComparisonWorkload: Sendable {
             faults: try await lane.field.faults(), calls: lane.calls,
             statements: lane.statements.isEmpty ? nil : lane.statements)
         if lane.workers != workers { row.impl += ", \(lane.workers) buyers" }
-        if entrant.strategy.name == "atomic" {
-            row.targets = [Target(kind: .atLeast, value: 0.80, of: "ratio_to_raw")]
-        }
-        if entrant.strategy.name == "queued", items == 1, lane.workers == crowd {
-            row.targets = [Target(kind: .atLeast, value: 5, of: "ratio_to_raw")]
+        // Two points are no curve.
+        if itemCounts.count > 2 {
+            let name = lane.workers == workers ? entrant.name : "\(entrant.name), \(lane.workers) buyers"
+            row.point = .init(curve: name, axis: "items", x: Double(items))
         }
         return row
-    }
-}
-
-/// Curves of one chart that grow a point at a time.
-struct Curves {
-    let chart: String
-    let xTitle: String
-    let yTitle: String
-    var isLogarithmic = true
-    private(set) var all: [Curve] = []
-
-    init(chart: String, xTitle: String, yTitle: String, isLogarithmic: Bool = true) {
-        (self.chart, self.xTitle, self.yTitle, self.isLogarithmic) = (chart, xTitle, yTitle, isLogarithmic)
-    }
-
-    /// A row's speed. Its store has a chart of its own.
-    mutating func add(_ row: ResultRow, at x: Double) {
-        guard let speed = row.opsPerSecond?.median else { return }
-        let name = HoldName(row.impl)
-        let title = "\(chart), \(name.store)"
-        let point = Curve.Point(x: x, y: speed)
-        if let index = all.firstIndex(where: { $0.chart == title && $0.name == name.who }) {
-            all[index].points.append(point)
-        } else {
-            all.append(
-                Curve(
-                    chart: title, xTitle: xTitle, yTitle: yTitle, name: name.who, points: [point],
-                    isLogarithmic: isLogarithmic))
-        }
     }
 }

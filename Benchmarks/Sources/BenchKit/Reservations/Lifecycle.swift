@@ -2,7 +2,7 @@ import Reservations
 import Synchronization
 import TestSupport
 
-/// W6: of a hundred holds 40 are confirmed, 30 cancelled and 30 left until their time is up; 5 requests are sent twice at the
+/// Of a hundred holds 40 are confirmed, 30 cancelled and 30 left until their time is up; 5 requests are sent twice at the
 /// same moment.
 struct Lifecycle {
     let stage: ReservationStage
@@ -10,7 +10,7 @@ struct Lifecycle {
     private static let hold = Duration.seconds(2)
 
     func run() async throws -> ResultRow {
-        let names = (0..<10).map { Bucket.counted("w6 \(entrant.strategy.name) \($0)") }
+        let names = (0..<10).map { Bucket.counted("lifecycle \(entrant.strategy.name) \($0)") }
         let capacities = Dictionary(uniqueKeysWithValues: names.map { ($0, 1_000_000) })
         let field = try await Field(entrant, capacities, minimumHold: .seconds(1))
         let ends = Ends()
@@ -29,7 +29,7 @@ struct Lifecycle {
         try await compare(ends, field)
         // Holds that pgbench leaves are ended by the next field's sweeper.
         var row = ResultRow.of(
-            [tally], in: "w6", impl: entrant.name, workers: 32, faults: try await field.faults(),
+            [tally], in: "lifecycle", impl: entrant.name, workers: 32, faults: try await field.faults(),
             calls: try await stage.bench(entrant, .lives, beside: tally))
         row.extra["stuck"] = Double(stuck)
         for (state, count) in ends.counts { row.extra["\(state)"] = Double(count) }

@@ -107,29 +107,3 @@ struct Pgbench: Sendable {
         }
     }
 }
-
-/// Another program, run to its end on a thread of its own.
-enum Program {
-    static func run(_ path: String, _ arguments: [String]) async throws -> String {
-        try await withCheckedThrowingContinuation { continuation in
-            Thread.detachNewThread {
-                continuation.resume(
-                    with: Result {
-                        let process = Process()
-                        let output = Pipe()
-                        process.executableURL = URL(fileURLWithPath: path)
-                        process.arguments = arguments
-                        process.standardInput = FileHandle.nullDevice
-                        process.standardOutput = output
-                        process.standardError = output
-                        try process.run()
-                        // Foundation keeps it open when it is used twice, and then there is no end of file.
-                        try output.fileHandleForWriting.close()
-                        let data = output.fileHandleForReading.readDataToEndOfFile()
-                        process.waitUntilExit()
-                        return String(decoding: data, as: UTF8.self)
-                    })
-            }
-        }
-    }
-}

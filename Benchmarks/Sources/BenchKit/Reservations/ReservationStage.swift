@@ -40,7 +40,7 @@ struct ReservationStage {
         }
 
         /// The same without the library. All strategies come to the same transaction in SQLite.
-        var baseline: Baseline { cluster == nil ? .sqlite(perCommit: 1) : .pgbench(.call(rule)) }
+        var baseline: Baseline { cluster == nil ? .sqlite : .pgbench(.call(rule)) }
 
         /// What pgbench can send as plain statements, too.
         var statements: Baseline? {

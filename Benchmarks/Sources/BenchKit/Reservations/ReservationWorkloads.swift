@@ -5,7 +5,7 @@ enum ReservationWorkloads {
             Workload(
                 name: comparison.name,
                 title: comparison.name == ComparisonWorkload.name
-                    ? "Strategy by store, beside the same without the library"
+                    ? "Holds per second by strategy and store"
                     : "Strategies over more and more items",
                 nodes: 1, isDefault: false
             ) { try await comparison.run($0) }

@@ -1,7 +1,7 @@
 import Reservations
 import Synchronization
 
-/// W3: groups of one to four want seats side by side, until the hall is full.
+/// Groups of one to four want seats side by side, until the hall is full.
 struct SeatMap {
     /// How a group chooses.
     enum Choice: String, CaseIterable {
@@ -23,7 +23,7 @@ struct SeatMap {
 
     private func run(_ choice: Choice) async throws -> ResultRow {
         let hallRows = stage.isQuick ? 4 : 40
-        let hall = "w3 \(entrant.strategy.name) \(choice.rawValue)"
+        let hall = "seat-map \(entrant.strategy.name) \(choice.rawValue)"
         let seats = (0..<hallRows * Self.seatsInRow).map { Bucket.seat(hall, "\($0)") }
         let field = try await Field(entrant, Dictionary(uniqueKeysWithValues: seats.map { ($0, 1) }))
         let picture = Picture(seats: seats.count, inRow: Self.seatsInRow)
@@ -43,7 +43,7 @@ struct SeatMap {
             return true
         }
         var row = ResultRow.of(
-            [tally], in: "w3", impl: "\(entrant.name), \(choice.rawValue)", workers: 32,
+            [tally], in: "seat-map", impl: "\(entrant.name), \(choice.rawValue)", workers: 32,
             faults: try await field.faults(), calls: try await bench("\(hall) bench", seats.count, beside: tally))
         let conflicts = tally.refused["seat-unavailable", default: 0]
         row.extra["conflicts_per_booking"] = Double(conflicts) / Double(max(tally.sample.operations, 1))

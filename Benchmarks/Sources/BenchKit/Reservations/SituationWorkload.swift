@@ -9,22 +9,25 @@ struct SituationWorkload: Sendable {
     let run: @Sendable (ReservationStage, ReservationStage.Entrant) async throws -> [ResultRow]
 
     static let all = [
-        SituationWorkload(name: "w1", title: "Flash sale: one item, twenty buyers for each unit") {
+        SituationWorkload(name: "flash-sale", title: "Flash sale: one item, twenty buyers for each unit") {
             try await FlashSale(stage: $0, entrant: $1).run()
         },
-        SituationWorkload(name: "w2", title: "1,000 items, all alike or few of them wanted", hasBench: true) {
+        SituationWorkload(name: "skewed-demand", title: "1,000 items, all alike or few of them wanted", hasBench: true)
+        {
             try await SkewedDemand(stage: $0, entrant: $1).run()
         },
-        SituationWorkload(name: "w3", title: "Seat map: groups of one to four") {
+        SituationWorkload(name: "seat-map", title: "Seat map: groups of one to four") {
             try await SeatMap(stage: $0, entrant: $1).run()
         },
-        SituationWorkload(name: "w4", title: "Carts of one to five out of 50 items", hasBench: true) {
+        SituationWorkload(name: "carts", title: "Carts of one to five out of 50 items", hasBench: true) {
             [try await Carts(stage: $0, entrant: $1).run()]
         },
-        SituationWorkload(name: "w5", title: "Stays of one to seven nights in single rooms") {
+        SituationWorkload(name: "stays", title: "Stays of one to seven nights in single rooms") {
             [try await Stays(stage: $0, entrant: $1).run()]
         },
-        SituationWorkload(name: "w6", title: "Lifecycle: confirmed, cancelled, left, and sent twice", hasBench: true) {
+        SituationWorkload(
+            name: "lifecycle", title: "Lifecycle: confirmed, cancelled, left, and sent twice", hasBench: true
+        ) {
             [try await Lifecycle(stage: $0, entrant: $1).run()]
         },
     ]
@@ -34,17 +37,10 @@ struct SituationWorkload: Sendable {
             try await ReservationStage.with(context) { stage in
                 if hasBench { try await stage.stockBench() }
                 var outcome = Outcome()
-                var curves = Curves(
-                    chart: "Holds per second by Zipf exponent", xTitle: "exponent", yTitle: "holds/s",
-                    isLogarithmic: false)
                 for entrant in stage.entrants {
                     context.progress.step(name, entrant.name)
-                    for row in try await run(stage, entrant) {
-                        outcome.rows.append(row)
-                        if let exponent = row.extra["zipf_exponent"] { curves.add(row, at: exponent) }
-                    }
+                    outcome.rows += try await run(stage, entrant)
                 }
-                outcome.curves = curves.all
                 return outcome
             }
         }
@@ -83,7 +79,7 @@ extension ReservationStage {
     }
 }
 
-/// W2.
+/// Many items, of which buyers want all alike or a few most.
 struct SkewedDemand {
     let stage: ReservationStage
     let entrant: ReservationStage.Entrant
@@ -92,7 +88,7 @@ struct SkewedDemand {
         var rows: [ResultRow] = []
         for exponent in [0.0, 1, 2] {
             let names = (0..<(stage.isQuick ? 100 : 1_000)).map { number in
-                Bucket.counted("w2 \(entrant.strategy.name) \(exponent) \(number)")
+                Bucket.counted("skewed-demand \(entrant.strategy.name) \(exponent) \(number)")
             }
             let field = try await Field(
                 entrant, Dictionary(uniqueKeysWithValues: names.map { ($0, 10_000_000) }))
@@ -103,16 +99,18 @@ struct SkewedDemand {
             }
             let kind = exponent == 0 ? "uniform" : "Zipf \(exponent)"
             var row = ResultRow.of(
-                [tally], in: "w2", impl: "\(entrant.name), \(kind)", workers: 32, faults: try await field.faults(),
+                [tally], in: "skewed-demand", impl: "\(entrant.name), \(kind)", workers: 32,
+                faults: try await field.faults(),
                 calls: try await stage.bench(entrant, exponent == 0 ? .even : .zipf(exponent), beside: tally))
             row.extra["zipf_exponent"] = exponent
+            row.point = .init(curve: entrant.name, axis: "Zipf exponent", x: exponent)
             rows.append(row)
         }
         return rows
     }
 }
 
-/// W4.
+/// Several items in one reservation.
 struct Carts {
     let stage: ReservationStage
     let entrant: ReservationStage.Entrant
@@ -124,14 +122,14 @@ struct Carts {
         var (tally, faults) = try await fill("plenty", seconds: stage.loopSeconds) { _ in 10_000_000 }
         faults += refusing
         return ResultRow.of(
-            [tally], in: "w4", impl: entrant.name, workers: 32, faults: faults,
+            [tally], in: "carts", impl: entrant.name, workers: 32, faults: faults,
             calls: try await stage.bench(entrant, .carts, beside: tally))
     }
 
     private func fill(
         _ kind: String, seconds: Double, capacity: (Int) -> Int
     ) async throws -> (Tally, Faults) {
-        let names = (0..<50).map { Bucket.counted("w4 \(entrant.strategy.name) \(kind) \($0)") }
+        let names = (0..<50).map { Bucket.counted("carts \(entrant.strategy.name) \(kind) \($0)") }
         let capacities = names.enumerated().map { ($1, capacity($0)) }
         let field = try await Field(entrant, Dictionary(uniqueKeysWithValues: capacities))
         let tally = await field.closedLoop(workers: 32, seconds: seconds) { buyer in
@@ -143,14 +141,14 @@ struct Carts {
     }
 }
 
-/// W5.
+/// Consecutive nights of one room in one reservation.
 struct Stays {
     let stage: ReservationStage
     let entrant: ReservationStage.Entrant
     private static let (rooms, nights, liveStays) = (40, 30, 3)
 
     func run() async throws -> ResultRow {
-        let prefix = "w5 \(entrant.strategy.name)"
+        let prefix = "stays \(entrant.strategy.name)"
         var capacities: [Bucket: Int] = [:]
         for room in 0..<Self.rooms {
             for night in 1...Self.nights { capacities[.night("\(prefix) \(room)", Self.date(night))] = 1 }
@@ -175,7 +173,7 @@ struct Stays {
         }
         try await stage.stockBench(benchNights, for: entrant)
         return ResultRow.of(
-            [tally], in: "w5", impl: entrant.name, workers: 32, faults: try await field.faults(),
+            [tally], in: "stays", impl: entrant.name, workers: 32, faults: try await field.faults(),
             calls: try await stage.bench(entrant, .stays(bench), beside: tally))
     }
 

@@ -44,68 +44,6 @@ struct Context {
 /// What came of a workload.
 struct Outcome: Sendable {
     var rows: [ResultRow] = []
-    var curves: [Curve] = []
-}
-
-/// How something grows: for a chart.
-struct Curve: Sendable, Equatable {
-    struct Point: Sendable, Equatable {
-        var x: Double
-        var y: Double
-    }
-
-    /// Curves of one chart share this.
-    var chart: String
-    var xTitle: String
-    var yTitle: String
-    var name: String
-    var points: [Point]
-    var isLogarithmic = true
-}
-
-/// Something that can be measured.
-struct Workload: Sendable {
-    let name: String
-    let title: String
-    /// How many servers it wants; it leaves out what it cannot do with fewer.
-    let nodes: Int
-    /// Whether it runs when nothing is asked for in particular.
-    var isDefault = true
-    /// Whether it does to the servers what may only be done to our own.
-    var isPrivateOnly = false
-    let run: @Sendable (Context) async throws -> Outcome
-
-    /// All there are, in the order of the reports.
-    static let all: [Workload] =
-        LockWorkload.all.map { lock in
-            Workload(name: lock.name, title: lock.title, nodes: lock.nodes, isPrivateOnly: lock.isPinned) {
-                try await lock.run($0)
-            }
-        } + [
-            Workload(name: "e", title: "Renewing many leases", nodes: 1) { try await RenewalWorkload().run($0) },
-            Workload(name: "f", title: "1 of 5 nodes does not answer", nodes: 5, isPrivateOnly: true) {
-                try await StoppedNodeWorkload().run($0)
-            },
-            Workload(name: "g", title: "What fencing costs", nodes: 5) { try await FencingWorkload().run($0) },
-        ]
-        + ContestWorkload.all.map { contest in
-            Workload(name: contest.name, title: contest.title, nodes: contest.nodes.max() ?? 1) {
-                try await contest.run($0)
-            }
-        } + [
-            Workload(name: WakeWorkload.name, title: "From a release to the next holder", nodes: 1) {
-                try await WakeWorkload().run($0)
-            },
-            Workload(name: CrowdWorkload.name, title: "Many wait", nodes: 1) { try await CrowdWorkload($0).run() },
-            Workload(name: "scale", title: "How cost grows", nodes: 9, isDefault: false) {
-                try await ScaleWorkload($0).run()
-            },
-        ] + ReservationWorkloads.all
-
-    /// What is run when these names are asked for.
-    static func selected(_ names: [String]) -> [Workload] {
-        all.filter { names.isEmpty ? $0.isDefault : names.contains($0.name) }
-    }
 }
 
 extension RedisLocks.Configuration {
@@ -132,8 +70,6 @@ extension RedisLocks.Configuration {
 struct OpenedLibrary: Sendable {
     let locks: RedisLocks
     let commands: [LockCommands]
-    /// Whether its tasks may wait for answers on their own threads.
-    var mayBlock = false
     var verbs: Set<String> { commands.reduce(into: []) { $0.formUnion($1.verbs) } }
 
     /// Connects, lends the client to `body`, and shuts it down.
@@ -151,8 +87,7 @@ struct OpenedLibrary: Sendable {
             try await locks.connect()
             if servers.isPrivate { _ = try await locks.initializeNodes(force: true) }
             let commands = try await CommandCapture.watch(locks, nodes: servers.endpoints, ttl: Context.ttl)
-            let mayBlock = configuration.maximumBlocking > .zero
-            let result = try await body(OpenedLibrary(locks: locks, commands: commands, mayBlock: mayBlock))
+            let result = try await body(OpenedLibrary(locks: locks, commands: commands))
             await locks.shutdown()
             return result
         } catch {

@@ -1,10 +1,7 @@
-/// Workload g: our scripts beside `SET NX PX` and a compare-and-delete, both in the same raw loop. What is between them is
-/// what a fencing token costs.
-///
-/// The target is for the loop that is the baseline of all other workloads, in which hiredis formats the commands. Two more rows show what
-/// remains where they are spelt out, as the library does it.
+/// The library's commands beside `SET NX PX` and a compare-and-delete, both in the same loop in C. The difference is what a
+/// fencing token costs.
 struct FencingWorkload {
-    static let name = "g"
+    static let name = "fencing"
 
     func run(_ context: Context) async throws -> Outcome {
         var outcome = Outcome()
@@ -18,50 +15,26 @@ struct FencingWorkload {
         return outcome
     }
 
-    /// One pair after the other, as in a and c.
+    /// One pair after the other.
     private static func pairs(
         _ context: Context, _ servers: Servers, _ library: OpenedLibrary
     ) async throws -> [ResultRow] {
         let nodes = servers.endpoints
-        let variants = variants(ours: library.commands, plain: try LockWorkload.plainCommands(on: nodes))
-        let (fenced, plain) = (0, variants.count - 1)
-        let spelt = [variants[fenced], variants[plain]].map { (name: "\($0.name), spelt", commands: $0.commands) }
-        let contenders = try (variants + spelt).enumerated().map { index, variant in
+        let variants = [("fenced", library.commands), ("plain", try LockWorkload.plainCommands(on: nodes))]
+        let contenders = try variants.map { variant, commands in
             try RawContender(
-                variant.name, nodes: nodes, commands: variant.commands,
-                settings: .init(
-                    depth: 1, prefix: "\(context.mark):g:\(index):", names: 1, spellsCommands: index > plain))
+                "\(variant), \(Figure.count(nodes.count, "node"))", nodes: nodes, commands: commands,
+                settings: .init(prefix: "\(context.mark):\(name):\(variant):", names: 1))
         }
         var rounds = try Rounds(context, on: servers)
         if servers.isPrivate { rounds = rounds.inShortTurns() }
         let samples = try await rounds.run(contenders) { context.progress.step(name, $0) }
-        let halves = await HalfTimes.both(context, library, on: nodes, depth: 1, in: name)
-        var rows = contenders.indices.map { index in
-            var row = ResultRow.of(
-                contenders[index], in: name, nodes: nodes.count, workers: 1, samples: samples[index],
-                raw: samples[fenced], plain: samples[plain])
-            row.impl += nodes.count == 1 ? ", 1 node" : ", \(nodes.count) nodes"
-            let base = index > plain ? contenders.count - 1 : plain
-            guard index != base else { return row }
-            row.set(cost, to: Spread.ratio(of: samples[base].map(\.perSecond), to: samples[index].map(\.perSecond)))
-            return row
+        let (fenced, plain) = (samples[0], samples[1])
+        var rows = zip(contenders, samples).map {
+            ResultRow.of($0, in: name, nodes: nodes.count, workers: 1, samples: $1, raw: fenced, plain: plain)
         }
-        rows[fenced].targets = [Target(kind: .atMost, value: 1.10, of: cost)]
-        (rows[fenced].halves, rows[plain].halves) = (halves.ours, halves.plain)
+        rows[0].set("cost_of_fencing", to: Spread.ratio(of: plain.map(\.perSecond), to: fenced.map(\.perSecond)))
+        (rows[0].halves, rows[1].halves) = await HalfTimes.both(context, library, on: nodes, depth: 1, in: name)
         return rows
-    }
-
-    private static let cost = "cost_of_fencing"
-
-    /// Ours, the plain ones, and what lies between them. The rows that are called plain have the usual release script, too.
-    static func variants(ours: [LockCommands], plain: [LockCommands]) -> [(name: String, commands: [LockCommands])] {
-        var variants = [("fenced", ours)]
-        let blind = ours.map { LockCommands(acquire: $0.acquire.removing("PEXPIRETIME"), release: $0.release) }
-        if blind.map(\.acquire) != ours.map(\.acquire) { variants.append(("fenced, clocks unread", blind)) }
-        // No command that gives or accepts a token can cost less than one that does nothing.
-        let pinging = plain.map {
-            LockCommands(acquire: CommandTemplate($0.acquire.parts + [.next, .literal("PING")]), release: $0.release)
-        }
-        return variants + [("plain and a PING", pinging), ("plain", plain)]
     }
 }

@@ -1,9 +1,9 @@
 import CRawRedis
 import RedisLocks
 
-/// Workload e: one process holds many leases and does nothing else than to renew them.
+/// One process holds many leases and does nothing else than to renew them.
 struct RenewalWorkload {
-    static let name = "e"
+    static let name = "renewal"
 
     func run(_ context: Context) async throws -> Outcome {
         guard let servers = context.servers(1, for: Self.name) else { return Outcome() }
@@ -12,7 +12,7 @@ struct RenewalWorkload {
         let ttl: Duration = isQuick ? .seconds(6) : .seconds(30)
         return try await OpenedLibrary.with(servers) { library in
             context.progress.step(Self.name, "taking \(count) leases")
-            let leases = try await Self.acquire(count, library.locks, prefix: "\(context.mark):e:", ttl: ttl)
+            let leases = try await Self.acquire(count, library.locks, prefix: "\(context.mark):renewal:", ttl: ttl)
             // Every lease is renewed once before it counts.
             context.progress.step(Self.name, "letting the renewals settle")
             try await Task.sleep(for: ttl / 3)
@@ -22,7 +22,6 @@ struct RenewalWorkload {
             row.extra["lease_count"] = Double(count)
             row.errors = leases.count { !$0.isValid }
             if row.errors > 0 { row.firstError = "\(row.errors) leases were lost" }
-            row.targets = [Target(kind: .atMost, value: 5, of: "cpu_percent")]
             try await Self.release(leases)
             return Outcome(rows: [row])
         }

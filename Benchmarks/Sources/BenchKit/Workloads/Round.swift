@@ -100,7 +100,7 @@ extension ResultRow {
     /// Sums up the rounds of a contender beside those of the baselines in the same rounds.
     static func of(
         _ contender: any Contender, in workload: String, nodes: Int, workers: Int, samples: [Sample], raw: [Sample]?,
-        majority: [Sample]? = nil, plain: [Sample]?
+        plain: [Sample]?
     ) -> ResultRow {
         let all = Sample.merged(samples)
         let speeds = samples.map(\.perSecond)
@@ -110,7 +110,6 @@ extension ResultRow {
         row.opsPerSecond = Spread(speeds)
         row.setLatencies(all)
         row.ratioToRaw = raw.flatMap { Spread.ratio(of: speeds, to: $0.map(\.perSecond)) }
-        row.ratioToMajority = majority.flatMap { Spread.ratio(of: speeds, to: $0.map(\.perSecond)) }
         row.ratioToPlain = plain.flatMap { Spread.ratio(of: speeds, to: $0.map(\.perSecond)) }
         row.commandsPerOp = all.server.map { Double($0.sent(contender.verbs)) / counted }
         row.readsPerOp = all.server?.reads.map { Double($0) / counted }

@@ -14,22 +14,17 @@ struct ScaleWorkload {
     }
 
     func run() async throws -> Outcome {
-        var outcome = Outcome()
-        for part in [try await nodes(), try await waiters(), try await clients(), try await names()] {
-            outcome.rows += part.rows
-            outcome.curves += part.curves
-        }
-        return outcome
+        Outcome(rows: try await nodes() + waiters() + clients() + names())
     }
 
     // MARK: Nodes
 
-    private func nodes() async throws -> Outcome {
+    private func nodes() async throws -> [ResultRow] {
         let counts = context.options.isQuick ? [1, 3] : [1, 3, 5, 7, 9]
-        var points = Points()
+        var rows: [ResultRow] = []
         for count in counts {
             guard let servers = context.servers(count, for: Self.name) else { continue }
-            try await OpenedLibrary.with(servers) { library in
+            rows += try await OpenedLibrary.with(servers) { library in
                 let mark = "\(context.mark):nodes:\(count)"
                 let one = try await measure(
                     LibraryContender("library", library, workers: 1, ttl: Context.ttl) { _, _ in "\(mark):one" },
@@ -44,51 +39,38 @@ struct ScaleWorkload {
                         "\(mark):\(worker)"
                     },
                     "library, \(count) node(s), 64 workers", nodes: count, workers: 64, servers)
-                for row in [one, raw, many] { points.rows.append(row) }
-                let x = Double(count)
-                points.add("Time of a pair by nodes, 1 worker", "nodes", "median, us", "library", x, one.p50)
-                points.add("Time of a pair by nodes, 1 worker", "nodes", "median, us", "raw", x, raw.p50)
-                let busy = "Processor time of a pair by nodes, 64 workers"
-                points.add(busy, "nodes", "us", "client", x, many.clientMicrosecondsPerOp)
-                points.add(busy, "nodes", "us", "all servers", x, many.serverProcessorMicrosecondsPerOp)
-                points.add(
-                    "Pairs per second by nodes, 64 workers", "nodes", "pairs/s", "library", x,
-                    many.opsPerSecond?.median)
+                return zip([one, raw, many], ["library", "raw", "library, 64 workers"]).map {
+                    $0.at(count, "nodes", on: $1)
+                }
             }
         }
-        return points.outcome(isLogarithmic: false)
+        return rows
     }
 
     // MARK: Waiters
 
     /// Tasks of one process that all want one name.
-    private func waiters() async throws -> Outcome {
-        guard let servers = context.servers(1, for: Self.name) else { return Outcome() }
+    private func waiters() async throws -> [ResultRow] {
+        guard let servers = context.servers(1, for: Self.name) else { return [] }
         let counts = context.options.isQuick ? [1, 10, 100] : [1, 3, 10, 30, 100, 300, 1000]
         return try await OpenedLibrary.with(servers) { library in
-            var points = Points()
+            var rows: [ResultRow] = []
             for count in counts {
                 let mark = "\(context.mark):waiters"
                 let row = try await measure(
                     LibraryContender("library", library, workers: count, ttl: Context.ttl) { _, _ in mark },
                     "library, 1 name, \(count) waiter(s)", nodes: 1, workers: count, servers)
-                points.rows.append(row)
-                let x = Double(count)
-                points.add(
-                    "One name, waiters in one process", "waiters", "pairs/s", "library", x, row.opsPerSecond?.median)
-                points.add(
-                    "Commands for a lock by waiters in one process", "waiters", "commands", "library", x,
-                    row.commandsPerOp)
+                rows.append(row.at(count, "waiters"))
             }
-            return points.outcome(isLogarithmic: true)
+            return rows
         }
     }
 
     /// Clients with connections of their own, as processes have, that all want one name.
-    private func clients() async throws -> Outcome {
-        guard let servers = context.servers(1, for: Self.name) else { return Outcome() }
+    private func clients() async throws -> [ResultRow] {
+        guard let servers = context.servers(1, for: Self.name) else { return [] }
         let counts = context.options.isQuick ? [1, 2] : [1, 2, 4, 8, 16]
-        var points = Points()
+        var rows: [ResultRow] = []
         for count in counts {
             let row = try await OpenedLibrary.with(servers) { first in
                 let others = try (1..<count).map { _ in
@@ -105,32 +87,24 @@ struct ScaleWorkload {
                 for locks in others { await locks.shutdown() }
                 return row
             }
-            points.rows.append(row)
-            let x = Double(count)
-            points.add("One name, clients that compete", "clients", "pairs/s", "library", x, row.opsPerSecond?.median)
-            points.add(
-                "Commands for a lock by clients that compete", "clients", "commands", "library", x, row.commandsPerOp)
+            rows.append(row.at(count, "clients"))
         }
-        return points.outcome(isLogarithmic: false)
+        return rows
     }
 
     // MARK: Names
 
-    /// What a lock costs while the same client holds so many names. Their renewals are not due yet: e measures those.
-    private func names() async throws -> Outcome {
-        guard let servers = context.servers(1, for: Self.name) else { return Outcome() }
+    /// What a lock costs while the same client holds so many names. Their renewals are not due yet: `renewal` measures those.
+    private func names() async throws -> [ResultRow] {
+        guard let servers = context.servers(1, for: Self.name) else { return [] }
         let counts = context.options.isQuick ? [1, 1000] : [1, 10, 100, 1000, 10_000, 100_000]
         return try await OpenedLibrary.with(servers) { library in
-            var points = Points()
+            var rows: [ResultRow] = []
             for count in counts {
                 let row = try await measure(library, holding: count, servers)
-                points.rows.append(row)
-                let (x, title) = (Double(count), "Processor time of a pair by names")
-                points.add(title, "names", "us", "client", x, row.clientMicrosecondsPerOp)
-                points.add(title, "names", "us", "server", x, row.serverProcessorMicrosecondsPerOp)
-                points.add("Pairs per second by names", "names", "pairs/s", "library", x, row.opsPerSecond?.median)
+                rows.append(row.at(count, "names"))
             }
-            return points.outcome(isLogarithmic: true)
+            return rows
         }
     }
 
@@ -198,30 +172,10 @@ private final class Together: Contender {
     }
 }
 
-/// Collects the points of curves as they come.
-private struct Points {
-    var rows: [ResultRow] = []
-    private var curves: [Curve] = []
-
-    mutating func add(
-        _ chart: String, _ xTitle: String, _ yTitle: String, _ name: String, _ x: Double, _ y: Double?
-    ) {
-        guard let y else { return }
-        let point = Curve.Point(x: x, y: y)
-        if let index = curves.firstIndex(where: { $0.chart == chart && $0.name == name }) {
-            curves[index].points.append(point)
-        } else {
-            curves.append(Curve(chart: chart, xTitle: xTitle, yTitle: yTitle, name: name, points: [point]))
-        }
-    }
-
-    func outcome(isLogarithmic: Bool) -> Outcome {
-        Outcome(
-            rows: rows,
-            curves: curves.map {
-                var curve = $0
-                curve.isLogarithmic = isLogarithmic
-                return curve
-            })
+extension ResultRow {
+    fileprivate func at(_ count: Int, _ axis: String, on curve: String = "library") -> ResultRow {
+        var row = self
+        row.point = Point(curve: curve, axis: axis, x: Double(count))
+        return row
     }
 }

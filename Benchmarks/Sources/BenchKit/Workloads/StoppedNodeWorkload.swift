@@ -2,10 +2,10 @@ import CRawRedis
 import Histogram
 import RedisLocks
 
-/// Workload f: the same stream of requests with all five nodes up, and with one that was sent SIGSTOP: its connection is
+/// The same stream of requests with all five nodes up, and with one that was sent SIGSTOP: its connection is
 /// there, and nobody answers.
 struct StoppedNodeWorkload {
-    static let name = "f"
+    static let name = "stopped-node"
     /// Requests a second.
     private static let rate = 100.0
     /// The client replaces a connection that was silent for 2 s: that, too, is to be measured.
@@ -14,12 +14,12 @@ struct StoppedNodeWorkload {
     func run(_ context: Context) async throws -> Outcome {
         guard let servers = context.servers(5, for: Self.name) else { return Outcome() }
         guard servers.isPrivate else {
-            context.progress.note("f stops a server, and so needs servers of our own; left out.")
+            context.progress.note("\(Self.name) stops a server, and so needs servers of our own; left out.")
             return Outcome()
         }
         return try await OpenedLibrary.with(servers) { library in
             let stream = RequestStream(
-                locks: library.locks, prefix: "\(context.mark):f:", rate: Self.rate, ttl: Context.ttl)
+                locks: library.locks, prefix: "\(context.mark):stopped:", rate: Self.rate, ttl: Context.ttl)
             _ = await stream.run(seconds: 0.5)
             let seconds = max(context.options.seconds, context.options.isQuick ? 0 : Self.leastSeconds)
             var up: [Sample] = []
@@ -55,7 +55,6 @@ struct StoppedNodeWorkload {
                 let figures = [all, up].map { [$0.microseconds(percentile: percentile)].compactMap { $0 } }
                 let name = "p\(Int(percentile))_ratio"
                 row.extra[name] = Spread.ratio(of: figures[0], to: figures[1])?.median
-                row.targets.append(Target(kind: .atMost, value: percentile == 50 ? 1.2 : 2, of: name))
             }
         }
         return row

@@ -30,9 +30,6 @@ typedef struct raw_command {
 // Makes all further tokens greater than this one.
 void raw_pass_token(int64_t token);
 
-// How many replies there are to it.
-int raw_answers(const raw_command *command);
-
 // A connection, owned by one thread at a time.
 typedef struct raw_connection raw_connection;
 
@@ -78,16 +75,8 @@ typedef struct raw_plan {
     // Only one of the two halves: for the server's time of each.
     int skip_acquire;
     int skip_release;
-    // Release with the next batch's acquire in one write: the answer is counted, but not waited for.
-    int pipelined_release;
-    // Go on as soon as most nodes have answered; what the others answer is read and counted later. Otherwise all are awaited.
-    int awaits_majority;
-    // Hand hiredis the commands as they cross the wire, as the library does. Otherwise hiredis formats them.
-    int spells_commands;
     // Owners by number instead of at random, so that a run of releases fits a run of acquires.
     int owners_by_name;
-    // For how long each batch is held.
-    uint64_t hold_ns;
 } raw_plan;
 
 typedef struct raw_result {
@@ -102,59 +91,9 @@ typedef struct raw_result {
     char error[256];
 } raw_result;
 
-// Runs until the duration or the number of pairs is reached. 0, or -1 with a sentence in `error`.
+// Runs until the duration or the number of pairs is reached. Like the library, it goes on as soon as a majority of the nodes has
+// answered; what the others answer is read and counted later. 0, or -1 with a sentence in `error`.
 int raw_run(const raw_plan *plan, raw_result *result);
-
-// Takes `name` as soon as it can: asks, and when it is held waits until something is told by the second connection, to which the
-// first one's client tracking is redirected. The owner is made of `seed`; `when_ns` is when it was granted. 0, or -1 when a
-// connection broke.
-int raw_wait(raw_connection *commands, raw_connection *told, const raw_command *acquire, const char *name, uint64_t seed,
-             uint64_t *when_ns);
-
-// One time that the lock was held: its token, and from when to when.
-typedef struct raw_hold {
-    int64_t token;
-    uint64_t began_ns;
-    uint64_t ended_ns;
-} raw_hold;
-
-// One of several that want the same name, again and again.
-typedef struct raw_rival {
-    raw_connection *commands;
-    // Is told what happened to the names that `commands` registered; its client tracking is to be opted into.
-    raw_connection *told;
-    const raw_command *acquire;
-    const raw_command *release;
-    const char *name;
-    uint64_t hold_ns;
-    uint64_t seed;
-} raw_rival;
-
-// Takes the name again and again until `until_ns`, and leaves it to others for a millisecond after each time. How often that was, of
-// which `holds` has the first `capacity`; -1 when a connection broke.
-int64_t raw_compete(const raw_rival *rival, uint64_t until_ns, raw_hold *holds, int64_t capacity);
-
-// The halves of an exchange that two threads share: one sends a command to each node, the other waits for an answer from each
-// and says how many were grants or deletions. The owner is made of `seed`. -1 when a connection broke. `answers`: of each node.
-int raw_send(raw_connection *const *connections, int nodes, const raw_command *commands, const char *name, uint64_t seed);
-int raw_receive(raw_connection *const *connections, int nodes, int answers);
-
-// The least that one must do who waits for names that are renewed: reads each name again that `told` announces, until the first
-// announcement after `until_ns`. Microseconds of the thread's processor time; -1 when a connection broke.
-int64_t raw_follow(raw_connection *commands, raw_connection *told, uint64_t until_ns);
-
-// A half of one lock's life. The owner is made of `seed`.
-typedef struct raw_errand {
-    const char *name;
-    uint64_t seed;
-    int is_release;
-} raw_errand;
-
-// Runs errands for others: sends all of them to each node in one write, and waits for every answer. How many succeeded on all nodes;
-// -1 when a connection broke. At most RAW_MAXIMUM_ERRANDS.
-enum { RAW_MAXIMUM_ERRANDS = 256 };
-int raw_run_errands(raw_connection *const *connections, int nodes, const raw_command *acquires, const raw_command *releases,
-                    const raw_errand *errands, int count);
 
 uint64_t raw_now_ns(void);
 // "0.14.1"

@@ -16,8 +16,6 @@ typedef struct raw_transaction {
     int64_t first_row;
     const char *name_prefix;
     int rows;
-    // How many of them go into one commit: the first statement begins it, the last one ends it.
-    int per_commit;
     uint64_t seed;
 } raw_transaction;
 

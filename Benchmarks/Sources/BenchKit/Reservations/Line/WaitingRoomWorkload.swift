@@ -2,12 +2,12 @@ import Foundation
 import RedisLocks
 import TestSupport
 
-/// W8: how long it takes until everybody in a line knows what was decided, and what a waiter costs.
+/// How long it takes until everybody in a line knows what was decided, and what a waiter costs.
 ///
 /// Two processes of the example service on one SQLite file: at one of them everybody waits, the other one decides. It is started
 /// when all are there, so that the line moves as fast as it can.
 struct WaitingRoomWorkload: Sendable {
-    static let name = "w8"
+    static let name = "waiting-line"
     static let workload = Workload(
         name: name, title: "Waiting line: many who listen to live events", nodes: 1, isDefault: false
     ) { try await WaitingRoomWorkload(waiters: $0.options.isQuick ? 200 : 2_000).run($0) }
@@ -27,7 +27,7 @@ struct WaitingRoomWorkload: Sendable {
     func run(_ context: Context) async throws -> Outcome {
         guard let program = context.options.service else {
             context.progress.note(
-                "\(Self.name) needs the example service, which `scripts/bench --only w8` builds; left out.")
+                "\(Self.name) needs the example service, which `scripts/bench --only waiting-line` builds; left out.")
             return Outcome()
         }
         guard context.servers.isPrivate, let redis = context.servers(1, for: Self.name)?.endpoints[0].url else {

@@ -1,0 +1,24 @@
+import Foundation
+
+/// A picture that `scripts/bench-charts` has drawn from a report's lines of JSON.
+struct Chart {
+    /// Of its file.
+    var name: String
+    var svg: Data
+
+    /// Found from the sources: the harness is run from where it was built.
+    private static let script = (1...5).reduce(URL(fileURLWithPath: #filePath)) { url, _ in
+        url.deletingLastPathComponent()
+    }.appendingPathComponent("scripts/bench-charts").path
+
+    static func draw(_ report: Report) async throws -> [Chart] {
+        try await OwnFolder.with("charts") { folder in
+            let (lines, pictures) = ("\(folder)/run.json", "\(folder)/charts")
+            try report.jsonLines().write(toFile: lines, atomically: false, encoding: .utf8)
+            _ = try await Program.run("/usr/bin/env", ["TMPDIR=\(folder)", script, lines, pictures])
+            return try FileManager.default.contentsOfDirectory(atPath: pictures).sorted().map {
+                Chart(name: $0, svg: try Data(contentsOf: URL(fileURLWithPath: "\(pictures)/\($0)")))
+            }
+        }
+    }
+}

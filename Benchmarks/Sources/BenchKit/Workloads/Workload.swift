@@ -1,0 +1,54 @@
+/// Something that can be measured.
+struct Workload: Sendable {
+    var name: String
+    let title: String
+    /// How many servers it wants; it leaves out what it cannot do with fewer.
+    let nodes: Int
+    /// Whether it runs when nothing is asked for in particular.
+    var isDefault = true
+    /// Whether it does to the servers what may only be done to our own.
+    var isPrivateOnly = false
+    let run: @Sendable (Context) async throws -> Outcome
+
+    /// All there are, in the order of the reports.
+    static let all: [Workload] =
+        LockWorkload.all.map(\.workload) + ContestWorkload.all.map(\.workload) + [
+            Workload(name: RenewalWorkload.name, title: "Renewing many leases", nodes: 1) {
+                try await RenewalWorkload().run($0)
+            },
+            Workload(
+                name: StoppedNodeWorkload.name, title: "1 of 5 nodes does not answer", nodes: 5, isPrivateOnly: true
+            ) { try await StoppedNodeWorkload().run($0) },
+            Workload(name: FencingWorkload.name, title: "What a fencing token costs", nodes: 5) {
+                try await FencingWorkload().run($0)
+            },
+            Workload(name: WakeWorkload.name, title: "From a release to the next holder", nodes: 1) {
+                try await WakeWorkload().run($0)
+            },
+            Workload(name: CrowdWorkload.name, title: "Many tasks wait for names that are held", nodes: 1) {
+                try await CrowdWorkload($0).run()
+            },
+            Workload(name: ScaleWorkload.name, title: "How cost grows", nodes: 9, isDefault: false) {
+                try await ScaleWorkload($0).run()
+            },
+        ] + ReservationWorkloads.all
+
+    /// Deprecated names, each with the present one.
+    static let formerNames = [
+        "a": "one-task", "a'": "one-core", "b": "many-tasks", "c": "one-task-redlock", "d": "many-tasks-redlock",
+        "e": "renewal", "f": "stopped-node", "g": "fencing", "owners": "many-processes", "hold": "contention",
+        "wake": "wake-up", "crowd": "many-waiters", "crossover": "many-items", "w1": "flash-sale",
+        "w2": "skewed-demand", "w3": "seat-map", "w4": "carts", "w5": "stays", "w6": "lifecycle", "w8": "waiting-line",
+    ]
+
+    /// What is run when these names are asked for. Each has the name that was used: scripts look for that in the report.
+    static func selected(_ names: [String]) -> [Workload] {
+        if names.isEmpty { return all.filter(\.isDefault) }
+        return all.compactMap { workload in
+            guard let name = names.first(where: { formerNames[$0] ?? $0 == workload.name }) else { return nil }
+            var named = workload
+            named.name = name
+            return named
+        }
+    }
+}

@@ -23,6 +23,8 @@ let package = Package(
         // The baselines: loops in C over blocking hiredis, with nothing of the library in them.
         .target(name: "CRawRedis", linkerSettings: [.linkedLibrary("hiredis")]),
         .target(name: "CRawSQLite", linkerSettings: [.linkedLibrary("sqlite3")]),
+        // Stands between clients and servers for `--round-trip`.
+        .target(name: "CRelay"),
         // Watches what the store sends, which only the library's own package may.
         .target(
             name: "StoreStatements",
@@ -39,7 +41,7 @@ let package = Package(
         .target(
             name: "BenchKit",
             dependencies: [
-                "CRawRedis", "CRawSQLite", "StoreStatements", "TestSupport",
+                "CRawRedis", "CRawSQLite", "CRelay", "StoreStatements", "TestSupport",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "Histogram", package: "hdrhistogram-swift"),
                 .product(name: "RedisLocks", package: "swift-redis-locks"),

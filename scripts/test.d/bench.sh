@@ -32,7 +32,8 @@ json_is_right() {
     python3 - "$work/run.json" <<'PYTHON'
 import json, sys
 rows = [json.loads(line) for line in open(sys.argv[1])]
-assert [row["impl"] for row in rows] == ["library, withLock", "raw", "plain"], rows
+assert [row["impl"] for row in rows] == ["library, withLock", "raw", "plain"] * 3, rows
+assert [row["added_round_trip_us"] for row in rows[::3]] == [0, 300, 2000], rows
 fields = """workload impl nodes workers ops_per_s p50_us p99_us p999_us ratio_to_raw commands_per_op client_cpu_us_per_op
     fairness errors server_version machine""".split()
 for row in rows:
@@ -43,6 +44,8 @@ for row in rows:
     # In so short a time there may be too few pairs for the last percentiles.
     percentiles = [row[name] for name in ("p50_us", "p99_us", "p999_us") if row[name] is not None]
     assert row["ops_per_s"] > 0 and 0 < percentiles[0] and percentiles == sorted(percentiles), row
+    # Lower bounds, which hold on any machine: a pair is two round trips.
+    assert row["round_trip_us"] > row["added_round_trip_us"] and row["p50_us"] > 2 * row["added_round_trip_us"], row
     assert row["server_cpu_us_per_op"] > 0, row
     assert row["quick"] is True, row
 assert next(row for row in rows if row["impl"] == "raw")["ratio_to_raw"] == 1
@@ -165,7 +168,7 @@ check 'a quick run of what contends' \
 check 'its lines of JSON, with changes of owner' contention_is_right
 check 'a quick run of the other workloads of locks' \
     "$bench" --quick --only many-tasks --only many-tasks-redlock --only renewal --only stopped-node --only fencing \
-    --only scale --html "$work/run.html" --charts "$work" --json "$work/others.json"
+    --only scale --round-trip 0 --html "$work/run.html" --charts "$work" --json "$work/others.json"
 check 'its lines of JSON, with both raw loops' others_are_right
 check 'its charts, each in a file' grep -q '>library, withLock<' "$work/many-tasks-throughput.svg"
 check 'its curves, each in a file' grep -q '>names<' "$work/scale-by-names.svg"

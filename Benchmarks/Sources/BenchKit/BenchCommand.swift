@@ -24,6 +24,13 @@ public struct BenchCommand: AsyncParsableCommand {
         help: "Allow a password to be sent unencrypted to another machine.")
     var allowPlaintextPassword = false
 
+    @Option(
+        name: .customLong("round-trip"),
+        help: ArgumentHelp(
+            "Adds so much to each round trip to the private servers (0, 300us, 2ms); may be repeated.",
+            valueName: "duration"), transform: RoundTrip.parse)
+    var delays: [Duration] = []
+
     @Option(help: "Writes one line of JSON for each row to this file.")
     var json: String?
 
@@ -76,6 +83,9 @@ public struct BenchCommand: AsyncParsableCommand {
         if !nodes.isEmpty, !only.isEmpty, let own = Workload.selected(only).first(where: \.isPrivateOnly) {
             throw ValidationError("\(own.name) stops or pins its servers, so it cannot use those of --node.")
         }
+        if !nodes.isEmpty, delays.contains(where: { $0 > .zero }) {
+            throw ValidationError("--round-trip delays private servers only; leave out either it or --node.")
+        }
         for path in [json, markdown, html].compactMap({ $0 }) {
             if let problem = OutputFile(path: path).obstacle { throw ValidationError(problem) }
         }
@@ -118,15 +128,27 @@ public struct BenchCommand: AsyncParsableCommand {
         let version = try Self.serverVersion(servers.endpoints[0])
         var report = Report(machine: machine, serverVersion: version, isQuick: quick)
         for workload in workloads {
-            do {
-                report.add(try await workload.run(context), of: workload)
-            } catch {
-                // What was measured before is still worth something.
-                report.failures.append("\(workload.name): \(error)")
+            for delay in delays(of: workload) {
+                do {
+                    try await servers.further(by: delay) { delayed in
+                        context.servers = delayed
+                        let roundTrip = try await RoundTrip(to: delayed)
+                        report.add(try await workload.run(context), of: workload, at: roundTrip)
+                    }
+                } catch {
+                    // What was measured before is still worth something.
+                    report.failures.append("\(workload.name)\(Figure.suffix(for: delay)): \(error)")
+                }
             }
         }
         progress.finish()
         try await publish(report)
+    }
+
+    /// Servers that were given are as far away as they are.
+    func delays(of workload: Workload) -> [Duration] {
+        guard nodes.isEmpty else { return [.zero] }
+        return delays.isEmpty ? workload.delays : Set(delays).sorted()
     }
 
     private static func serverVersion(_ endpoint: Endpoint) throws -> String {

@@ -6,8 +6,11 @@ final class Servers: Sendable {
     let endpoints: [Endpoint]
     /// Our own, in the order of `endpoints`; empty when servers were given.
     private let own: [RedisTestServer]
+    /// What a relay adds to each round trip to `endpoints`.
+    let delay: Duration
 
-    private init(endpoints: [Endpoint], own: [RedisTestServer]) {
+    private init(endpoints: [Endpoint], own: [RedisTestServer], delay: Duration = .zero) {
+        self.delay = delay
         self.endpoints = endpoints
         self.own = own
     }
@@ -29,7 +32,20 @@ final class Servers: Sendable {
     /// The first so many; `nil` when there are fewer.
     func first(_ count: Int) -> Servers? {
         guard endpoints.count >= count else { return nil }
-        return Servers(endpoints: Array(endpoints.prefix(count)), own: Array(own.prefix(count)))
+        return Servers(endpoints: Array(endpoints.prefix(count)), own: Array(own.prefix(count)), delay: delay)
+    }
+
+    /// Lends `body` the same servers, but further away by so much for each round trip. Only servers that were started here.
+    func further<Result>(
+        by more: Duration, isolation: isolated (any Actor)? = #isolation, _ body: (Servers) async throws -> Result
+    ) async throws -> Result {
+        guard more > .zero else { return try await body(self) }
+        guard isPrivate else { throw BenchmarkError("Only private servers get a relay.") }
+        // One relay for the whole delay: a second one behind it would add its own time.
+        return try await Relay.with(try own.map { try Endpoint($0.url).port }, adding: delay + more) { ports in
+            let endpoints = try ports.map { try Endpoint("redis://127.0.0.1:\($0)") }
+            return try await body(Servers(endpoints: endpoints, own: own, delay: delay + more))
+        }
     }
 
     /// What others do on the servers: these count the commands and the reads of all clients together.

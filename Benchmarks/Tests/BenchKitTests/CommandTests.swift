@@ -32,6 +32,10 @@ import Testing
             (["--node", "rediss://a"], "speak no TLS"),
             (["--only", "f", "--node", "redis://a"], "f stops or pins its servers"),
             (["--only", "a'", "--node", "redis://a"], "a' stops or pins its servers"),
+            (["--round-trip", "2"], "such as 300us or 2ms"),
+            (["--round-trip", "1s"], "at most 100ms"),
+            (["--round-trip=-1ms"], "such as 300us or 2ms"),
+            (["--round-trip", "2ms", "--node", "redis://127.0.0.1:1"], "delays private servers only"),
             (["--json", "/"], "/ is a folder"),
             (["--html", "/nowhere/run.html"], "there is no folder /nowhere"),
             (
@@ -94,6 +98,17 @@ import Testing
         let list = try #require(script.firstMatch(of: /\nworkloads=\(([^)]*)\)\nformer_names=\(([^)]*)\)/))
         let names = "\(list.1) \(list.2)".replacing("\"", with: "").split(whereSeparator: \.isWhitespace)
         #expect(names.map(String.init).sorted() == BenchCommand.workloads.sorted())
+    }
+
+    @Test func `the headline has three round trips, unless others are asked for or servers are given`() throws {
+        let delays = { (arguments: [String]) in
+            let command = try BenchCommand.parse(arguments + ["--only", "one-task", "--only", "renewal"])
+            return Workload.selected(command.only).map { command.delays(of: $0).map { $0 / .microseconds(1) } }
+        }
+        #expect(try delays([]) == [[0, 300, 2000], [0]])
+        let asked = ["1.5ms", "0", "250us", "0.0015s"].flatMap { ["--round-trip", $0] }
+        #expect(try delays(asked) == [[0, 250, 1500], [0, 250, 1500]])
+        #expect(try delays(["--node", "redis://127.0.0.1:1"]) == [[0], [0]])
     }
 
     @Test func `a former name runs the same workload, which is reported under the name that was used`() {

@@ -82,16 +82,14 @@ import Testing
         #expect(looks == 2)
     }
 
-    @Test func `a part to play survives the command line`() {
+    @Test func `a role survives the command line`() throws {
+        let contest = Contest(name: "n", firstWorker: 4, workers: 2, hold: .milliseconds(2))
         let roles: [ContenderRole] = [
-            .contest(
-                name: "n", firstWorker: 4, workers: 2, holdMicroseconds: 2000, isPrivate: true,
-                urls: ["redis://a", "redis://b"]),
-            .wait(url: "redis://a"),
-            .crowd(prefix: "c:", names: 10, tasks: 100, url: "redis://a"),
+            .contest(contest, urls: ["redis://a", "redis://b"], isPrivate: true), .wait(url: "redis://a"),
+            .crowd(prefix: "c:", names: 10, tasks: 100, url: "redis://a"), .relay(ports: [1, 2], delay: .seconds(1)),
         ]
-        for role in roles { #expect(ContenderRole(arguments: role.arguments) == role) }
-        #expect(ContenderRole(arguments: ["contest", "n", "x", "2", "3", "true", "redis://a"]) == nil)
-        #expect(ContenderRole(arguments: []) == nil)
+        for role in roles { #expect(try ContenderRole(arguments: role.arguments) == role) }
+        #expect(throws: DecodingError.self) { try ContenderRole(arguments: ["--as-contender", "{}"]) }
+        #expect(try ContenderRole(arguments: ["--only", "a"]) == nil)
     }
 }

@@ -5,9 +5,6 @@ import Synchronization
 ///
 /// It ends as soon as its input does, and so with this process, however that ends.
 final class ContenderProcess: Sendable {
-    /// The first argument of such a process.
-    static let mark = "--as-contender"
-
     private let process: Process
     private let input: FileHandle
     private let output: FileHandle
@@ -15,11 +12,11 @@ final class ContenderProcess: Sendable {
     private let unread = Mutex(Data())
 
     /// Starts it, and waits until it is ready.
-    init(_ role: ContenderRole) throws {
+    init(_ role: ContenderRole, program: String = ownProgram) throws {
         process = Process()
         let (input, output) = (Pipe(), Pipe())
-        process.executableURL = URL(fileURLWithPath: Self.program)
-        process.arguments = [Self.mark] + role.arguments
+        process.executableURL = URL(fileURLWithPath: program)
+        process.arguments = try role.arguments
         process.standardInput = input
         process.standardOutput = output
         self.input = input.fileHandleForWriting
@@ -28,7 +25,7 @@ final class ContenderProcess: Sendable {
         guard try ask(nil) == "ready" else { throw BenchmarkError("A contending process did not start.") }
     }
 
-    private static var program: String {
+    static var ownProgram: String {
         Bundle.main.executablePath ?? CommandLine.arguments[0]
     }
 

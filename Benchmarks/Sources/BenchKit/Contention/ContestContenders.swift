@@ -13,19 +13,21 @@ final class LocalContest: ContestContender {
     let name: String
     let verbs: Set<String>
     private let contest: Contest
+    private let locks: RedisLocks
     private let past = Mutex<[HoldHistory]>([])
 
-    init(_ name: String, _ contest: Contest, verbs: Set<String>) {
+    init(_ name: String, _ contest: Contest, on locks: RedisLocks, verbs: Set<String>) {
         self.name = name
         self.verbs = verbs
         self.contest = contest
+        self.locks = locks
     }
 
     var histories: [HoldHistory] { past.withLock { $0 } }
 
     func run(seconds: Double) async throws -> Sample {
         let before = raw_process_cpu_us()
-        let holds = try await contest.run(seconds: seconds)
+        let holds = try await contest.run(on: locks, seconds: seconds)
         let spent = raw_process_cpu_us() - before
         let history = try HoldHistory(holds, workersPerProcess: contest.workers)
         past.withLock { $0.append(history) }
@@ -56,8 +58,9 @@ final class ProcessContest: ContestContender {
         children = try (0..<processes).map {
             try ContenderProcess(
                 .contest(
-                    name: lock, firstWorker: $0 * workers, workers: workers, holdMicroseconds: holdMicroseconds,
-                    isPrivate: servers.isPrivate, urls: servers.endpoints.map(\.url)))
+                    Contest(
+                        name: lock, firstWorker: $0 * workers, workers: workers, hold: .microseconds(holdMicroseconds)),
+                    urls: servers.endpoints.map(\.url), isPrivate: servers.isPrivate))
         }
     }
 

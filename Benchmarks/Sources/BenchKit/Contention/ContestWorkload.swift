@@ -83,10 +83,10 @@ struct ContestWorkload: Sendable {
         let verbs = library.contestVerbs
         guard processes > 1 else {
             return [
-                ("library", Contest(locks: library.locks, name: lock, workers: tasks)),
-                ("library, withLock", Contest(locks: library.locks, name: lock, workers: tasks, hasBody: true)),
-                ("library, no hand-off", Contest(locks: alone, name: lock, workers: tasks)),
-            ].map { LocalContest($0, $1, verbs: verbs) }
+                ("library", Contest(name: lock, workers: tasks), library.locks),
+                ("library, withLock", Contest(name: lock, workers: tasks, hasBody: true), library.locks),
+                ("library, no hand-off", Contest(name: lock, workers: tasks), alone),
+            ].map { LocalContest($0, $1, on: $2, verbs: verbs) }
         }
         let ours = try await onThread {
             try ProcessContest(

@@ -28,13 +28,13 @@ struct Crowd: Sendable {
         _ = await first.value
         let before = Self.residentBytes
         var waiting: Task<Int, Never>?
-        ContenderMain.say("ready")
-        for await line in ContenderMain.lines() {
+        Harness.say("ready")
+        for await line in Harness.lines() {
             let words = line.split(separator: " ")
             switch words.first {
             case "start":
                 waiting = wait(count: tasks)
-                ContenderMain.say("started")
+                Harness.say("started")
             case "sleep":
                 waiting = Task {
                     await sleep(count: tasks)
@@ -42,17 +42,17 @@ struct Crowd: Sendable {
                 }
                 // sleep: no event tells that all tasks sleep
                 try await Task.sleep(for: .seconds(1))
-                ContenderMain.say("asleep")
+                Harness.say("asleep")
             case "spend":
                 let start = raw_process_cpu_us()
                 try await Task.sleep(for: .seconds(words.count > 1 ? Double(words[1]) ?? 1 : 1))
-                ContenderMain.say("\(raw_process_cpu_us() - start)")
-            case "memory": ContenderMain.say("\(Self.residentBytes - before)")
+                Harness.say("\(raw_process_cpu_us() - start)")
+            case "memory": Harness.say("\(Self.residentBytes - before)")
             case "cancel":
                 let start = ContinuousClock.now
                 waiting?.cancel()
                 let cancelled = await waiting?.value ?? 0
-                ContenderMain.say("\((ContinuousClock.now - start).nanoseconds / 1000) \(cancelled)")
+                Harness.say("\((ContinuousClock.now - start).nanoseconds / 1000) \(cancelled)")
             default: break
             }
         }

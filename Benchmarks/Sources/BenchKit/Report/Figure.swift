@@ -32,6 +32,11 @@ enum Figure {
 
     private static let faults = ["oversell", "lost", "duplicate", "deadlock"]
 
+    /// What tells a run behind a relay from the others: `, 0.30 ms added`.
+    static func suffix(for delay: Duration) -> String {
+        delay > .zero ? ", \((delay / .milliseconds(1)).short) ms added" : ""
+    }
+
     /// `1 item`, `1,000 items`.
     static func count(_ number: Int, _ noun: String) -> String {
         "\(Double(number).plain) \(noun)\(number == 1 ? "" : "s")"

@@ -10,9 +10,9 @@ struct Report: Sendable {
     static let quickWarning = "A quick run: it shows that everything works, not how fast it is."
 
     /// Adds what a workload found.
-    mutating func add(_ outcome: Outcome, of workload: Workload) {
+    mutating func add(_ outcome: Outcome, of workload: Workload, at roundTrip: RoundTrip? = nil) {
         for var row in outcome.rows {
-            row.workload = workload.name
+            (row.workload, row.roundTrip) = (workload.name, roundTrip)
             (row.machine, row.serverVersion, row.isQuick) = (machine, serverVersion, isQuick)
             rows.append(row)
         }
@@ -23,7 +23,7 @@ struct Report: Sendable {
         (rows.isEmpty && failures.isEmpty ? ["Nothing was measured."] : []) + failures
             // What another library gets wrong stands in the table, and is no fault of ours.
             + rows.filter { $0.errors > 0 && !$0.isPeer }.map {
-                "\($0.workload), \($0.impl): \($0.errors) error(s): \($0.firstError ?? "unknown")"
+                "\($0.workload), \($0.label): \($0.errors) error(s): \($0.firstError ?? "unknown")"
             }
     }
 
@@ -35,9 +35,15 @@ struct Report: Sendable {
     /// What stands above the tables.
     var preface: [String] {
         ["Redis \(serverVersion); \(machine)."] + (isQuick ? [Self.quickWarning] : [])
+            + (rows.contains { $0.roundTrip != nil } ? [Self.roundTrips] : [])
             + (rows.contains { $0.impl == "raw" } ? [Self.lockBaselines] : [])
             + (rows.contains { $0.isReservation && $0.ratioToRaw != nil } ? [Self.holdBaselines] : [])
     }
+
+    private static let roundTrips = """
+        The round trip is the median time of a PING to Redis, measured before the workload. It includes what a relay on \
+        this machine has added.
+        """
 
     private static let lockBaselines = """
         A pair is one lock, acquired and released. raw is a loop in C that sends the library's commands. plain is the same \

@@ -30,6 +30,7 @@ struct ResultRow: Sendable, Equatable, Codable {
     var unit = Unit.pair
     /// Whether it is what others are compared with. Only rows of holds say so.
     var isBaseline = false
+    var roundTrip: RoundTrip?
     var rounds = 0
     var opsPerSecond: Spread?
     var p50: Double?
@@ -70,6 +71,12 @@ extension ResultRow {
     /// Whether it is about reservations.
     var isReservation: Bool { unit != .pair }
 
+    /// What tells it from the other rows of its workload.
+    var label: String {
+        impl + (nodes > 1 && !impl.contains("node") ? ", \(nodes) nodes" : "")
+            + Figure.suffix(for: roundTrip?.added ?? .zero)
+    }
+
     /// Whether it is about another library.
     var isPeer: Bool { PeerContender.libraries.contains { $0.name == impl } }
 
@@ -101,6 +108,8 @@ extension ResultRow {
             fields["\(name)_min"] = .optional(spread?.min)
             fields["\(name)_max"] = .optional(spread?.max)
         }
+        fields["round_trip_us"] = .optional(roundTrip?.microseconds)
+        fields["added_round_trip_us"] = .optional(roundTrip.map { $0.added / .microseconds(1) })
         if let point {
             (fields["curve"], fields["axis"], fields["x"]) = (.text(point.curve), .text(point.axis), .number(point.x))
         }

@@ -15,7 +15,7 @@ struct ResultTable {
     var notes: [String] {
         rows.compactMap { row in
             let text = Figure.text(of: row)
-            return text.isEmpty ? nil : "\(row.impl): \(text)"
+            return text.isEmpty ? nil : "\(row.label): \(text)"
         }
     }
 
@@ -23,6 +23,8 @@ struct ResultTable {
         [
             ("implementation", { $0.impl }),
             ("nodes", { $0.isReservation ? nil : "\($0.nodes)" }),
+            ("added ms", { $0.roundTrip.flatMap { $0.added > .zero ? ($0.added / .milliseconds(1)).short : nil } }),
+            ("round trip ms", { $0.roundTrip.map { ($0.microseconds / 1000).short } }),
             ("\(rows.first?.unit ?? .pair)s/s", { $0.opsPerSecond?.median.short }),
             ("p50 us", { $0.p50?.short }),
             ("p99 us", { Self.percentile($0.p99, of: $0) }),

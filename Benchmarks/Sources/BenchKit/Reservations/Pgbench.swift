@@ -7,6 +7,8 @@ struct Pgbench: Sendable {
     let cluster: PostgreSQLTestCluster
     let schema: String
     let connections: Int
+    /// Of a relay before the cluster; `nil` for the cluster's own.
+    var port: Int?
 
     enum Rule: String, Sendable {
         case atomic, pessimistic
@@ -96,7 +98,7 @@ struct Pgbench: Sendable {
                 [
                     "-n", "-M", "prepared", "-c", "\(connections)", "-j", "2", "-t", "\(count)", "-D", "items=\(items)",
                     "-D", "turn=0", "-f", file,
-                    "host=127.0.0.1 port=\(cluster.port) user=postgres dbname=postgres options='\(Self.settings(schema))'",
+                    "host=127.0.0.1 port=\(port ?? Int(cluster.port)) user=postgres dbname=postgres options='\(Self.settings(schema))'",
                 ])
             let line = output.split(separator: "\n").first { $0.hasPrefix("tps = ") }
             guard !output.contains("aborted"), let line, let number = Double(line.dropFirst(6).prefix { $0 != " " })

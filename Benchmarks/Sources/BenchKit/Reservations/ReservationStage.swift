@@ -69,7 +69,10 @@ struct ReservationStage {
                 do {
                     try await locks.connect()
                     if redis.isPrivate { _ = try await locks.initializeNodes(force: true) }
-                    let outcome = try await run(context, redis.endpoints[0].url, locks, cluster, folder, body)
+                    // PostgreSQL is as far away as Redis.
+                    let outcome = try await Relay.with([Int(cluster.port)], adding: redis.delay) { ports in
+                        try await run(context, redis.endpoints[0].url, locks, cluster, ports[0], folder, body)
+                    }
                     await locks.shutdown()
                     return outcome
                 } catch {
@@ -81,10 +84,11 @@ struct ReservationStage {
     }
 
     private static func run(
-        _ context: Context, _ redis: String, _ locks: RedisLocks, _ cluster: PostgreSQLTestCluster, _ folder: String,
+        _ context: Context, _ redis: String, _ locks: RedisLocks, _ cluster: PostgreSQLTestCluster, _ port: Int,
+        _ folder: String,
         _ body: (ReservationStage) async throws -> Outcome
     ) async throws -> Outcome {
-        let postgres = try PostgreSQLReservationStore(url: cluster.url)
+        let postgres = try PostgreSQLReservationStore(url: cluster.url.replacing(":\(cluster.port)", with: ":\(port)"))
         let sqlite = try await SQLiteReservationStore.open("\(folder)/bench.db")
         let mark = "\(context.mark)-\(UInt32.random(in: 0 ... .max))"
         let places = [
@@ -93,7 +97,7 @@ struct ReservationStage {
         ]
         let result: Result<Outcome, any Error>
         do {
-            result = .success(try await run(context, places, cluster, folder, body))
+            result = .success(try await run(context, places, cluster, port, folder, body))
         } catch {
             result = .failure(error)
         }
@@ -115,7 +119,7 @@ struct ReservationStage {
     }
 
     private static func run(
-        _ context: Context, _ places: [Place], _ cluster: PostgreSQLTestCluster, _ folder: String,
+        _ context: Context, _ places: [Place], _ cluster: PostgreSQLTestCluster, _ port: Int, _ folder: String,
         _ body: (ReservationStage) async throws -> Outcome
     ) async throws -> Outcome {
         let entrants = places.flatMap { place in
@@ -126,7 +130,8 @@ struct ReservationStage {
             }
         }
         let pgbench = Pgbench(
-            cluster: cluster, schema: PostgreSQLReservationStore.Configuration().schema, connections: connections)
+            cluster: cluster, schema: PostgreSQLReservationStore.Configuration().schema, connections: connections,
+            port: port)
         let stage = ReservationStage(
             context: context, entrants: entrants, pgbench: pgbench, sqlite: try await BareSQLite(in: folder),
             places: places)

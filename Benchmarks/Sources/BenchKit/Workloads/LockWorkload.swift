@@ -15,7 +15,10 @@ struct LockWorkload: Sendable {
     ]
 
     var workload: Workload {
-        Workload(name: name, title: title, nodes: nodes, isPrivateOnly: isPinned) { try await run($0) }
+        Workload(
+            name: name, title: title, nodes: nodes, isPrivateOnly: isPinned,
+            delays: isPinned ? [.zero] : RoundTrip.defaults
+        ) { try await run($0) }
     }
 
     /// Nothing when there are not enough nodes, or none can be pinned.

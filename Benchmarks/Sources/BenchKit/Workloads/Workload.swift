@@ -8,6 +8,8 @@ struct Workload: Sendable {
     var isDefault = true
     /// Whether it does to the servers what may only be done to our own.
     var isPrivateOnly = false
+    /// What is added to its round trips, one run for each, unless others are asked for.
+    var delays: [Duration] = [.zero]
     let run: @Sendable (Context) async throws -> Outcome
 
     /// All there are, in the order of the reports.

@@ -1,10 +1,8 @@
 import CRawRedis
-import Foundation
 import RedisLocks
 
 /// Tasks of one process that all want one name.
-struct Contest: Sendable {
-    var locks: RedisLocks
+struct Contest: Sendable, Equatable, Codable {
     var name: String
     /// The number of the first of them.
     var firstWorker = 0
@@ -15,15 +13,15 @@ struct Contest: Sendable {
     var hasBody = false
 
     /// The holds of all of them, unordered.
-    func run(seconds: Double) async throws -> [Hold] {
+    func run(on locks: RedisLocks, seconds: Double) async throws -> [Hold] {
         let end = raw_now_ns() + UInt64(seconds * 1e9)
         return try await withThrowingTaskGroup(of: [Hold].self) { group in
-            for worker in 0..<workers { group.addTask { try await work(firstWorker + worker, until: end) } }
+            for worker in 0..<workers { group.addTask { try await work(firstWorker + worker, on: locks, until: end) } }
             return try await group.reduce(into: []) { $0 += $1 }
         }
     }
 
-    private func work(_ worker: Int, until end: UInt64) async throws -> [Hold] {
+    private func work(_ worker: Int, on locks: RedisLocks, until end: UInt64) async throws -> [Hold] {
         var holds: [Hold] = []
         while raw_now_ns() < end {
             if hasBody {
@@ -47,19 +45,21 @@ struct Contest: Sendable {
         if hold > .zero { try await Task.sleep(for: hold, tolerance: .zero) }
         return Hold(token: lease.fencingToken, worker: Int64(worker), began: began, ended: raw_now_ns())
     }
-}
 
-extension [Hold] {
-    /// For another process.
-    func write(to path: String) throws {
-        try withUnsafeBytes { try Data($0).write(to: URL(fileURLWithPath: path)) }
-    }
-
-    init(contentsOf path: String) throws {
-        let data = try Data(contentsOf: URL(fileURLWithPath: path))
-        self = data.withUnsafeBytes { bytes in
-            (0..<bytes.count / MemoryLayout<Hold>.stride).map {
-                bytes.loadUnaligned(fromByteOffset: $0 * MemoryLayout<Hold>.stride, as: Hold.self)
+    /// In a process of its own: runs whenever the harness says so.
+    func serve(_ urls: [String], isPrivate: Bool) async throws {
+        let nodes: LockNodes = urls.count == 1 ? .node(urls[0]) : .redlock(urls)
+        try await RedisLocks.with(nodes, configuration: .benchmark.guarded(if: isPrivate)) { locks in
+            try await locks.connect()
+            Harness.say("ready")
+            for await line in Harness.lines() {
+                let words = line.split(separator: " ", maxSplits: 2)
+                guard words.count == 3, words[0] == "go", let seconds = Double(words[1]) else { continue }
+                let before = raw_process_cpu_us()
+                let holds = try await run(on: locks, seconds: seconds)
+                let spent = raw_process_cpu_us() - before
+                try holds.write(to: String(words[2]))
+                Harness.say("done \(spent)")
             }
         }
     }

@@ -1,13 +1,3 @@
-/// One time that somebody held the lock. Four words, for files that processes write to one another.
-struct Hold: Sendable, Equatable {
-    var token: Int64
-    /// Of all processes together.
-    var worker: Int64
-    /// By the machine's monotonic clock, which all its processes share: after the lock was granted, before it was given back.
-    var began: UInt64
-    var ended: UInt64
-}
-
 /// Everything that happened under one name, in order.
 struct HoldHistory: Sendable {
     private let holds: [Hold]

@@ -1,0 +1,38 @@
+import CRelay
+import Foundation
+
+/// Makes servers on loopback seem further away. It is a process of its own, so that its time is not counted as the client's.
+enum Relay {
+    /// Lends `body` a port for each of `ports`, by which a round trip takes `delay` longer. Without a delay they are the same.
+    static func with<Result>(
+        _ ports: [Int], adding delay: Duration, program: String = ContenderProcess.ownProgram,
+        isolation: isolated (any Actor)? = #isolation, _ body: ([Int]) async throws -> Result
+    ) async throws -> Result {
+        guard delay > .zero else { return try await body(ports) }
+        let process = try await onThread { try ContenderProcess(.relay(ports: ports, delay: delay), program: program) }
+        defer { process.end() }
+        let answer = try await onThread { try process.ask(nil) }
+        return try await body(answer.split(separator: " ").compactMap { Int($0) })
+    }
+
+    /// The other side: says its ports, and relays until the harness is gone.
+    static func serve(_ ports: [Int], adding delay: Duration) async throws {
+        let routes = try ports.map { port in
+            var route = relay_route(listener: -1, port: 0, target_port: CInt(port))
+            guard relay_listen(&route) == 0 else { throw failure() }
+            return (listener: route.listener, port: route.port, target: route.target_port)
+        }
+        Harness.say("ready")
+        Harness.say(routes.map { "\($0.port)" }.joined(separator: " "))
+        _ = Harness.lines()
+        try await onThread {
+            let all = routes.map { relay_route(listener: $0.listener, port: $0.port, target_port: $0.target) }
+            relay_run(all, CInt(all.count), delay.nanoseconds / 2)
+            throw failure()
+        }
+    }
+
+    private static func failure() -> BenchmarkError {
+        BenchmarkError("The relay has failed: \(String(cString: strerror(errno))).")
+    }
+}

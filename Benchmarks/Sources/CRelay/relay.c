@@ -1,0 +1,173 @@
+#include "CRelay.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/select.h>
+#include <sys/socket.h>
+#include <time.h>
+#include <unistd.h>
+#if defined(__linux__)
+#include <sys/prctl.h>
+#endif
+
+// What one read has brought. One without bytes stands for the end of the stream.
+typedef struct chunk {
+    struct chunk *next;
+    uint64_t due_ns;
+    size_t length, written;
+    char bytes[];
+} chunk;
+
+// A socket, with what was read from it and is on its way to its peer.
+typedef struct side {
+    int is_open, has_ended, peer;
+    chunk *first, *last;
+} side;
+
+// By descriptor. pselect() is used because poll() cannot wait for less than a millisecond, and macOS has no ppoll().
+static side sides[FD_SETSIZE];
+static int highest;
+
+static uint64_t now_ns(void) {
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
+}
+
+static struct sockaddr_in loopback(int port) {
+    return (struct sockaddr_in){
+        .sin_family = AF_INET, .sin_port = htons((uint16_t)port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+}
+
+int relay_listen(relay_route *route) {
+    struct sockaddr_in address = loopback(0);
+    socklen_t length = sizeof address;
+    int listener = socket(AF_INET, SOCK_STREAM, 0);
+    if (listener < 0) return -1;
+    if (bind(listener, (struct sockaddr *)&address, length) != 0 || listen(listener, SOMAXCONN) != 0 ||
+        getsockname(listener, (struct sockaddr *)&address, &length) != 0) {
+        close(listener);
+        return -1;
+    }
+    route->listener = listener;
+    route->port = ntohs(address.sin_port);
+    if (listener > highest) highest = listener;
+    return 0;
+}
+
+static void open_side(int descriptor, int peer) {
+    int on = 1;
+    setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    // A server that was stopped must not stop the relay for the others.
+    fcntl(descriptor, F_SETFL, O_NONBLOCK);
+    sides[descriptor] = (side){.is_open = 1, .peer = peer};
+    if (descriptor > highest) highest = descriptor;
+}
+
+static void drop_first(side *from) {
+    chunk *first = from->first;
+    from->first = first->next;
+    free(first);
+}
+
+static void close_side(int descriptor) {
+    while (sides[descriptor].first != NULL) drop_first(&sides[descriptor]);
+    sides[descriptor].is_open = 0;
+    close(descriptor);
+}
+
+// A client whose server cannot be reached is hung up on.
+static void accept_client(const relay_route *route) {
+    struct sockaddr_in address = loopback(route->target_port);
+    int client = accept(route->listener, NULL, NULL);
+    if (client < 0) return;
+    int server = socket(AF_INET, SOCK_STREAM, 0);
+    if (server >= 0 && server < FD_SETSIZE && client < FD_SETSIZE &&
+        connect(server, (struct sockaddr *)&address, sizeof address) == 0) {
+        open_side(client, server);
+        open_side(server, client);
+        return;
+    }
+    close(client);
+    if (server >= 0) close(server);
+}
+
+static int receive(int descriptor, uint64_t delay_ns) {
+    static char buffer[1 << 16];
+    side *from = &sides[descriptor];
+    ssize_t count = read(descriptor, buffer, sizeof buffer);
+    if (count < 0 && (errno == EAGAIN || errno == EINTR)) return 0;
+    size_t length = count > 0 ? (size_t)count : 0;
+    chunk *added = malloc(sizeof(chunk) + length);
+    if (added == NULL) return -1;
+    *added = (chunk){.due_ns = now_ns() + delay_ns, .length = length};
+    memcpy(added->bytes, buffer, length);
+    *(from->first == NULL ? &from->first : &from->last->next) = added;
+    from->last = added;
+    from->has_ended = length == 0;
+    return 0;
+}
+
+// Writes what is due, as far as the peer takes it.
+static void deliver(int descriptor, uint64_t now) {
+    side *from = &sides[descriptor];
+    while (from->first != NULL && from->first->due_ns <= now) {
+        chunk *first = from->first;
+        if (first->length == 0) {
+            close_side(from->peer);
+            close_side(descriptor);
+            return;
+        }
+        ssize_t count = write(from->peer, first->bytes + first->written, first->length - first->written);
+        if (count < 0 && (errno == EAGAIN || errno == EINTR)) return;
+        // A peer that is gone takes nothing more. Its own side sees the end, behind what it has sent before.
+        first->written = count < 0 ? first->length : first->written + (size_t)count;
+        if (first->written == first->length) drop_first(from);
+    }
+}
+
+// Adds the sockets to wait for, and answers for how many nanoseconds at most.
+static uint64_t watch(fd_set *readable, fd_set *writable, uint64_t now) {
+    uint64_t wait = 60000000000u;
+    for (int descriptor = 0; descriptor <= highest; descriptor++) {
+        const side *from = &sides[descriptor];
+        if (!from->is_open) continue;
+        if (!from->has_ended) FD_SET(descriptor, readable);
+        if (from->first == NULL) continue;
+        if (from->first->due_ns <= now) FD_SET(from->peer, writable);
+        else if (from->first->due_ns - now < wait) wait = from->first->due_ns - now;
+    }
+    return wait;
+}
+
+void relay_run(const relay_route *routes, int count, uint64_t delay_ns) {
+    signal(SIGPIPE, SIG_IGN);
+#if defined(__linux__)
+    // By default a timer may be 50 microseconds late.
+    prctl(PR_SET_TIMERSLACK, 1UL);
+#endif
+    for (;;) {
+        fd_set readable, writable;
+        FD_ZERO(&readable);
+        FD_ZERO(&writable);
+        for (int index = 0; index < count; index++) FD_SET(routes[index].listener, &readable);
+        uint64_t wait = watch(&readable, &writable, now_ns());
+        struct timespec timeout = {(time_t)(wait / 1000000000u), (long)(wait % 1000000000u)};
+        if (pselect(highest + 1, &readable, &writable, NULL, &timeout, NULL) < 0) {
+            if (errno == EINTR) continue;
+            return;
+        }
+        for (int descriptor = 0; descriptor <= highest; descriptor++)
+            if (sides[descriptor].is_open && FD_ISSET(descriptor, &readable) && receive(descriptor, delay_ns) != 0) return;
+        for (int descriptor = 0; descriptor <= highest; descriptor++)
+            if (sides[descriptor].first != NULL) deliver(descriptor, now_ns());
+        for (int index = 0; index < count; index++)
+            if (FD_ISSET(routes[index].listener, &readable)) accept_client(&routes[index]);
+    }
+}

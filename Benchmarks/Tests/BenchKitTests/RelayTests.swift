@@ -1,0 +1,62 @@
+import TestSupport
+import Testing
+
+@testable import BenchKit
+
+/// The relay of `--round-trip`, before real servers.
+@Suite(.timeLimit(.minutes(5))) struct RelayTests {
+    /// Lends two servers, and an endpoint for each that leads through one relay.
+    private static func with(
+        adding delay: Duration = .milliseconds(1), _ body: (Servers, [Endpoint]) async throws -> Void
+    ) async throws {
+        let servers = try await Servers.start(2)
+        defer { servers.cleanUp() }
+        let program = try SupervisedProcess.sibling("redis-locks-bench")
+        try await Relay.with(servers.endpoints.map(\.port), adding: delay, program: program) { ports in
+            try await body(servers, try ports.map { try Endpoint("redis://127.0.0.1:\($0)") })
+        }
+    }
+
+    @Test func `no answer comes before the delay is over`() async throws {
+        try await Self.with(adding: .milliseconds(4)) { _, relayed in
+            // A lower bound, which holds however slow the machine is.
+            let roundTrip = try await RoundTrip(to: .given([relayed[0].url]))
+            #expect(roundTrip.microseconds >= 4000)
+        }
+    }
+
+    @Test func `more than a socket holds arrives whole, and at the right server`() async throws {
+        try await Self.with { servers, relayed in
+            let value = (0..<1_000_000).map { "\($0)" }.joined(separator: ",")
+            let connection = try RawConnection(relayed[1])
+            try connection.query(["SET", "key", value])
+            let isSame = try connection.query(["GET", "key"]) == value
+            #expect(isSame)
+            #expect(try servers.endpoints.map { try RawConnection($0).query(["EXISTS", "key"]) } == ["0", "1"])
+        }
+    }
+
+    @Test func `a server that is stopped keeps nobody from the other one`() async throws {
+        try await Self.with { servers, relayed in
+            let stuck = try RawConnection(relayed[0], patience: .milliseconds(100))
+            try servers.pause(0)
+            let value = String(repeating: "x", count: 20_000_000)
+            #expect(throws: BenchmarkError.self) { try stuck.query(["SET", "key", value]) }
+            #expect(try RawConnection(relayed[1]).query(["PING"]) == "PONG")
+        }
+    }
+
+    @Test func `when one side hangs up, the other gets its last words and is hung up on`() async throws {
+        try await Self.with { servers, relayed in
+            let connection = try RawConnection(relayed[0])
+            #expect(try connection.query(["QUIT"]) == "OK")
+            let error = #expect(throws: BenchmarkError.self) { try connection.query(["PING"]) }
+            #expect(error?.description.contains("in time") == false)
+            try RawConnection(relayed[1]).query(["PING"])
+            let watcher = try RawConnection(servers.endpoints[1])
+            try await waitUntil("only the watcher is connected") {
+                try watcher.query(["CLIENT", "LIST"]).split(separator: "\n").count == 1
+            }
+        }
+    }
+}

@@ -124,7 +124,7 @@ def charts(workload: str, rows: list[Row]) -> Iterator[tuple[str, Figure]]:
         return
     for field, name, axis in BARS:
         if own := [row for row in rows if row.get(field) is not None and "buyers" not in row]:
-            yield name, bars(workload, own, field, axis.format(unit=own[0]["unit"]))
+            yield name, bars(workload, own, field, axis.format(unit="hold" if "longest_wait_ms" in own[0] else own[0]["unit"]))
 
 
 def main(source: Path, folder: Path) -> None:

@@ -63,8 +63,7 @@ assert {row["errors"] for row in rows} == {0}, rows
 # A lease that is passed on is no pair of a raw loop.
 assert {row["ratio_to_raw"] for row in rows} == {None}, rows
 for nodes in (1, 5):
-    assert find("hand-off", "library", nodes)["owner_changes_per_s"] > 0
-    assert find("hand-off", "library, no hand-off", nodes)["commands_per_op"] > find("hand-off", "library", nodes)["commands_per_op"]
+    assert find("hand-off", "library, no hand-off", nodes)["commands_per_op"] > find("hand-off", "library, withLock", nodes)["commands_per_op"]
     assert find("hand-off", "library, withLock", nodes)["owner_changes_per_s"] > 0
     owners = find("many-processes", "library", nodes)
     # In so short a time one process may have had it all.
@@ -73,8 +72,11 @@ for nodes in (1, 5):
     assert find("many-processes", "raw", nodes)["ops_per_s"] > 0
 # Four commands for each of five nodes; a node that is slow gets a script for three of them.
 assert find("hand-off", "library, no hand-off", 5)["commands_per_op"] > 15.5
-hold = find("contention", "library")
-assert 0 <= hold["share_of_ideal_min"] <= hold["share_of_ideal"] <= hold["holds_to_ideal"] <= 1 and hold["holds_to_ideal"] > 0, hold
+holds = [row for row in rows if row["workload"] == "contention"]
+assert [(row["workers"], "far_holds_per_s" in row) for row in holds] == [(2, False), (8, False), (2, True), (8, True)], holds
+for hold in holds:
+    assert 0 <= hold["share_of_ideal_min"] <= hold["share_of_ideal"] <= hold["holds_to_ideal"] <= 1 and hold["holds_to_ideal"] > 0, hold
+    assert 0 <= hold["least_share"] <= 1 and hold["longest_wait_ms"] > 0, hold
 assert find("wake-up", "library")["p50_us"] > 0
 crowd = find("many-waiters", "library")
 assert crowd["commands"] == 0 and crowd["cancel_ms"] > 0, crowd

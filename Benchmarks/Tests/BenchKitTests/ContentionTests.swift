@@ -32,13 +32,34 @@ import Testing
             }
             return try HoldHistory(holds, workersPerProcess: 1)
         }
-        let workload = try #require(ContestWorkload.all.first { $0.name == "contention" })
-        var row = ResultRow(workload: "contention", impl: "library", nodes: 1, workers: 8)
-        workload.add(histories[...], beside: [], to: &row)
+        var row = ResultRow(workload: "contention", impl: "library", nodes: 1, workers: 2)
+        ContentionWorkload.add(histories[...], far: nil, to: &row)
         #expect(row.extra["holds_to_ideal"] == 1)
         #expect(row.spreads["share_of_ideal"] == Spread([0.002, 0.998]))
         let line = try row.json()
         #expect(line.contains("\"share_of_ideal_min\":0.002") && line.contains("\"share_of_ideal_max\":0.998"))
+    }
+
+    @Test func `a far process that starves shows in the share, in the longest wait, and in its own speed`() throws {
+        // In one second, processes 0 and 1 have four holds each. 2 and 3 get one, for which they have asked at the start.
+        let starving = zip(Int64(0)..., [0, 1, 0, 1, 0, 1, 0, 1, 2, 3]).map { (turn: Int64, worker: Int64) in
+            let began = UInt64(turn) * 100_000_000
+            return Hold(
+                token: turn, worker: worker, began: began, ended: began + 100_000_000, asked: worker < 2 ? began : 0)
+        }
+        let prompt = starving.map {
+            Hold(token: $0.token, worker: $0.worker, began: $0.began, ended: $0.ended, asked: $0.began)
+        }
+        let histories = try [prompt, starving, prompt].map { try HoldHistory($0, workersPerProcess: 1) }
+        var row = ResultRow(workload: "contention", impl: "library", nodes: 1, workers: 4)
+        ContentionWorkload.add(histories[...], far: RoundTrip(added: .milliseconds(1), microseconds: 1100), to: &row)
+        let cells = ResultTable(rows: [row]).table.cells
+        #expect(
+            cells[0].dropFirst(2).dropLast() == [
+                "poorest process' share", "longest wait ms", "holds/s of a near process", "holds/s of a far process",
+            ])
+        #expect(cells[1].dropFirst(2).dropLast() == ["0.40", "900", "4", "1"])
+        #expect(row.extra["far_round_trip_us"] == 1100)
     }
 
     @Test func `renewals of the holders are not taken for acquires of those who wait`() {

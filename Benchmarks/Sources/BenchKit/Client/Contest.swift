@@ -10,7 +10,9 @@ struct Contest: Sendable, Equatable, Codable {
     /// For how long each keeps the lock; zero: it is given back at once.
     var hold: Duration = .zero
     /// Whether by `withLock`, instead of `acquire` and `release`.
-    var hasBody = false
+    var hasBody = true
+
+    static let ttl: Duration = .seconds(10)
 
     /// The holds of all of them, unordered.
     func run(on locks: RedisLocks, seconds: Double) async throws -> [Hold] {
@@ -23,21 +25,23 @@ struct Contest: Sendable, Equatable, Codable {
 
     private func work(_ worker: Int, on locks: RedisLocks, until end: UInt64) async throws -> [Hold] {
         var holds: [Hold] = []
-        while raw_now_ns() < end {
+        while case let asked = raw_now_ns(), asked < end {
+            var hold: Hold
             if hasBody {
-                holds.append(
-                    try await locks.withLock(name, ttl: Context.ttl, wait: Self.wait) { try await keep($0, as: worker) }
-                )
+                hold = try await locks.withLock(name, ttl: Self.ttl, wait: Self.wait) { try await keep($0, as: worker) }
             } else {
-                let lease = try await locks.acquire(name, ttl: Context.ttl, wait: Self.wait)
-                holds.append(try await keep(lease, as: worker))
+                let lease = try await locks.acquire(name, ttl: Self.ttl, wait: Self.wait)
+                hold = try await keep(lease, as: worker)
                 try await lease.release()
             }
+            (hold.asked, hold.released) = (asked, raw_now_ns())
+            holds.append(hold)
         }
         return holds
     }
 
-    private static let wait = Wait.upTo(.seconds(60))
+    /// Longer than any round: a task that starves is a result, not an error.
+    private static let wait = Wait.upTo(.seconds(3600))
 
     @inline(__always)  // A frame of the harness would be counted as the library's.
     private func keep(_ lease: Lease, as worker: Int) async throws -> Hold {

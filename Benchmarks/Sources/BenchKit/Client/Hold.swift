@@ -1,6 +1,6 @@
 import Foundation
 
-/// One time that somebody held the lock. Four words, for files that processes write to one another.
+/// One time that somebody held the lock. Plain words, for files that processes write to one another.
 struct Hold: Sendable, Equatable {
     var token: Int64
     /// Of all processes together.
@@ -8,6 +8,9 @@ struct Hold: Sendable, Equatable {
     /// By the machine's monotonic clock, which all its processes share: after the lock was granted, before it was given back.
     var began: UInt64
     var ended: UInt64
+    /// When the lock was asked for, and when its release had returned.
+    var asked: UInt64 = 0
+    var released: UInt64 = 0
 }
 
 extension [Hold] {

@@ -8,11 +8,11 @@ protocol Contender: AnyObject, Sendable {
     var takesShortTurns: Bool { get }
     /// Takes and releases locks for so long.
     func run(seconds: Double) async throws -> Sample
-    func close() async
+    func close()
 }
 
 extension Contender {
     var takesShortTurns: Bool { true }
 
-    func close() async {}
+    func close() {}
 }

@@ -40,51 +40,29 @@ final class ProcessContest: ContestContender {
     let name: String
     let verbs: Set<String>
     private let workers: Int
-    private let children: [ContenderProcess]
-    /// Where they write what they had.
-    private let files: OwnFolder
+    private let processes: ContestProcesses
     private let past = Mutex<[HoldHistory]>([])
 
     /// - Parameters:
-    ///   - workers: of each process.
-    init(
-        _ name: String, lock: String, processes: Int, workers: Int, holdMicroseconds: Int, servers: Servers,
-        verbs: Set<String>
-    ) throws {
+    ///   - contest: what each process does.
+    ///   - servers: for each process, as it reaches them.
+    init(_ name: String, _ contest: Contest, on servers: [Servers], verbs: Set<String>) async throws {
         self.name = name
         self.verbs = verbs
-        self.workers = workers
-        files = try OwnFolder("contest")
-        children = try (0..<processes).map {
-            try ContenderProcess(
-                .contest(
-                    Contest(
-                        name: lock, firstWorker: $0 * workers, workers: workers, hold: .microseconds(holdMicroseconds)),
-                    urls: servers.endpoints.map(\.url), isPrivate: servers.isPrivate))
-        }
+        workers = contest.workers
+        processes = try await ContestProcesses(contest, on: servers)
     }
 
     var histories: [HoldHistory] { past.withLock { $0 } }
 
     func run(seconds: Double) async throws -> Sample {
-        let (holds, spent) = try await onThread { try self.play(seconds: seconds) }
+        let (holds, spent) = try await processes.run(seconds: seconds)
         let history = try HoldHistory(holds, workersPerProcess: workers)
         past.withLock { $0.append(history) }
-        return Sample(history, workers: children.count * workers, clientMicroseconds: spent)
+        return Sample(history, workers: processes.count * workers, clientMicroseconds: spent)
     }
 
-    private func play(seconds: Double) throws -> ([Hold], Double) {
-        let paths = children.indices.map { "\(files.path)/\($0)" }
-        for (child, path) in zip(children, paths) { try child.say("go \(seconds) \(path)") }
-        let answers = try children.map { try $0.ask(nil) }
-        let spent = answers.reduce(0.0) { $0 + (Double($1.split(separator: " ").last ?? "") ?? 0) }
-        return (try paths.flatMap { try [Hold](contentsOf: $0) }, spent)
-    }
-
-    func close() async {
-        for child in children { child.end() }
-        files.remove()
-    }
+    func close() { processes.end() }
 }
 
 extension OpenedLibrary {

@@ -25,6 +25,9 @@ struct HoldHistory: Sendable {
         return Double(last.ended - first.began) / 1e9
     }
 
+    /// From a request to its grant.
+    var longestWaitMilliseconds: Double { Double(holds.map { $0.began - $0.asked }.max() ?? 0) / 1e6 }
+
     /// How often the owner changed from one hold to the next: the task, and the process.
     var changesPerSecond: (worker: Double, process: Double) {
         var changes = (worker: 0, process: 0)

@@ -9,6 +9,8 @@ enum Figure {
         "renewals_per_s": "renewals/s", "renewals_per_read": "renewals in one read", "lease_count": "leases",
         "owner_changes_per_s": "changes of owner/s", "process_changes_per_s": "changes of process/s",
         "owner_changes_to_raw": "changes of owner to raw", "least_share": "poorest process' share",
+        "near_holds_per_s": "holds/s of a near process", "far_holds_per_s": "holds/s of a far process",
+        "far_round_trip_us": "round trip of a far process in us", "round_s": "seconds of a round",
         "percent_of_a_core": "% of a core", "bytes_per_waiter": "bytes a waiter",
         "bytes_per_sleeping_task": "bytes a sleeping task", "cancel_ms": "cancelled in ms",
         "peak_to_mean": "busiest half second to mean",
@@ -19,8 +21,8 @@ enum Figure {
     ]
 
     /// What there is none of, of those that make a run fail, is said in one word.
-    static func text(of row: ResultRow) -> String {
-        let extra = row.extra
+    static func text(of row: ResultRow, without columns: [String]) -> String {
+        let extra = row.extra.filter { !columns.contains($0.key) }
         let isClean = faults.allSatisfy { extra[$0] == 0 }
         let figures = extra.filter { !isClean || !faults.contains($0.key) }.sorted { $0.key < $1.key }
             .map { name, value in
@@ -45,5 +47,5 @@ enum Figure {
 
 extension Double {
     /// As ``short``, and without a point where there is nothing behind it.
-    fileprivate var plain: String { self == rounded() && abs(self) < 1000 ? formatted(0) : short }
+    var plain: String { self == rounded() && abs(self) < 1000 ? formatted(0) : short }
 }

@@ -25,7 +25,7 @@ struct Context {
     static let mark = "bench-\(String(UInt32.random(in: 0 ... .max), radix: 16))"
     var mark: String { Self.mark }
 
-    static let ttl: Duration = .seconds(10)
+    static let ttl = Contest.ttl
 
     /// Five servers of our own, or all that were given; `nil`, and a note, when that is a single one.
     func quorum(for workload: String) -> Servers? {

@@ -27,10 +27,9 @@ extension Rounds {
         return rounds
     }
 
-    /// A sample for each contender and round.
-    func run(
-        _ contenders: [any Contender], progress: (String) -> Void
-    ) async throws -> [[Sample]] {
+    /// A sample for each contender and round. The contenders are closed afterwards.
+    func run(_ contenders: [any Contender], progress: (String) -> Void) async throws -> [[Sample]] {
+        defer { for contender in contenders { contender.close() } }
         for contender in contenders {
             progress("\(contender.name), warming up")
             _ = try await contender.run(seconds: min(seconds, 0.2))

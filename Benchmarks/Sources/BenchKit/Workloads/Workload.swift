@@ -14,7 +14,7 @@ struct Workload: Sendable {
 
     /// All there are, in the order of the reports.
     static let all: [Workload] =
-        LockWorkload.all.map(\.workload) + ContestWorkload.all.map(\.workload) + [
+        LockWorkload.all.map(\.workload) + [ContentionWorkload.workload] + ContestWorkload.all.map(\.workload) + [
             Workload(name: RenewalWorkload.name, title: "Renewing many leases", nodes: 1) {
                 try await RenewalWorkload().run($0)
             },

@@ -1,0 +1,37 @@
+/// Processes that run the same contest at the same time, each with workers of its own.
+struct ContestProcesses: Sendable {
+    private let children: [ContenderProcess]
+    /// Where they write what they had.
+    private let files: OwnFolder
+
+    /// - Parameter servers: for each process, as it reaches them.
+    init(_ contest: Contest, on servers: [Servers]) async throws {
+        files = try OwnFolder("contest")
+        children = try await onThread {
+            try servers.enumerated().map { index, servers in
+                var own = contest
+                own.firstWorker = index * contest.workers
+                return try ContenderProcess(
+                    .contest(own, urls: servers.endpoints.map(\.url), isPrivate: servers.isPrivate))
+            }
+        }
+    }
+
+    var count: Int { children.count }
+
+    /// The holds of all of them, unordered, and their processor time.
+    func run(seconds: Double) async throws -> (holds: [Hold], microseconds: Double) {
+        try await onThread {
+            let paths = children.indices.map { "\(files.path)/\($0)" }
+            for (child, path) in zip(children, paths) { try child.say("go \(seconds) \(path)") }
+            let answers = try children.map { try $0.ask(nil) }
+            let spent = answers.reduce(0.0) { $0 + (Double($1.split(separator: " ").last ?? "") ?? 0) }
+            return (try paths.flatMap { try [Hold](contentsOf: $0) }, spent)
+        }
+    }
+
+    func end() {
+        for child in children { child.end() }
+        files.remove()
+    }
+}

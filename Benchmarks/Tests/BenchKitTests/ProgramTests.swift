@@ -1,0 +1,27 @@
+import Foundation
+import TestSupport
+import Testing
+
+/// The harness as a program, with the processes that it starts. No time is judged.
+@Suite(.timeLimit(.minutes(5))) struct ProgramTests {
+    /// The lines of JSON of a run that is as short as can be.
+    private static func rows(_ arguments: [String]) async throws -> [[String: Any]] {
+        let text = try await withTemporaryDirectory { folder in
+            let short = ["--quick", "--rounds", "1", "--seconds", "0.1", "--json", "\(folder)/run.json"]
+            let harness = try SupervisedProcess(SupervisedProcess.sibling("redis-locks-bench"), short + arguments)
+            defer { harness.close() }
+            try #require(try await harness.waitForExit() == 0, "\(harness.output)")
+            return try String(contentsOfFile: "\(folder)/run.json", encoding: .utf8)
+        }
+        return try text.split(separator: "\n").map {
+            try #require(try JSONSerialization.jsonObject(with: Data($0.utf8)) as? [String: Any])
+        }
+    }
+
+    @Test func `behind a relay, half of the processes are further away still`() async throws {
+        let rows = try await Self.rows(["--only", "contention", "--round-trip", "1ms"])
+        #expect(rows.map { $0["workers"] as? Int } == [2, 8, 2, 8])
+        #expect(rows.allSatisfy { $0["round_trip_us"] as? Double ?? 0 > 1000 && $0["ops_per_s"] as? Double ?? 0 > 0 })
+        #expect(rows.map { $0["far_round_trip_us"] as? Double ?? 0 > 2000 } == [false, false, true, true])
+    }
+}

@@ -37,6 +37,6 @@ package struct ServerInfo: Sendable, Equatable {
         let (limit, policy) = (fields["maxmemory"], fields["maxmemory_policy"])
         if limit == "0" || policy == "noeviction" { return .never }
         if limit == nil && policy == nil { return .unknown }
-        return .possible("maxmemory \(limit ?? "not told"), maxmemory-policy \(policy ?? "not told")")
+        return .possible("maxmemory \(limit ?? "unknown"), maxmemory-policy \(policy ?? "unknown")")
     }
 }

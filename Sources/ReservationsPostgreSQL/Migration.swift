@@ -46,7 +46,7 @@ struct Migration {
         guard version == 0 || version >= SchemaSource.firstVersion else {
             throw DatabaseError(
                 .refused,
-                "The schema has version \(version), a draft that was never released and accepts what it must not: save what "
+                "The schema has version \(version), which is not supported and accepts invalid data: save what "
                     + "you need of it, drop it with DROP SCHEMA \(quoted) CASCADE, and migrate again.")
         }
         let replacesFunctions = try await version == 0 ? true : replacesFunctions()

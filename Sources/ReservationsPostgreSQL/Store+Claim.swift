@@ -31,7 +31,7 @@ extension PostgreSQLReservationStore {
             return ClaimAnswer(try Self.outcome(outcome, of: claim, rows), attempts: look)
         }
         throw StoreError(
-            .busy, "What the cart needs came and went \(Self.looks) times while it was looked at.", attempts: Self.looks
+            .busy, "The stock changed \(Self.looks) times while the cart was checked.", attempts: Self.looks
         )
     }
 

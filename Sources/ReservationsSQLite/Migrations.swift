@@ -48,7 +48,7 @@ struct Migrations {
         guard version >= Self.first else {
             throw StoreError(
                 .misconfigured,
-                "The database has version \(version) of the schema, a draft that was never released and may sell a late "
+                "The database has version \(version) of the schema, which is not supported and may sell a late "
                     + "payment twice: save what you need of it, and begin with a new file.")
         }
         guard try version <= Self.latest || isUsable() else {

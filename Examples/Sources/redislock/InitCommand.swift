@@ -4,7 +4,7 @@ import RedislockKit
 struct InitCommand: Operation {
     static let configuration = CommandConfiguration(
         commandName: "init",
-        abstract: "Tells new nodes of a quorum that they are new, so that they vote at once.",
+        abstract: "Marks new Redlock nodes as new, so that they vote without a quarantine.",
         discussion: """
             Among several nodes, one without a record of its own (redis-locks:boot) may
             have forgotten locks that are still held, and does not vote for a little

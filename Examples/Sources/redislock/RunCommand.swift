@@ -66,7 +66,7 @@ struct RunCommand: Operation {
             WHAT THE COMMAND STARTS
               When the lock is lost, the command gets TERM. What it has started gets it
               when the command has ended, or after half of --grace: many commands pass
-              it on, and who is told twice may drop his work. After --grace, all that is
+              it on, and a second signal may abort a cleanup. After --grace, all that is
               left gets KILL.
               When the command ends after an INT, TERM, HUP or QUIT, or is killed, what
               it has left running is ended likewise; only then the lock is released.
@@ -86,8 +86,8 @@ struct RunCommand: Operation {
               its own, such as timeout, is not stopped with it.
 
             ANOTHER USER'S COMMAND
-              redislock cannot end what sudo runs as root. Write "sudo redislock run -- ...",
-              not "redislock run -- sudo ...".
+              redislock cannot end what sudo runs as root. Write
+              "sudo redislock run -- ...", not "redislock run -- sudo ...".
             """
     )
 

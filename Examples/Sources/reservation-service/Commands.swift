@@ -7,7 +7,7 @@ import Reservations
 
 struct ServeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "serve", abstract: "Answers requests until Ctrl-C, and then answers those under way.")
+        commandName: "serve", abstract: "Answers requests until Ctrl-C, and then finishes those under way.")
 
     @OptionGroup var options: ServeOptions
 
@@ -43,7 +43,7 @@ struct MigrateCommand: AsyncParsableCommand {
 
 struct AuditCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "audit", abstract: "Compares everything with everything; changes nothing.",
+        commandName: "audit", abstract: "Compares the counters with the reservations and the ledger; changes nothing.",
         discussion: """
             EXIT STATUS
               0   every invariant holds
@@ -76,15 +76,15 @@ struct AuditCommand: AsyncParsableCommand {
 
 struct RushCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rush", abstract: "Virtual buyers who all want the same item of a running service.",
+        commandName: "rush", abstract: "A load test: virtual buyers all want one item of a running service.",
         discussion: """
-            They come in an open loop: on time, however slow the answers are. Latencies count
-            from when a buyer came. Nobody else should want the item meanwhile. In the end
-            every request that had no answer, or got a reservation, is sent once more.
+            Buyers arrive in an open loop: on time, however slow the answers are. Latencies
+            count from a buyer's arrival. Nobody else should want the item meanwhile. At the
+            end, each request that had no answer, or got a reservation, is sent again.
 
             EXIT STATUS
-              0   nothing was oversold, lost, sold twice or left unanswered, no hold is stuck,
-                  the book adds up, and no invariant is broken
+              0   nothing was oversold, lost, sold twice or left unanswered, no hold is
+                  stuck, the totals add up, and no invariant is broken
               1   otherwise
               69  the service cannot be reached, or refuses
             """)
@@ -166,11 +166,11 @@ struct RushOnTerminal {
 
 struct DemoCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "demo", abstract: "The service with everything embedded, after a short rush and a paused holder.")
+        commandName: "demo", abstract: "The service on private servers, after a short flash sale and a paused holder.")
 
     @OptionGroup var options: ServeOptions
 
-    @Flag(help: "End after the rush.")
+    @Flag(help: "End after the flash sale.")
     var once = false
 
     @Option(help: "How many buyers come.")

@@ -11,7 +11,7 @@ struct Demonstration: Sendable {
 
     func show(_ running: Server.Running) async throws {
         Console.print("The page: \(running.url)")
-        Console.print("\nA rush: everybody wants the same, under the distributed lock")
+        Console.print("\nA flash sale: all buyers want one item, under the distributed lock")
         var plan = running.shop.rushPlan(url: running.url, item: "drop-locked")
         (plan.units, plan.buyers, plan.seconds, plan.adminToken) = (units, buyers, 5, token)
         let result = try await RushOnTerminal(plan).run()

@@ -358,15 +358,15 @@ class Operating(BrowserCase):
         page = self.open("/operator")
         page.get_by_label("Token").fill("guessed")
         page.get_by_role("button", name="Enter").click()
-        expect(page.locator("#login-error")).to_contain_text("not the one")
+        expect(page.locator("#login-error")).to_contain_text("token is wrong")
         page.get_by_label("Token").fill(ADMIN)
         page.get_by_role("button", name="Enter").click()
-        expect(page.locator("#invariant-text")).to_have_text("All hold")
+        expect(page.locator("#invariant-text")).to_have_text("None broken")
         self.assertNotIn(ADMIN, page.url)
         page.get_by_label("Units").fill("20")
         page.get_by_label("Buyers").fill("150")
         page.get_by_label("Seconds").fill("1")
-        page.get_by_role("button", name="Start a rush").click()
+        page.get_by_role("button", name="Start the load test").click()
         expect(page.locator("#rush-result .zero")).to_have_count(4, timeout=60_000)
         expect(page.locator("#rush-result")).to_contain_text("20")
         row = page.get_by_role("row", name=re.compile("Drop, locked"))
@@ -379,11 +379,11 @@ class Operating(BrowserCase):
         page.reload()
         page.get_by_label("Token").fill(ADMIN)
         page.get_by_role("button", name="Enter").click()
-        expect(page.locator("#invariant-text")).to_have_text("All hold")
+        expect(page.locator("#invariant-text")).to_have_text("None broken")
 
     def test_operator_without_administration(self):
         page = self.open("/operator#wrong")
-        expect(page.locator("#login-error")).to_contain_text("not the one")
+        expect(page.locator("#login-error")).to_contain_text("token is wrong")
         expect(page.locator("#board")).to_be_hidden()
 
 

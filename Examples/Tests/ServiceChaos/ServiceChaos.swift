@@ -12,7 +12,7 @@ struct ServiceChaos: AsyncParsableCommand {
             Everything is started here, on free ports and in temporary folders, and gone afterwards.
 
             EXIT STATUS
-              0   nothing was oversold, lost, sold twice or left unanswered, the book adds up, and
+              0   nothing was oversold, lost, sold twice or left unanswered, the totals add up, and
                   every process sells again by itself
               1   otherwise
             """)

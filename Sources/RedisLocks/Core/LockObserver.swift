@@ -142,10 +142,10 @@ final class LockObserver: Sendable {
         case .node(let node, .watchFailed(let reason)):
             metrics.watchFailed(at: node).increment()
             logger.notice(
-                "Lock node does not tell of changes: waiting tasks ask again and again",
+                "Lock node sends no notifications: waiting tasks poll",
                 metadata: ["node": "\(node)", "reason": "\(reason)"])
         case .node(let node, .watchRecovered):
-            logger.info("Lock node tells of changes again", metadata: ["node": "\(node)"])
+            logger.info("Lock node sends notifications again", metadata: ["node": "\(node)"])
         case .renewed(let names, let lag, let took):
             metrics.renewed.increment()
             metrics.renewalLag.recordNanoseconds(lag.nanoseconds)
@@ -161,7 +161,7 @@ final class LockObserver: Sendable {
         case .toldInVain(let names):
             metrics.toldInVain.increment()
             logger.notice(
-                "Waiting tasks are told of changes that are none: is a server's tracking-table-max-keys too small?",
+                "Waiting tasks are notified without a change: is a server's tracking-table-max-keys too small?",
                 metadata: ["names": .array(names.map { .string($0) })])
         case .leaseLost(let names, let reason):
             metrics.lost(reason).increment()
@@ -170,7 +170,7 @@ final class LockObserver: Sendable {
         case .replanted(let names, let node):
             metrics.replanted(at: node).increment()
             logger.info(
-                "Lease planted anew on a node that did not have it",
+                "Lease written again to a node that did not have it",
                 metadata: ["names": .array(names.map { .string($0) }), "node": "\(node)"])
         case .clockStepped(let node, let step):
             metrics.clockStepped(at: node).increment()

@@ -209,7 +209,7 @@ final class NodeWatch {
         provingTurn = turn
         proofTimer = reactor.schedule(at: reactor.now + Self.proofLimit) { [weak self] in
             self?.proofTimer = nil
-            self?.refused("It allows CLIENT TRACKING, and tells nothing.")
+            self?.refused("It allows CLIENT TRACKING, but sends no notifications.")
         }
     }
 

@@ -41,7 +41,8 @@ struct ServerFacts: Equatable {
             caveats.append("has no append-only file: a restart forgets locks that are held, and exclusion with them")
         }
         if info.eviction == .unknown {
-            caveats.append("does not tell in INFO whether it may evict keys: see to `maxmemory-policy noeviction`")
+            caveats.append(
+                "does not report in INFO whether it may evict keys: make sure of `maxmemory-policy noeviction`")
         }
         return caveats
     }
@@ -59,7 +60,7 @@ struct ServerFacts: Equatable {
         }
         if needsRunID && runID.isEmpty {
             return
-                "does not tell its run_id, by which Redlock and the restart guard know a server; allow INFO, or use one "
+                "does not report its run_id, by which Redlock and the restart guard know a server; allow INFO, or use one "
                 + "node without the restart guard"
         }
         if let major = version.split(separator: ".").first.flatMap({ Int($0) }), major < 5 {

@@ -56,7 +56,7 @@ actor QueueChannels {
         }
         guard isNew, error.code != .closed else { return }
         logger.error(
-            "The queue's server refuses to announce how far lines are served: who waits is told late",
+            "The queue's server refuses to announce how far lines are served: waiting buyers are notified late",
             metadata: ["error": "\(error.message)"])
     }
 

@@ -140,7 +140,7 @@ struct WaitingTests {
                 try server.command("ACL", "SETUSER", "locks", "allchannels", "+@all")
                 try await server.waitUntilRegistered()
                 try await waitUntil("the log is written, by a task of its own") {
-                    handler.entries.contains { $0.message == "Lock node tells of changes again" }
+                    handler.entries.contains { $0.message == "Lock node sends notifications again" }
                 }
                 #expect(Self.failures(in: handler) == 1)
                 try server.command("DEL", "job")
@@ -204,7 +204,7 @@ struct WaitingTests {
     }
 
     private static func failures(in handler: InMemoryLogHandler) -> Int {
-        handler.entries.count { "\($0.message)".hasPrefix("Lock node does not tell of changes") }
+        handler.entries.count { "\($0.message)".hasPrefix("Lock node sends no notifications") }
     }
 
     @Test("A server that stops telling while it is believed is not believed any more")

@@ -103,7 +103,7 @@ struct RushRequest: Decodable {
     }
 
     init(from decoder: any Decoder) throws {
-        let members = try decoder.members(Member.self, of: "A rush")
+        let members = try decoder.members(Member.self, of: "A load test")
         item = try members.decode(String.self, forKey: .item)
         units = try members.wholeNumber(.units)
         buyers = try members.wholeNumber(.buyers)

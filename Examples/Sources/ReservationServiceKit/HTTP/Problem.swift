@@ -116,7 +116,7 @@ extension Problem.Own {
         case .overloaded: "Very many people are here at this moment. Nothing was changed. Please try again shortly."
         case .timedOut: "This took too long, and was given up. Please send the same request again."
         case .lineClosed: "The line is not open yet. Please send the same request again in a moment."
-        case .rushRunning: "A rush is running. Please wait for its end."
+        case .rushRunning: "A load test is running. Please wait for its end."
         }
     }
 

@@ -112,7 +112,7 @@ struct AdminRoutes {
     private func startRush(_ request: Request, _ context: ShopContext) async throws -> Response {
         let body = try await request.decoded(RushRequest.self, upTo: shop.settings.limits.bodyBytes)
         guard let item = shop.settings.catalogue.item(body.item), item.kind == .counted else {
-            throw Problem.invalid("/item", "A rush is on a counted item of the catalogue.")
+            throw Problem.invalid("/item", "A load test needs a counted item of the catalogue.")
         }
         for (name, value, range) in [
             ("units", body.units, 1...100_000), ("buyers", body.buyers, 1...50_000), ("seconds", body.seconds, 1...120),

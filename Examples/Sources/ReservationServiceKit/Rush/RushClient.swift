@@ -102,7 +102,7 @@ struct RushClient: Sendable {
         _ method: HTTPMethod, _ path: String, turn: Int = 0, token: String? = nil, key: String? = nil,
         body: String? = nil
     ) async throws -> Answer {
-        guard !wires.isEmpty else { throw RushFailure("a rush needs the address of a service") }
+        guard !wires.isEmpty else { throw RushFailure("a load test needs the address of a service") }
         var headers = HTTPHeaders()
         if let token { headers.add(name: "Authorization", value: "Bearer \(token)") }
         if let key { headers.add(name: "Idempotency-Key", value: key) }
@@ -168,7 +168,7 @@ struct RushClient: Sendable {
                 .GET, Self.path(of: item, under: "/v1/admin") + "/ledger?after=\(after)&limit=\(Self.page)",
                 token: token)
             guard answer.status == 200, let page = answer.decode(Ledger.self) else {
-                throw RushFailure("the book of \(item) cannot be read: \(answer.code)")
+                throw RushFailure("the totals of \(item) cannot be read: \(answer.code)")
             }
             entries += page.entries
             guard page.entries.count == Self.page else { return entries }

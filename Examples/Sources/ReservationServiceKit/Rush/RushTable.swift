@@ -36,7 +36,7 @@ extension RushResult {
         if let book {
             rows.append(
                 (
-                    "the book",
+                    "totals",
                     "\(book.held) held = \(book.confirmed) sold + \(book.cancelled) released + \(book.expired) expired"
                         + (stillHeld > 0 ? " + \(stillHeld) still held" : "")
                 ))

@@ -15,7 +15,7 @@ import Synchronization
 /// ```
 ///
 /// Time passes only in calls such as ``advance(by:)`` or ``loseLease(_:as:)``, never between two lines of a test. See
-/// <doc:RedisLocksTesting> for what the clock waits for.
+/// `docs/testing.md#time` for what the clock waits for.
 public final class LockTestBed: Sendable {
     /// The client under test: the real one, but for its clock and its servers.
     public let locks: RedisLocks

@@ -19,7 +19,7 @@ extension RedisLocks {
         /// How far a node's clock may run away from ours within a ttl, as a part of it: 0 ... 0.1. Default 0.01.
         ///
         /// 2 ms are added for the millisecond grain of Redis' expiry. chrony slews by up to 8.3 %: limit its `maxslewrate`
-        /// (<doc:Operations>).
+        /// (`docs/redis.md`).
         public var driftFactor: Double = 0.01
 
         /// A lease with less validity than this is not handed out: more than 0, less than ttl - drift.
@@ -74,14 +74,14 @@ extension RedisLocks {
         /// Default 7 days.
         ///
         /// A raise is for good, and moves the tokens of other names, too. So a greater one is taken for a damaged row: it is logged, and
-        /// that row goes on refusing writes. See <doc:Fencing>.
+        /// that row goes on refusing writes. See `docs/fencing.md`.
         public var maximumTokenLead: Duration = .seconds(7 * 86_400)
 
         /// How many tasks of this process may wait for locks at the same time: 1 ... 1,000,000. Default 10,000.
         public var maximumWaiters = 10_000
 
         /// How a lease is passed on to the next waiting task of this process when it is released, instead of being given back and
-        /// taken again. See <doc:Waiting>.
+        /// taken again. See `docs/locks.md#hand-off`.
         public var handOff = HandOff()
 
         /// The bounds within which a lease is passed on inside a process, so that other processes get their turn.
@@ -113,7 +113,7 @@ extension RedisLocks {
         /// server answers within tens of microseconds, waking two threads takes longer than the answer. With 100 us, say, a task
         /// that asks while the client has nothing else to do waits for the answer itself, and goes on at once. Of use where few
         /// tasks take many short locks, one after the other, on near servers; each of them may then keep a thread of the pool from
-        /// other tasks for that long. When an answer is not there in time, nobody blocks for a while. See <doc:Performance>.
+        /// other tasks for that long. When an answer is not there in time, nobody blocks for a while.
         ///
         /// With 0, too, a task takes an answer that is there as soon as its request is written, and then goes on without being suspended.
         public var maximumBlocking: Duration = .zero

@@ -20,7 +20,7 @@ public struct Lease: Sendable {
     /// Holders of different names may have the same token.
     ///
     /// If the lease was passed on inside the process (``RedisLocks/Configuration/handOff-swift.property``), its token
-    /// is unique, too, but greater than those before it only while mutual exclusion held: see <doc:Waiting>.
+    /// is unique, too, but greater than those before it only while mutual exclusion held: see `docs/locks.md#hand-off`.
     ///
     /// Fits a JSON number: below 2^53 until the year 2255. Order needs no clocks as long as the server keeps its tokens
     /// (see the guarantee table in the documentation).

@@ -3,7 +3,7 @@ import Hiredis
 /// The Redis servers that a lock lives on.
 ///
 /// Every process that locks the same names must name the same servers, in any order: majorities of different sets need not
-/// meet. To replace a server, see <doc:Operations>.
+/// meet. To replace a server, see `docs/redis.md`.
 public struct LockNodes: Sendable, Hashable {
     /// One Redis master.
     public struct Node: Sendable, Hashable, CustomStringConvertible, CustomReflectable {
@@ -15,7 +15,7 @@ public struct LockNodes: Sendable, Hashable {
         /// - Parameters:
         ///   - url: `redis://[[user]:password@]host[:port][/db]` or `unix:///path/to/socket[?db=N]`. With the package's
         ///     trait `TLS`, `rediss://` in place of `redis://` encrypts the connection, and
-        ///     `?cacert=FILE&cert=FILE&key=FILE` names certificates: see <doc:Operations>.
+        ///     `?cacert=FILE&cert=FILE&key=FILE` names certificates: see `docs/redis.md`.
         ///   - isDurable: the server runs with `appendonly yes`, `appendfsync always` and `no-appendfsync-on-rewrite no` (the
         ///     default), on a disk that honours it. A restart then costs no quarantine. A server without an append-only file is refused; that it writes always cannot be
         ///     checked without further permissions. After you restore a backup of it, delete `redis-locks:boot` before clients
@@ -55,7 +55,7 @@ public struct LockNodes: Sendable, Hashable {
 
     /// Independent Redis masters, of which a majority must grant a lock: Redlock, with fencing tokens.
     ///
-    /// See "Distributed Locks with Redis" in the Redis documentation, and <doc:Quorum> for what this library adds. The
+    /// See "Distributed Locks with Redis" in the Redis documentation, and `docs/design.md` for what this library adds. The
     /// masters replicate nothing to one another and to nobody else, and fail independently: different machines, different
     /// racks. With 3 of them one may be down, with 5 two. An even number is allowed and gains nothing: 4 tolerate one
     /// failure as 3 do, and a split vote is likelier.

@@ -18,7 +18,7 @@ import ServiceLifecycle
 /// A client belongs to the process that made it: after a `fork` without `exec`, the child must not use it.
 ///
 /// A lease gives efficiency and order, as long as its assumptions hold; its fencing token, checked by the store that is
-/// written to, gives safety. <doc:Guarantees> says what is promised, and when a promise ends.
+/// written to, gives safety. `docs/guarantees.md` says what is promised, and when a promise ends.
 public final class RedisLocks: Service, Sendable {
     let core: LockCore
     /// See ``Configuration/maximumNamesPerLock``: for callers that must refuse too many names before they ask.
@@ -95,7 +95,7 @@ public final class RedisLocks: Service, Sendable {
     }
 
     /// Connects to the nodes and probes them: version, role, eviction policy, permissions. A server without an append-only
-    /// file may serve, and is mentioned in the log: see <doc:Guarantees>.
+    /// file may serve, and is mentioned in the log: see `docs/guarantees.md`.
     ///
     /// Not needed before the first lock, but useful at start-up, as it finds configuration errors early. A minority of
     /// nodes that cannot serve is tolerated, and only logged.
@@ -181,7 +181,7 @@ public final class RedisLocks: Service, Sendable {
     /// Waits for all of `names` at once, runs `body` under them, and releases them.
     ///
     /// All or nothing: no name is held while another is waited for, so two callers cannot wait for each other, unless they ask for
-    /// more inside their bodies (<doc:Waiting>). There is one fencing token for the set, greater than every token of every member.
+    /// more inside their bodies (`docs/locks.md#waiting`). There is one fencing token for the set, greater than every token of every member.
     ///
     /// See ``withLock(_:ttl:wait:release:isolation:_:)-(String,_,_,_,_,_)`` for everything else.
     public func withLock<Result>(

@@ -1,6 +1,6 @@
 /// Keeps late lock holders from writing: remembers the greatest fencing token so far, and refuses smaller ones.
 ///
-/// In a table it is a column, and the rule stands in the statement that writes: <doc:FencingYourOwnTables>. This type is the
+/// In a table it is a column, and the rule stands in the statement that writes: `docs/fencing.md`. This type is the
 /// rule itself, for whatever lives in memory, in a file, or behind an interface that hands over a token.
 ///
 /// ```swift

@@ -13,7 +13,7 @@ import Synchronization
 /// ```
 ///
 /// One lock around each method makes it a transaction. Nothing is written to a disk. ``inject(_:times:)`` makes it fail: see
-/// <doc:TestingYourService>.
+/// `docs/testing.md#reservations`.
 public final class InMemoryReservationStore: ReservationStore {
     /// How calls fail, for tests. The error is a ``StoreError`` with the code ``StoreError/Code/unavailable``.
     public enum Fault: Sendable, Hashable {

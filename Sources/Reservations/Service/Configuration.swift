@@ -6,7 +6,7 @@ extension ReservationService {
             /// Too late is too late: ``ReservationError/Code/holdExpired(at:)``.
             case reject
             /// Takes the units again if they are still there, in the same transaction: the answer is a new, confirmed
-            /// reservation. However late: see <doc:States>. If they are not, ``ReservationError/Code/outOfStock(_:)`` or
+            /// reservation. However late: see `docs/reservations.md#payments`. If they are not, ``ReservationError/Code/outOfStock(_:)`` or
             /// ``ReservationError/Code/seatUnavailable(conflicts:yours:alternatives:)``: the payment is to be refunded.
             ///
             /// A refusal is not remembered. Record the refund first, and never confirm with a refunded payment again: if the
@@ -44,7 +44,7 @@ extension ReservationService {
         public var sweepInterval: Duration = .seconds(1)
         /// How long answers to keyed requests are kept: 1 h ... 10 years, and not less than ``ReservationLimits/maximumTotalHold``, or
         /// a repeated request could hold twice. Default 7 days. Must be longer than your payment service
-        /// repeats its messages: a confirmation whose key was forgotten is refused as a second payment. See <doc:States>.
+        /// repeats its messages: a confirmation whose key was forgotten is refused as a second payment. See `docs/reservations.md#payments`.
         public var requestRetention: Duration = .seconds(7 * 86_400)
 
         /// The defaults.

@@ -293,7 +293,7 @@ public final class ReservationService: Service, Sendable {
     /// Checks that all tables agree with each other, and reports. Repairs nothing.
     ///
     /// Reads everything. On PostgreSQL, do not run it on the primary during a sale, for it slows down the claims of hot items:
-    /// see <doc:Operations>.
+    /// see `docs/stores.md`.
     public func audit() async throws(ReservationError) -> AuditReport {
         let grace = configuration.sweepInterval * 3 + .seconds(5)
         return try await query("audit", isLimited: false) { () async throws(StoreError) in

@@ -1,7 +1,7 @@
 /// How a claim is brought to the store: what is read before, what is locked, how often it is tried.
 ///
 /// No strategy can oversell, and all may be used on the same buckets at the same time: the store's rows decide. They differ
-/// in what they cost and whom they serve first; see <doc:ChoosingAStrategy>.
+/// in what they cost and whom they serve first; see `docs/reservations.md#strategies`.
 public protocol ReservationStrategy: Sendable {
     /// A constant word: for metrics, errors and operators.
     var name: String { get }

@@ -54,7 +54,7 @@ struct RefusalTests {
 
     @Test("The minimal user of the documentation can do everything, and no more than its names")
     func minimalUser() async throws {
-        let page = try readText(sourceFolder(above: #filePath) + "/Sources/RedisLocks/RedisLocks.docc/Operations.md")
+        let page = try readText(sourceFolder(above: #filePath) + "/docs/redis.md")
         let line = try #require(page.split(separator: "\n").first { $0.hasPrefix("ACL SETUSER locks ") })
         let rule = line.dropFirst("ACL SETUSER ".count).replacing("PASSWORD", with: "secret")
         try await RedisTestServer.with { server in

@@ -188,10 +188,10 @@ struct QuorumRefusalTests {
         }
     }
 
-    /// As "Operations" in the documentation has them.
+    /// As the manual has them.
     private static func permissions(without missing: String) throws -> String {
         let file = URL(filePath: #filePath).deletingLastPathComponent()
-            .appending(path: "../../../../Sources/RedisLocks/RedisLocks.docc/Operations.md")
+            .appending(path: "../../../../docs/redis.md")
         let line = try String(contentsOf: file, encoding: .utf8).split(separator: "\n").first {
             $0.hasPrefix("ACL SETUSER")
         }

@@ -1,0 +1,30 @@
+// swift-format-ignore-file: AllPublicDeclarationsHaveDocumentation
+// What the manual's fragments take for granted. A block that imports something is a whole program, and gets none of it.
+@_exported import Foundation
+@_exported import Logging
+@_exported import RedisLocks
+@_exported import RedisLocksTesting
+@_exported import Reservations
+@_exported import ReservationsPostgreSQL
+@_exported import ReservationsSQLite
+@_exported import ServiceLifecycle
+@_exported import Synchronization
+@_exported import Testing
+
+public var locks: RedisLocks { fatalError() }
+public var service: ReservationService { fatalError() }
+public var store: PostgreSQLReservationStore { fatalError() }
+public var bed: LockTestBed { fatalError() }
+public var logger: Logger { fatalError() }
+public var buyer: String { fatalError() }
+public var accounts: Accounts { fatalError() }
+
+public struct Accounts: Sendable {
+    public func withdraw(_ amount: Int, from account: Int, fence: Int64) async throws -> Int { fatalError() }
+    public func fence(of account: Int) async throws -> Int64 { fatalError() }
+}
+
+public func save(fence: Int64) async throws {}
+public func currentPassword() async throws -> String { fatalError() }
+public func show(_ values: Any?...) {}
+public func runNightlyJob(locks: RedisLocks, save: @Sendable () async -> Void) async throws {}

@@ -1,0 +1,101 @@
+"""Compiles every Swift block of the manual, and follows every link within the repository.
+
+    check.py WORK_FOLDER SWIFTC_OPTION...
+
+Runs in the repository's root. Ends with "N passed, N failed".
+"""
+
+import re
+import subprocess
+import sys
+from pathlib import Path
+from urllib.parse import unquote
+
+FENCED = re.compile(r"^```(\w*)\n(.*?)^```$", re.M | re.S)
+SKIPPED = re.compile(r"^\.build|^\.git$|^node_modules$")
+
+
+def files(folder, suffix):
+    for path in sorted(folder.iterdir()):
+        if path.is_dir() and not SKIPPED.match(path.name):
+            yield from files(path, suffix)
+        elif path.suffix == suffix:
+            yield path
+
+
+def prose(page):
+    """The page without its code, whose lines are kept empty."""
+    return FENCED.sub(lambda block: "\n" * block[0].count("\n"), page.read_text(encoding="utf-8"))
+
+
+def place(path, match):
+    return f"{path}:{match.string.count(chr(10), 0, match.start()) + 1}"
+
+
+def anchors(page):
+    """As GitHub names the headings."""
+    headings = re.findall(r"^#+ (.*)$", prose(page), re.M)
+    return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
+
+
+def follow(link, page):
+    path, _, anchor = unquote(link).partition("#")
+    target = page.parent / path if path else page
+    if not target.exists():
+        return f"{link}: no such file"
+    if anchor and anchor not in anchors(target):
+        return f"{link}: no such heading"
+    return None
+
+
+def links():
+    for page in files(Path(), ".md"):
+        for link in re.finditer(r"\]\((?!\w+:)([^)\s]+)\)", prose(page)):
+            yield place(page, link), follow(link[1], page)
+    # Documentation comments name pages from the root.
+    for source in files(Path("Sources"), ".swift"):
+        for link in re.finditer(r"`(docs/[^`]+)`", source.read_text(encoding="utf-8")):
+            yield place(source, link), follow(link[1], Path("README.md"))
+
+
+def run(*command):
+    result = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+    return None if result.returncode == 0 else result.stdout or f"status {result.returncode}"
+
+
+def compile_block(code, folder, swiftc):
+    folder.mkdir()
+    if code.startswith("// swift-tools-version"):
+        (folder / "Package.swift").write_text(code, encoding="utf-8")
+        return run("swift", "package", "--package-path", folder, "dump-package")
+    # Only a file of this name may have top-level code.
+    main = folder / "main.swift"
+    main.write_text(code if code.startswith("import ") else "import Context\n" + code, encoding="utf-8")
+    return run(*swiftc, "-typecheck", main)
+
+
+def blocks(work, options):
+    swiftc = ["swiftc", "-swift-version", "6", "-warnings-as-errors", "-I", work, *options]
+    context = Path(__file__).with_name("Context.swift")
+    module = ["-module-name", "Context", "-emit-module-path", work / "Context.swiftmodule"]
+    yield context, run(*swiftc, "-parse-as-library", *module, context)
+    found = [
+        (page, block)
+        for page in [Path("README.md"), *files(Path("docs"), ".md")]
+        for block in FENCED.finditer(page.read_text(encoding="utf-8"))
+        if block[1] == "swift"
+    ]
+    if not found:
+        yield "README.md", "no Swift block was found"
+    for number, (page, block) in enumerate(found):
+        yield place(page, block), compile_block(block[2], work / str(number), swiftc)
+
+
+def main():
+    results = [*links(), *blocks(Path(sys.argv[1]), sys.argv[2:])]
+    problems = [f"{where}: {problem}" for where, problem in results if problem]
+    print(*problems, f"{len(results) - len(problems)} passed, {len(problems)} failed", sep="\n")
+    return 1 if problems else 0
+
+
+sys.exit(main())

@@ -35,7 +35,7 @@ rows = [json.loads(line) for line in open(sys.argv[1])]
 assert [row["impl"] for row in rows] == ["library, withLock", "raw", "plain"] * 3, rows
 assert [row["added_round_trip_us"] for row in rows[::3]] == [0, 300, 2000], rows
 fields = """workload impl nodes workers ops_per_s p50_us p99_us p999_us ratio_to_raw commands_per_op client_cpu_us_per_op
-    fairness errors server_version machine""".split()
+    fairness errors server_version machine command commit""".split()
 for row in rows:
     assert not set(fields) - set(row), set(fields) - set(row)
     assert row["workload"] == "a" and row["errors"] == 0, row
@@ -47,6 +47,7 @@ for row in rows:
     # Lower bounds, which hold on any machine: a pair is two round trips.
     assert row["round_trip_us"] > row["added_round_trip_us"] and row["p50_us"] > 2 * row["added_round_trip_us"], row
     assert row["server_cpu_us_per_op"] > 0, row
+    assert row["command"].startswith("scripts/bench --quick --only a "), row
     assert row["quick"] is True, row
 assert next(row for row in rows if row["impl"] == "raw")["ratio_to_raw"] == 1
 PYTHON

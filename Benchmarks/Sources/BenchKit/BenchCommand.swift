@@ -49,6 +49,9 @@ public struct BenchCommand: AsyncParsableCommand {
     @Option(help: ArgumentHelp("The example service's program.", visibility: .hidden))
     var service: String?
 
+    @Option(help: ArgumentHelp("The commit from which this was built.", visibility: .hidden))
+    var commit = "unknown"
+
     @Option(help: "How many rounds (5 by default).")
     var rounds: Int?
 
@@ -66,6 +69,17 @@ public struct BenchCommand: AsyncParsableCommand {
         options.peersPython = peersPython
         options.service = service
         return options
+    }
+
+    /// What measures the same again. Without files and addresses: reports are published.
+    var commandLine: String {
+        var words = ["scripts/bench"] + (quick ? ["--quick"] : [])
+        words += only.map { $0.contains("'") ? "--only \"\($0)\"" : "--only \($0)" }
+        words += nodes.map { _ in "--node URL" }
+        words += delays.map { $0 == .zero ? "--round-trip 0" : "--round-trip \(Int($0 / .microseconds(1)))us" }
+        words +=
+            ["--rounds \(options.rounds)", "--seconds \(options.seconds)"] + (peersPython == nil ? [] : ["--peers"])
+        return words.joined(separator: " ")
     }
 
     static let workloads = Workload.all.map(\.name) + Workload.formerNames.keys.sorted()
@@ -126,7 +140,8 @@ public struct BenchCommand: AsyncParsableCommand {
         }
         let machine = Machine.current.description
         let version = try Self.serverVersion(servers.endpoints[0])
-        var report = Report(machine: machine, serverVersion: version, isQuick: quick)
+        var report = Report(
+            machine: machine, serverVersion: version, isQuick: quick, command: commandLine, commit: commit)
         for workload in workloads {
             for delay in delays(of: workload) {
                 do {

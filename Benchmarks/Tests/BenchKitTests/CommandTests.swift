@@ -111,6 +111,15 @@ import Testing
         #expect(try delays(["--node", "redis://127.0.0.1:1"]) == [[0], [0]])
     }
 
+    @Test func `the command in a report measures the same again, and names no server`() throws {
+        let first = try BenchCommand.parse(["--only", "contention", "--round-trip", "0.3ms", "--seconds", "1.5"])
+        #expect(first.commandLine == "scripts/bench --only contention --round-trip 300us --rounds 5 --seconds 1.5")
+        let again = try BenchCommand.parse(first.commandLine.split(separator: " ").dropFirst().map(String.init))
+        #expect(again.options == first.options && again.delays == first.delays && again.only == first.only)
+        let given = try BenchCommand.parse(["--node", "redis://:secret@127.0.0.1:1"])
+        #expect(given.commandLine == "scripts/bench --node URL --rounds 5 --seconds 2.0")
+    }
+
     @Test func `a former name runs the same workload, which is reported under the name that was used`() {
         for (former, name) in Workload.formerNames {
             #expect(Workload.selected([former]).map(\.name) == [former])

@@ -52,6 +52,28 @@ import Testing
         #expect(long.rows[0].workload == "one-task" && long.rows[0].machine == "m")
     }
 
+    @Test func `a report and each of its lines name the command, the commit and the machine`() throws {
+        var report = Report(machine: "m", serverVersion: "7", isQuick: false, command: "bench", commit: "abc")
+        report.add(Outcome(rows: [Self.row]), of: Workload.all[0])
+        #expect(report.markdown.hasPrefix("Command: `bench`\n\nCommit: abc\n\nMachine: m; Redis 7\n"))
+        #expect(
+            try report.jsonLines().contains(#""command":"bench""#) && report.jsonLines().contains(#""commit":"abc""#))
+    }
+
+    @Test func `the summary has strategies down and stores across, and no baseline`() {
+        let cells = [("atomic", "postgresql", 1.0), ("queued", "postgresql", 2), ("atomic", "sqlite", 3)]
+        let rows = cells.map { strategy, store, speed in
+            var row = Self.row
+            (row.cell, row.opsPerSecond) = (.init(line: strategy, column: store), Spread([speed * 100]))
+            return row
+        }
+        #expect(
+            ResultTable(rows: rows + [Self.row]).summary?.cells == [
+                ["holds/s", "postgresql", "sqlite"], ["atomic", "100", "300"], ["queued", "200", ""],
+            ])
+        #expect(ResultTable(rows: [Self.row]).summary == nil)
+    }
+
     @Test func `a run that measured nothing has failed`() {
         var report = Self.report
         report.rows = []

@@ -102,6 +102,23 @@ import Testing
         #expect(row.errors == 0 && row.extra["oversell"] == 0)
     }
 
+    @Test func `buyers who were dropped or turned away are in the table, and in its percentiles`() throws {
+        var tally = Tally()
+        tally.figures = ["sold": 10, "told_sold_out": 50, "turned_away": 10]
+        tally.decisions = (1...60).reversed().map { .milliseconds(40 * $0) }
+        tally.dropped = 30
+        var row = ResultRow.of([tally], in: "flash-sale", impl: "i", workers: 100, faults: Faults())
+        try FlashSale.count(100, of: tally, in: &row)
+        let cells = ResultTable(rows: [row]).table.cells
+        #expect(
+            Dictionary(uniqueKeysWithValues: zip(cells[0], cells[1])) == [
+                "implementation": "i", "buyers": "100", "sold": "10", "told sold out": "50", "turned away": "10",
+                "dropped": "30", "decided in 1 s, %": "25", "p50 ms": "2,000", "p99 ms": "never",
+                "sold out after s": "never", "errors": "0",
+            ])
+        #expect(throws: BenchmarkError.self) { try FlashSale.count(101, of: tally, in: &row) }
+    }
+
     @Test func `each kind of fault makes a row fail`() {
         let all = [
             Faults(oversold: 1), Faults(lost: 1), Faults(duplicates: 1), Faults(deadlocks: 1), Faults(stuck: 1),

@@ -40,4 +40,15 @@ import Testing
             return Outcome()
         }
     }
+
+    @Test func `every buyer of a flash sale is counted`() async throws {
+        let servers = try await Servers.start(1)
+        defer { servers.cleanUp() }
+        _ = try await ReservationStage.with(Self.context(servers)) { stage in
+            let entrant = try #require(stage.entrants.first { $0.name == "sqlite atomic" })
+            let row = try await FlashSale(stage: stage, entrant: entrant).sell(5, to: 40, within: 0.01)
+            #expect(FlashSale.outcomes.map { row.extra[$0] } == [5, 35, 0, 0] && row.errors == 0)
+            return Outcome()
+        }
+    }
 }

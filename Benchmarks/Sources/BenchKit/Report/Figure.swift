@@ -9,6 +9,7 @@ enum Figure {
         "renewals_per_s": "renewals/s", "renewals_per_read": "renewals in one read", "lease_count": "leases",
         "owner_changes_per_s": "changes of owner/s", "process_changes_per_s": "changes of process/s",
         "owner_changes_to_raw": "changes of owner to raw", "least_share": "poorest process' share",
+        "decided_in_1s_percent": "decided in 1 s, %", "decision_p50_ms": "p50 ms", "decision_p99_ms": "p99 ms",
         "near_holds_per_s": "holds/s of a near process", "far_holds_per_s": "holds/s of a far process",
         "far_round_trip_us": "round trip of a far process in us", "round_s": "seconds of a round",
         "percent_of_a_core": "% of a core", "bytes_per_waiter": "bytes a waiter",

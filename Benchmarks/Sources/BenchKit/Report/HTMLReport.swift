@@ -5,7 +5,8 @@ extension Report {
     func html(charts: [Chart]) -> String {
         let failure = problems.isEmpty ? [] : ["This run has failed: \(problems.joined(separator: "; "))"]
         let tables = sections.map { title, results in
-            title.tagged("h2") + results.table.html + "<ul>\(results.notes.map { $0.tagged("li") }.joined())</ul>"
+            title.tagged("h2") + results.tables.map(\.html).joined()
+                + "<ul>\(results.notes.map { $0.tagged("li") }.joined())</ul>"
         }
         let images = charts.map {
             "<img alt=\"\($0.name.escaped)\" src=\"data:image/svg+xml;base64,\($0.svg.base64EncodedString())\">"

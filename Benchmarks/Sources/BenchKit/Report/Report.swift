@@ -4,6 +4,9 @@ struct Report: Sendable {
     var machine: String
     var serverVersion: String
     var isQuick: Bool
+    /// What makes the same run again.
+    var command = ""
+    var commit = ""
     /// Workloads that could not be run to their end, and why.
     var failures: [String] = []
 
@@ -14,6 +17,7 @@ struct Report: Sendable {
         for var row in outcome.rows {
             (row.workload, row.roundTrip) = (workload.name, roundTrip)
             (row.machine, row.serverVersion, row.isQuick) = (machine, serverVersion, isQuick)
+            (row.command, row.commit) = (command, commit)
             rows.append(row)
         }
     }
@@ -32,13 +36,29 @@ struct Report: Sendable {
         try rows.map { try $0.json() + "\n" }.joined()
     }
 
-    /// What stands above the tables.
+    /// What stands above the tables: where the figures come from, and what the words in them mean.
     var preface: [String] {
-        ["Redis \(serverVersion); \(machine)."] + (isQuick ? [Self.quickWarning] : [])
-            + (rows.contains { $0.roundTrip != nil } ? [Self.roundTrips] : [])
-            + (rows.contains { $0.impl == "raw" } ? [Self.lockBaselines] : [])
-            + (rows.contains { $0.isReservation && $0.ratioToRaw != nil } ? [Self.holdBaselines] : [])
+        let explanations = [
+            (isQuick, Self.quickWarning), (rows.contains { $0.roundTrip != nil }, Self.roundTrips),
+            (rows.contains { $0.impl == "raw" }, Self.lockBaselines),
+            (rows.contains { $0.extra["least_share"] != nil }, Self.contention),
+            (rows.contains { $0.isReservation && $0.ratioToRaw != nil }, Self.holdBaselines),
+            (ResultTable(rows: rows).isSale, Self.sale),
+        ]
+        return ["Command: `\(command)`", "Commit: \(commit)", "Machine: \(machine); Redis \(serverVersion)"]
+            + explanations.filter(\.0).map(\.1)
     }
+
+    private static let contention = """
+        The poorest process' share is its number of holds divided by the mean: 1 is fair. The longest wait is that of all \
+        rounds. Nobody asks again when a round is over, so a wait as long as a round means that a process starved.
+        """
+
+    private static let sale = """
+        In a flash sale, a decision is a unit, or the answer that it is sold out. Buyers who are turned \
+        away have given up on a busy service. Dropped ones never asked, because too many were waiting when they came. \
+        Both count in the percentiles, as buyers who never get a decision.
+        """
 
     private static let roundTrips = """
         The round trip is the median time of a PING to Redis, measured before the workload. It includes what a relay on \
@@ -59,9 +79,7 @@ struct Report: Sendable {
 
     /// A table for each workload, and for each unit that it counts.
     var sections: [(title: String, results: ResultTable)] {
-        var names: [String] = []
-        for row in rows where !names.contains(row.workload) { names.append(row.workload) }
-        return names.flatMap { name in
+        rows.map(\.workload).distinct.flatMap { name in
             let title = ([name] + Workload.selected([name]).map(\.title)).joined(separator: ": ")
             return ResultRow.Unit.allCases.compactMap { unit in
                 let own = rows.filter { $0.workload == name && $0.unit == unit }
@@ -72,13 +90,16 @@ struct Report: Sendable {
 
     /// For a terminal.
     var text: String {
-        let tables = sections.map { ([$0.title, $0.results.table.text] + $0.results.notes).joined(separator: "\n") }
+        let tables = sections.map {
+            ([$0.title, $0.results.tables.map(\.text).joined(separator: "\n\n")] + $0.results.notes).joined(
+                separator: "\n")
+        }
         return ([preface.joined(separator: "\n")] + tables).joined(separator: "\n\n")
     }
 
     var markdown: String {
         let tables = sections.flatMap { title, results in
-            ["## \(title)", results.table.markdown, results.notes.map { "- \($0)" }.joined(separator: "\n")]
+            ["## \(title)"] + results.tables.map(\.markdown) + [results.notes.map { "- \($0)" }.joined(separator: "\n")]
         }
         return (preface + tables).filter { !$0.isEmpty }.joined(separator: "\n\n") + "\n"
     }

@@ -20,6 +20,12 @@ struct ResultRow: Sendable, Equatable, Codable {
         var x: Double
     }
 
+    /// Where a row stands in its workload's summary.
+    struct Cell: Sendable, Equatable, Codable {
+        var line: String
+        var column: String
+    }
+
     var workload: String
     var impl: String
     var nodes: Int
@@ -54,12 +60,15 @@ struct ResultRow: Sendable, Equatable, Codable {
     var errors = 0
     var firstError: String?
     var point: Point?
+    var cell: Cell?
     /// What only this workload has, such as the processor share of renewals.
     var extra: [String: Double] = [:]
     /// Of those figures of ``extra`` that are the median of the rounds.
     private(set) var spreads: [String: Spread] = [:]
     var serverVersion = ""
     var machine = ""
+    var command = ""
+    var commit = ""
 
     /// Notes a figure that only this workload has, and that each round has given.
     mutating func set(_ name: String, to spread: Spread?) {
@@ -97,6 +106,7 @@ extension ResultRow {
             "connection_us_per_op": .optional(database?.microseconds),
             "lock_wait_us_per_op": .optional(database?.waiting), "fairness": .optional(fairness),
             "errors": .number(Double(errors)), "server_version": .text(serverVersion), "machine": .text(machine),
+            "command": .text(command), "commit": .text(commit),
         ]
         let ratios = [
             ("ratio_to_raw", ratioToRaw), ("ratio_to_plain", ratioToPlain),

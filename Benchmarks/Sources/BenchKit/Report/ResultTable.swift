@@ -4,6 +4,8 @@ struct ResultTable {
 
     private typealias Column = (title: String, cell: (ResultRow) -> String?)
 
+    var tables: [TextTable] { [summary, table].compactMap { $0 } }
+
     var table: TextTable {
         let columns = columns
         var table = TextTable(columns.map(\.title), leftColumns: 1)
@@ -14,17 +16,26 @@ struct ResultTable {
     /// The figures that have no column, a line for each row that has some.
     var notes: [String] {
         rows.compactMap { row in
-            let text = Figure.text(of: row, without: Self.figures)
+            let text = Figure.text(of: row, without: figures)
             return text.isEmpty ? nil : "\(row.label): \(text)"
         }
     }
 
     /// Of the figures that only some workloads have, those that are the result itself.
-    private static let figures = ["least_share", "longest_wait_ms", "near_holds_per_s", "far_holds_per_s"]
+    private var figures: [String] {
+        guard isSale else { return ["least_share", "longest_wait_ms", "near_holds_per_s", "far_holds_per_s"] }
+        return ["buyers"] + FlashSale.outcomes + [
+            "decided_in_1s_percent", "decision_p50_ms", "decision_p99_ms", "sold_out_after_s",
+        ]
+    }
+
+    /// Its speed and its latencies are those of the few who got a unit, and are left out.
+    var isSale: Bool { rows.contains { $0.extra["buyers"] != nil } }
 
     private var columns: [Column] {
-        let figures: [Column] = Self.figures.map { name in (Figure.title(name), { $0.extra[name]?.plain }) }
-        return place + speed + figures + cost + [("errors", { "\($0.errors)" })]
+        let missing = isSale ? "never" : nil
+        let own: [Column] = figures.map { name in (Figure.title(name), { $0.extra[name]?.plain ?? missing }) }
+        return place + (isSale ? own : speed + own + cost) + [("errors", { "\($0.errors)" })]
     }
 
     private var place: [Column] {
@@ -64,8 +75,36 @@ struct ResultTable {
         ]
     }
 
+    /// Holds per second of those rows that say where they stand in such a table: strategies down, stores across.
+    var summary: TextTable? {
+        let cells = rows.compactMap { row in
+            row.cell.map { cell in
+                let line = cell.line + Figure.suffix(for: row.roundTrip?.added ?? .zero)
+                return (place: ResultRow.Cell(line: line, column: cell.column), speed: row.opsPerSecond?.median.short)
+            }
+        }
+        guard !cells.isEmpty else { return nil }
+        let columns = cells.map(\.place.column).distinct
+        var table = TextTable(["holds/s"] + columns, leftColumns: 1)
+        for line in cells.map(\.place.line).distinct {
+            table.add(
+                [line]
+                    + columns.map { column in cells.first { $0.place == .init(line: line, column: column) }?.speed ?? ""
+                    })
+        }
+        return table
+    }
+
     /// A dash: measured, but too seldom.
     private static func percentile(_ figure: Double?, of row: ResultRow) -> String? {
         figure?.short ?? (row.p50 == nil ? nil : "-")
+    }
+}
+
+extension Array where Element: Hashable {
+    /// Each once, in the order in which they first come.
+    var distinct: [Element] {
+        var seen: Set<Element> = []
+        return filter { seen.insert($0).inserted }
     }
 }

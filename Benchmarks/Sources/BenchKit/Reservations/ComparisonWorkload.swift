@@ -83,12 +83,12 @@ struct ComparisonWorkload: Sendable {
             lane.tallies, in: name, impl: "\(entrant.name), \(Figure.count(items, "item"))", workers: lane.workers,
             faults: try await lane.field.faults(), calls: lane.calls,
             statements: lane.statements.isEmpty ? nil : lane.statements)
-        if lane.workers != workers { row.impl += ", \(lane.workers) buyers" }
+        let crowd = lane.workers == workers ? "" : ", \(lane.workers) buyers"
+        row.impl += crowd
+        row.cell = .init(
+            line: entrant.strategy.name + crowd, column: "\(entrant.place), \(Figure.count(items, "item"))")
         // Two points are no curve.
-        if itemCounts.count > 2 {
-            let name = lane.workers == workers ? entrant.name : "\(entrant.name), \(lane.workers) buyers"
-            row.point = .init(curve: name, axis: "items", x: Double(items))
-        }
+        if itemCounts.count > 2 { row.point = .init(curve: entrant.name + crowd, axis: "items", x: Double(items)) }
         return row
     }
 }

@@ -7,18 +7,35 @@ struct FlashSale {
 
     func run() async throws -> [ResultRow] {
         let (units, buyers, seconds) = stage.isQuick ? (100, 2_000, 1.0) : (1_000, 20_000, 10.0)
+        return [try await sell(units, to: buyers, within: seconds), try await soldOut()]
+    }
+
+    func sell(_ units: Int, to buyers: Int, within seconds: Double) async throws -> ResultRow {
         let item = Bucket.counted("flash-sale \(entrant.strategy.name)")
         let field = try await Field(entrant, [item: units])
         let start = ContinuousClock.now
         let tally = await field.openLoop(buyers: buyers, seconds: seconds, maximumOutstanding: 8_192) { buyer in
-            let holder = Buyer.makeHolder()
-            guard case .success(let hold) = await buyer.reserve([Line(item)], for: holder, isPatient: true) else {
-                return
-            }
-            guard await buyer.confirm(hold) else { return field.book.misses(hold.id) }
-            buyer.notes.write { tally in
-                tally.figures["sold", default: 0] += 1
-                tally.figures["sold_out_after_s"] = (.now - start) / .seconds(1)
+            let answer = await buyer.reserve([Line(item)], isPatient: true)
+            let waited = ContinuousClock.now - (buyer.came ?? start)
+            switch answer {
+            case .failure(let error):
+                guard case .outOfStock = error.code else {
+                    return buyer.notes.write { $0.figures["turned_away", default: 0] += 1 }
+                }
+                buyer.notes.write { tally in
+                    tally.decisions.append(waited)
+                    tally.figures["told_sold_out", default: 0] += 1
+                }
+            case .success(let hold):
+                guard await buyer.confirm(hold) else {
+                    buyer.notes.write { $0.figures["turned_away", default: 0] += 1 }
+                    return field.book.misses(hold.id)
+                }
+                buyer.notes.write { tally in
+                    tally.decisions.append(waited)
+                    tally.figures["sold", default: 0] += 1
+                    tally.figures["sold_out_after_s"] = (.now - start) / .seconds(1)
+                }
             }
         }
         var faults = try await field.faults()
@@ -26,13 +43,31 @@ struct FlashSale {
         // Nobody gives units back here, so "out of stock" is wrong as long as any are left.
         if count < units, tally.refused["out-of-stock", default: 0] > 0 { faults.lost += units - count }
         var row = ResultRow.of([tally], in: "flash-sale", impl: entrant.name, workers: buyers, faults: faults)
-        row.extra["sold"] = Double(count)
+        try Self.count(buyers, of: tally, in: &row)
         row.extra["offered_per_s"] = Double(buyers) / seconds
-        row.extra["dropped"] = Double(tally.dropped)
         row.extra["asked_again"] = Double(tally.repetitions)
         // The last one closes the sale.
         if count == units { row.extra["sold_out_after_s"] = tally.figures["sold_out_after_s"] }
-        return [row, try await soldOut()]
+        return row
+    }
+
+    /// What can become of a buyer. Dropped ones never asked: too many were waiting when they came.
+    static let outcomes = ["sold", "told_sold_out", "turned_away", "dropped"]
+
+    /// Notes what became of every buyer. Whoever was dropped or turned away counts as waiting for ever.
+    static func count(_ buyers: Int, of tally: Tally, in row: inout ResultRow) throws {
+        let counts = outcomes.map { $0 == "dropped" ? Double(tally.dropped) : tally.figures[$0] ?? 0 }
+        guard Int(counts.reduce(0, +)) == buyers else {
+            throw BenchmarkError("\(row.impl): of \(buyers) buyers, \(Int(counts.reduce(0, +))) were counted.")
+        }
+        row.extra.merge(zip(outcomes, counts)) { $1 }
+        row.extra["buyers"] = Double(buyers)
+        let waits = tally.decisions.sorted()
+        row.extra["decided_in_1s_percent"] = Double(100 * waits.count { $0 <= .seconds(1) }) / Double(buyers)
+        for percentile in [50, 99] {
+            let rank = (buyers * percentile + 99) / 100
+            row.extra["decision_p\(percentile)_ms"] = rank <= waits.count ? waits[rank - 1] / .milliseconds(1) : nil
+        }
     }
 
     /// What nearly everybody is told in a sale, as fast as it goes: one unit, which is sold before they come.

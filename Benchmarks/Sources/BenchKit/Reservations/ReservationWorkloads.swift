@@ -5,7 +5,7 @@ enum ReservationWorkloads {
             Workload(
                 name: comparison.name,
                 title: comparison.name == ComparisonWorkload.name
-                    ? "Holds per second by strategy and store"
+                    ? "Holds per second by strategy and store, with 32 buyers"
                     : "Strategies over more and more items",
                 nodes: 1, isDefault: false
             ) { try await comparison.run($0) }

@@ -8,6 +8,8 @@ struct Tally: Sendable {
     var refusals = Sample.emptyHistogram
     /// Why somebody got nothing, by code.
     var refused: [String: Int] = [:]
+    /// How long each buyer waited for a decision: a hold, or that there is no stock. Only a flash sale notes it.
+    var decisions: [Duration] = []
     /// How often databases were asked to claim.
     var attempts = 0
     /// Buyers who were dropped because too many were active.
@@ -36,6 +38,7 @@ struct Tally: Sendable {
         sample.byWorker += other.sample.byWorker
         refusals.add(other.refusals)
         refused.merge(other.refused, uniquingKeysWith: +)
+        decisions += other.decisions
         attempts += other.attempts
         dropped += other.dropped
         repetitions += other.repetitions

@@ -180,6 +180,8 @@ check 'errors of another library' peer_errors_are_counted
 check 'another library ends with the harness' peer_ends_with_its_input
 expected='There is no workload nonsense'
 check 'an unknown workload is refused' refuses "$bench" --only nonsense
+expected='is no commit of this repository'
+check 'an unknown commit is refused' refuses "$bench" --against nonsense
 expected='cannot be reached'
 check 'a server that is not there is named' refuses "$bench" --quick --only a --node redis://127.0.0.1:1
 check 'no operation asks for more than its limit' "$bench" --counters

@@ -52,6 +52,14 @@ public struct BenchCommand: AsyncParsableCommand {
     @Option(help: ArgumentHelp("The commit from which this was built.", visibility: .hidden))
     var commit = "unknown"
 
+    @Option(help: ArgumentHelp("Runs the library of this commit in the same rounds.", valueName: "commit"))
+    var against: String?
+
+    @Option(
+        name: .customLong("client"),
+        help: ArgumentHelp("Benchmarks/Against with our library, then with the other.", visibility: .hidden))
+    var clients: [String] = []
+
     @Option(help: "How many rounds (5 by default).")
     var rounds: Int?
 
@@ -68,8 +76,13 @@ public struct BenchCommand: AsyncParsableCommand {
         if let seconds { options.seconds = seconds }
         options.peersPython = peersPython
         options.service = service
+        if let against {
+            options.builds = zip(["library", "library at \(against)"], clients).map { Build(name: $0, program: $1) }
+        }
         return options
     }
+
+    var selected: [Workload] { Workload.selected(only).filter { against == nil || $0.isComparable } }
 
     /// What measures the same again. Without files and addresses: reports are published.
     var commandLine: String {
@@ -79,6 +92,7 @@ public struct BenchCommand: AsyncParsableCommand {
         words += delays.map { $0 == .zero ? "--round-trip 0" : "--round-trip \(Int($0 / .microseconds(1)))us" }
         words +=
             ["--rounds \(options.rounds)", "--seconds \(options.seconds)"] + (peersPython == nil ? [] : ["--peers"])
+        if let against { words.append("--against \(against)") }
         return words.joined(separator: " ")
     }
 
@@ -99,6 +113,15 @@ public struct BenchCommand: AsyncParsableCommand {
         }
         if !nodes.isEmpty, delays.contains(where: { $0 > .zero }) {
             throw ValidationError("--round-trip delays private servers only; leave out either it or --node.")
+        }
+        if against != nil {
+            if !only.isEmpty, let other = Workload.selected(only).first(where: { !$0.isComparable }) {
+                let names = Workload.all.filter(\.isComparable).map(\.name).joined(separator: ", ")
+                throw ValidationError("--against cannot run \(other.name); it can run \(names).")
+            }
+            guard clients.count == 2 else {
+                throw ValidationError("--against needs both libraries built; use it through scripts/bench.")
+            }
         }
         for path in [json, markdown, html].compactMap({ $0 }) {
             if let problem = OutputFile(path: path).obstacle { throw ValidationError(problem) }
@@ -125,7 +148,7 @@ public struct BenchCommand: AsyncParsableCommand {
                 throw BenchmarkError("\(charts) is no folder for charts: \(error.localizedDescription)")
             }
         }
-        let workloads = Workload.selected(only)
+        let workloads = selected
         let progress = Progress(workloads: workloads.count)
         let servers =
             nodes.isEmpty

@@ -36,6 +36,8 @@ import Testing
             (["--round-trip", "1s"], "at most 100ms"),
             (["--round-trip=-1ms"], "such as 300us or 2ms"),
             (["--round-trip", "2ms", "--node", "redis://127.0.0.1:1"], "delays private servers only"),
+            (["--against", "abc", "--only", "renewal"], "--against cannot run renewal; it can run one-task"),
+            (["--against", "abc"], "use it through scripts/bench"),
             (["--json", "/"], "/ is a folder"),
             (["--html", "/nowhere/run.html"], "there is no folder /nowhere"),
             (

@@ -24,4 +24,16 @@ import Testing
         #expect(rows.allSatisfy { $0["round_trip_us"] as? Double ?? 0 > 1000 && $0["ops_per_s"] as? Double ?? 0 > 0 })
         #expect(rows.map { $0["far_round_trip_us"] as? Double ?? 0 > 2000 } == [false, false, true, true])
     }
+
+    @Test func `another build runs in the same rounds, and ours is compared with it`() async throws {
+        let program = try SupervisedProcess.sibling("redis-locks-bench")
+        let rows = try await Self.rows([
+            "--only", "many-tasks", "--round-trip", "0", "--against", "abc", "--client", program, "--client", program,
+        ])
+        #expect(
+            rows.map { $0["impl"] as? String } == ["library, withLock", "library at abc, withLock", "raw", "plain"])
+        let speeds = try rows.map { try #require($0["ops_per_s"] as? Double) }
+        #expect(abs(try #require(rows[0]["ratio_to_against"] as? Double) - speeds[0] / speeds[1]) < 0.001)
+        #expect(rows[1]["ratio_to_against"] == nil)
+    }
 }

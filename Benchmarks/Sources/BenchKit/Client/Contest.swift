@@ -11,6 +11,8 @@ struct Contest: Sendable, Equatable, Codable {
     var hold: Duration = .zero
     /// Whether by `withLock`, instead of `acquire` and `release`.
     var hasBody = true
+    /// Whether each has a name of its own instead, and so nobody waits.
+    var hasOwnNames = false
 
     static let ttl: Duration = .seconds(10)
 
@@ -24,6 +26,7 @@ struct Contest: Sendable, Equatable, Codable {
     }
 
     private func work(_ worker: Int, on locks: RedisLocks, until end: UInt64) async throws -> [Hold] {
+        let name = hasOwnNames ? "\(name):\(worker)" : name
         var holds: [Hold] = []
         while case let asked = raw_now_ns(), asked < end {
             var hold: Hold

@@ -1,9 +1,11 @@
 import Foundation
 
 /// The harness, as a process that it has started sees it.
+///
+/// `Benchmarks/Against` builds this folder with the library of other commits, so it uses nothing else of the harness.
 enum Harness {
     /// Plays the role that the command line asks for, to this process's end. Returns if it asks for none.
-    static func serve(_ play: (ContenderRole) async throws -> Void) async {
+    static func serve(_ play: @Sendable (ContenderRole) async throws -> Void) async {
         do {
             guard let role = try ContenderRole(arguments: Array(CommandLine.arguments.dropFirst())) else { return }
             try await play(role)

@@ -1,7 +1,9 @@
 /// Processes with one task each that all want one name, and hold it for 2 ms: all equally far from Redis, or half of them further.
 struct ContentionWorkload {
     static let name = "contention"
-    static let workload = Workload(name: name, title: "Processes want one name, and hold it for 2 ms", nodes: 1) {
+    static let workload = Workload(
+        name: name, title: "Processes want one name, and hold it for 2 ms", nodes: 1, isComparable: true
+    ) {
         try await ContentionWorkload(context: $0).run()
     }
 
@@ -36,7 +38,7 @@ struct ContentionWorkload {
         if let far { distance = try await RoundTrip(to: far) }
         let servers = (0..<count).map { $0 < count / 2 ? near : far ?? near }
         let contest = Contest(name: "\(context.mark):\(Self.name)", workers: 1, hold: Self.hold)
-        let contests = [try await ProcessContest("library, \(situation)", contest, on: servers, verbs: verbs)]
+        let contests = try await context.contests(situation, contest, on: servers, verbs: verbs)
         let samples = try await Rounds(context, on: near, seconds: seconds).run(contests) {
             context.progress.step(Self.name, $0)
         }
@@ -46,7 +48,7 @@ struct ContentionWorkload {
             Self.add(contest.histories.dropFirst(), far: distance, to: &row)
             row.extra["round_s"] = seconds
             return row
-        }
+        }.compared(samples, in: context)
     }
 
     static func add(_ histories: ArraySlice<HoldHistory>, far: RoundTrip?, to row: inout ResultRow) {

@@ -46,11 +46,11 @@ final class ProcessContest: ContestContender {
     /// - Parameters:
     ///   - contest: what each process does.
     ///   - servers: for each process, as it reaches them.
-    init(_ name: String, _ contest: Contest, on servers: [Servers], verbs: Set<String>) async throws {
+    init(_ name: String, _ contest: Contest, on servers: [Servers], program: String, verbs: Set<String>) async throws {
         self.name = name
         self.verbs = verbs
         workers = contest.workers
-        processes = try await ContestProcesses(contest, on: servers)
+        processes = try await ContestProcesses(contest, on: servers, program: program)
     }
 
     var histories: [HoldHistory] { past.withLock { $0 } }
@@ -63,6 +63,24 @@ final class ProcessContest: ContestContender {
     }
 
     func close() { processes.end() }
+}
+
+extension Context {
+    /// The same contest for each build of the library.
+    func contests(
+        _ situation: String, _ contest: Contest, on servers: [Servers], verbs: Set<String>
+    ) async throws -> [ProcessContest] {
+        var contests: [ProcessContest] = []
+        for (index, build) in options.builds.enumerated() {
+            // Under one name, each would hear of the other's holds between its own turns.
+            var own = contest
+            own.name += ":\(index)"
+            contests.append(
+                try await ProcessContest(
+                    "\(build.name), \(situation)", own, on: servers, program: build.program, verbs: verbs))
+        }
+        return contests
+    }
 }
 
 extension OpenedLibrary {

@@ -5,14 +5,14 @@ struct ContestProcesses: Sendable {
     private let files: OwnFolder
 
     /// - Parameter servers: for each process, as it reaches them.
-    init(_ contest: Contest, on servers: [Servers]) async throws {
+    init(_ contest: Contest, on servers: [Servers], program: String) async throws {
         files = try OwnFolder("contest")
         children = try await onThread {
             try servers.enumerated().map { index, servers in
                 var own = contest
                 own.firstWorker = index * contest.workers
                 return try ContenderProcess(
-                    .contest(own, urls: servers.endpoints.map(\.url), isPrivate: servers.isPrivate))
+                    .contest(own, urls: servers.endpoints.map(\.url), isPrivate: servers.isPrivate), program: program)
             }
         }
     }

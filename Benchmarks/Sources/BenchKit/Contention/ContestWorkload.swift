@@ -16,7 +16,7 @@ struct ContestWorkload: Sendable {
     ]
 
     var workload: Workload {
-        Workload(name: name, title: title, nodes: 5) { context in
+        Workload(name: name, title: title, nodes: 5, isComparable: true) { context in
             var outcome = Outcome()
             for case let servers? in [context.servers(1, for: name), context.quorum(for: name)] {
                 outcome.rows += try await OpenedLibrary.with(servers) { try await run(context, servers, $0) }
@@ -28,10 +28,10 @@ struct ContestWorkload: Sendable {
     private func run(_ context: Context, _ servers: Servers, _ library: OpenedLibrary) async throws -> [ResultRow] {
         let contest = Contest(name: "\(context.mark):\(name)", workers: tasks)
         let verbs = library.contestVerbs
-        if processes > 1 {
+        if processes > 1 || context.options.isComparison {
             let all = Array(repeating: servers, count: processes)
-            let ours = try await ProcessContest("library, withLock", contest, on: all, verbs: verbs)
-            return try await measure([ours], context, servers, library)
+            let ours = try await context.contests("withLock", contest, on: all, verbs: verbs)
+            return try await measure(ours, context, servers, library)
         }
         var off = RedisLocks.Configuration.benchmark.guarded(if: servers.isPrivate)
         off.handOff = .off
@@ -67,7 +67,7 @@ struct ContestWorkload: Sendable {
             row.add(histories, processes: processes)
             row.set("owner_changes_to_raw", to: Spread.ratio(of: histories.map(\.changesPerSecond.worker), to: serial))
             return row
-        }
+        }.compared(samples, in: context)
     }
 }
 

@@ -16,7 +16,7 @@ struct ResultTable {
     /// The figures that have no column, a line for each row that has some.
     var notes: [String] {
         rows.compactMap { row in
-            let text = Figure.text(of: row, without: figures)
+            let text = Figure.text(of: row, without: figures + ["ratio_to_against"])
             return text.isEmpty ? nil : "\(row.label): \(text)"
         }
     }
@@ -56,8 +56,9 @@ struct ResultTable {
             ("p50 us", { $0.p50?.short }),
             ("p99 us", { Self.percentile($0.p99, of: $0) }),
             ("p99.9 us", { Self.percentile($0.p999, of: $0) }),
+            ("to other commit", { $0.spreads["ratio_to_against"].map { "\($0.median.formatted(2)) (\($0.range))" } }),
             ("to raw", { $0.ratioToRaw?.median.formatted(2) }),
-            ("(min-max)", { $0.ratioToRaw.map { "\($0.min.formatted(2))-\($0.max.formatted(2))" } }),
+            ("(min-max)", { $0.ratioToRaw?.range }),
             ("to plain", { $0.ratioToPlain?.median.formatted(2) }),
         ]
     }
@@ -99,6 +100,10 @@ struct ResultTable {
     private static func percentile(_ figure: Double?, of row: ResultRow) -> String? {
         figure?.short ?? (row.p50 == nil ? nil : "-")
     }
+}
+
+extension Spread {
+    fileprivate var range: String { "\(min.formatted(2))-\(max.formatted(2))" }
 }
 
 extension Array where Element: Hashable {

@@ -9,8 +9,18 @@ struct RunOptions: Sendable, Equatable {
     var peersPython: String?
     /// The example service's program; `nil` where it was not built.
     var service: String?
+    /// The libraries that run in processes of their own: that of this program, or with `--against` ours and then the other one.
+    var builds = [Build(name: "library", program: ContenderProcess.ownProgram)]
+
+    var isComparison: Bool { builds.count > 1 }
 
     static let quick = RunOptions(rounds: 2, seconds: 0.3, isQuick: true)
+}
+
+/// A program that contends with one version of the library.
+struct Build: Sendable, Equatable {
+    var name: String
+    var program: String
 }
 
 /// What a run needs to know besides its workload.
@@ -44,26 +54,6 @@ struct Context {
 /// What came of a workload.
 struct Outcome: Sendable {
     var rows: [ResultRow] = []
-}
-
-extension RedisLocks.Configuration {
-    /// What every client here starts from.
-    static var benchmark: Self {
-        var configuration = Self()
-        // The command line was asked about it, before anything was sent.
-        configuration.unsafeAllowPlaintextPasswords = true
-        // Servers that were given may belong to a fleet that runs. The harness does not know which of them are durable: a
-        // record that it wrote about a restart would keep them from voting for everybody.
-        configuration.restartGuard = .unsafeOff
-        return configuration
-    }
-
-    /// On servers that were started for this run, the library is measured as it is used: with the restart guard.
-    func guarded(if isPrivate: Bool) -> Self {
-        var configuration = self
-        if isPrivate { configuration.restartGuard = .automatic }
-        return configuration
-    }
 }
 
 /// A client of the library with what it was seen to send.

@@ -16,7 +16,7 @@ struct LockWorkload: Sendable {
 
     var workload: Workload {
         Workload(
-            name: name, title: title, nodes: nodes, isPrivateOnly: isPinned,
+            name: name, title: title, nodes: nodes, isPrivateOnly: isPinned, isComparable: true,
             delays: isPinned ? [.zero] : RoundTrip.defaults
         ) { try await run($0) }
     }
@@ -36,7 +36,7 @@ struct LockWorkload: Sendable {
     }
 
     private func measure(_ context: Context, _ servers: Servers, _ library: OpenedLibrary) async throws -> [ResultRow] {
-        let contenders = try contenders(context, servers, library)
+        let contenders = try await ours(context, servers, library) + others(context, servers, library)
         var rounds = try Rounds(context, on: servers)
         if workers == 1, servers.isPrivate { rounds = rounds.inShortTurns() }
         let all = try await rounds.run(contenders) { context.progress.step(name, $0) }
@@ -50,7 +50,7 @@ struct LockWorkload: Sendable {
         }
         let peers = zip(contenders, all).filter { $0.0 is PeerContender }.map(\.1)
         rows[0].set("ratio_to_best_peer", to: Self.ratio(of: all[0], toBestOf: peers))
-        return rows
+        return rows.compared(all, in: context)
     }
 
     /// Round by round, with whichever other library was the fastest in it; `nil` when there are none.
@@ -59,16 +59,30 @@ struct LockWorkload: Sendable {
         return Spread.ratio(of: samples.map(\.perSecond), to: best)
     }
 
-    /// The library first.
-    private func contenders(_ context: Context, _ servers: Servers, _ library: OpenedLibrary) throws -> [any Contender]
+    private func ours(_ context: Context, _ servers: Servers, _ library: OpenedLibrary) async throws -> [any Contender]
     {
+        let prefix = "\(context.mark):\(name):library"
+        guard context.options.isComparison else {
+            let names = (0..<workers).map { "\(prefix):\($0)" }
+            return [
+                LibraryContender("library, withLock", library, workers: workers, ttl: Context.ttl) { worker, _ in
+                    names[worker]
+                }
+            ]
+        }
+        // Both in the same program, and neither in this process: they differ in nothing but the library.
+        var result: [any Contender] = []
+        for build in context.options.builds {
+            result.append(
+                try await BuildContender(
+                    build, prefix: prefix, workers: workers, on: servers, verbs: library.contestVerbs))
+        }
+        return result
+    }
+
+    private func others(_ context: Context, _ servers: Servers, _ library: OpenedLibrary) throws -> [any Contender] {
         let mark = "\(context.mark):\(name)"
-        let names = (0..<workers).map { "\(mark):library:\($0)" }
-        var result: [any Contender] = [
-            LibraryContender("library, withLock", library, workers: workers, ttl: Context.ttl) { worker, _ in
-                names[worker]
-            }
-        ]
+        var result: [any Contender] = []
         for (name, commands) in [("raw", library.commands), ("plain", try Self.plainCommands(on: servers.endpoints))] {
             result.append(
                 try RawContender(

@@ -89,6 +89,17 @@ extension Rounds {
     }
 }
 
+extension [ResultRow] {
+    /// With `--against`, the first row is ours and the second that of the other commit: notes their ratio, round by round.
+    func compared(_ samples: [[Sample]], in context: Context) -> [ResultRow] {
+        guard context.options.isComparison else { return self }
+        var rows = self
+        rows[0].set(
+            "ratio_to_against", to: Spread.ratio(of: samples[0].map(\.perSecond), to: samples[1].map(\.perSecond)))
+        return rows
+    }
+}
+
 extension ResultRow {
     mutating func setLatencies(_ sample: Sample) {
         p50 = sample.microseconds(percentile: 50)

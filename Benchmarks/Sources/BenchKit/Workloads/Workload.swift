@@ -8,6 +8,8 @@ struct Workload: Sendable {
     var isDefault = true
     /// Whether it does to the servers what may only be done to our own.
     var isPrivateOnly = false
+    /// Whether it can run the library of another commit, too.
+    var isComparable = false
     /// What is added to its round trips, one run for each, unless others are asked for.
     var delays: [Duration] = [.zero]
     let run: @Sendable (Context) async throws -> Outcome

@@ -1,0 +1,17 @@
+// swift-tools-version: 6.2
+import PackageDescription
+
+// For `scripts/bench --against`: the harness' contending process by itself, built with the library in any folder. Its sources
+// are links to those of the harness.
+let package = Package(
+    name: "redis-locks-against",
+    platforms: [.macOS(.v15)],
+    dependencies: [.package(name: "swift-redis-locks", path: Context.environment["REDIS_LOCKS_LIBRARY"] ?? "../..")],
+    targets: [
+        .target(name: "CRawRedis", linkerSettings: [.linkedLibrary("hiredis")]),
+        .executableTarget(
+            name: "lock-client",
+            dependencies: ["CRawRedis", .product(name: "RedisLocks", package: "swift-redis-locks")]),
+    ],
+    swiftLanguageModes: [.v6]
+)

@@ -79,7 +79,7 @@ package struct Catalogue: Sendable {
     /// Stocks what has never been stocked. Any number of processes may do it: the key makes it happen once.
     package func stock(_ service: ReservationService) async throws {
         for item in items {
-            let known = Set(try await service.availability(of: item.id).map(\.bucket))
+            let known = Set(try await service.allBuckets(of: item.id).map(\.bucket))
             for (bucket, capacity) in item.stock where !known.contains(bucket) {
                 try await service.restock(bucket, by: capacity, actor: "catalogue", key: "first-stock-\(bucket)")
             }

@@ -136,7 +136,7 @@ package final class Shop: Sendable {
     func snapshot(of id: String) async throws -> ItemSnapshot {
         guard let item = settings.catalogue.item(id) else { throw Problem(.noSuchResource) }
         return ItemSnapshot(
-            item: item, strategy: strategyName(of: id), states: try await service.availability(of: id))
+            item: item, strategy: strategyName(of: id), states: try await service.allBuckets(of: id))
     }
 }
 

@@ -169,10 +169,15 @@ public final class ReservationService: Service, Sendable {
         return found
     }
 
-    /// The buckets of an item behind `last`, sorted: all, or the first `limit` (at least 1). Empty for an item that was never
-    /// stocked. Each 10,000 are read at a moment of their own.
+    /// All buckets of an item, sorted. Empty for an item that was never stocked. Each 10,000 are read at a moment of their own.
+    public func allBuckets(of item: String) async throws(ReservationError) -> [BucketState] {
+        try await availability(of: item, limit: .max)
+    }
+
+    /// One page of ``allBuckets(of:)``: the first `limit` (at least 1) behind `last`. After a full page there may be more: ask
+    /// again with its last bucket.
     public func availability(
-        of item: String, after last: Bucket? = nil, limit: Int = .max
+        of item: String, after last: Bucket? = nil, limit: Int = 1_000
     ) async throws(ReservationError) -> [BucketState] {
         try check(item: item)
         if let flaw = last?.flaw { throw .invalid("/after", flaw) }

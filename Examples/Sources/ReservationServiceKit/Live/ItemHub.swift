@@ -68,7 +68,7 @@ package actor ItemHub: Service {
         _ item: String, _ number: Int, _ continuation: AsyncStream<Event>.Continuation, _ lastVersion: Int64?
     ) async throws {
         if items[item] == nil {
-            let states = try await service.availability(of: item)
+            let states = try await service.allBuckets(of: item)
             // All may have been let go meanwhile, or this one, which has listened to another item already.
             guard streams.contains(number) else { throw Problem(.tooManyStreams, retryAfter: .seconds(3)) }
             let version = states.reduce(0) { $0 + $1.version }
@@ -115,7 +115,7 @@ package actor ItemHub: Service {
     private func round(isHeartbeat: Bool) async {
         for item in items.keys.sorted() {
             // A store that is away has no news; the next round asks again.
-            if let states = try? await service.availability(of: item) { publish(item, states) }
+            if let states = try? await service.allBuckets(of: item) { publish(item, states) }
             if isHeartbeat { send(.heartbeat, to: item) }
         }
     }

@@ -11,7 +11,7 @@ import sys
 from pathlib import Path
 from urllib.parse import unquote
 
-FENCED = re.compile(r"^```(\w*)\n(.*?)^```$", re.M | re.S)
+FENCED = re.compile(r"^ *```(\w*)\n(.*?)^ *```$", re.M | re.S)
 SKIPPED = re.compile(r"^\.build|^\.git$|^node_modules$")
 
 
@@ -41,8 +41,8 @@ def anchors(page):
 def follow(link, page):
     path, _, anchor = unquote(link).partition("#")
     target = page.parent / path if path else page
-    if not target.exists():
-        return f"{link}: no such file"
+    if not target.exists() or not target.resolve().is_relative_to(Path.cwd()):
+        return f"{link}: no such file in the repository"
     if anchor and anchor not in anchors(target):
         return f"{link}: no such heading"
     return None
@@ -50,7 +50,7 @@ def follow(link, page):
 
 def links():
     for page in files(Path(), ".md"):
-        for link in re.finditer(r"\]\((?!\w+:)([^)\s]+)\)", prose(page)):
+        for link in re.finditer(r"\]\((?!\w+:)([^)\s]+)", prose(page)):
             yield place(page, link), follow(link[1], page)
     # Documentation comments name pages from the root.
     for source in files(Path("Sources"), ".swift"):
@@ -71,7 +71,8 @@ def compile_block(code, folder, swiftc):
     # Only a file of this name may have top-level code.
     main = folder / "main.swift"
     main.write_text(code if code.startswith("import ") else "import Context\n" + code, encoding="utf-8")
-    return run(*swiftc, "-typecheck", main)
+    # Data races are found only after the type check.
+    return run(*swiftc, "-emit-sil", "-o", folder / "main.sil", main)
 
 
 def blocks(work, options):

@@ -86,12 +86,6 @@ final class Servers: Sendable {
         if own.indices.contains(index) { try own[index].resume() }
     }
 
-    /// Processor time that our own servers have used so far; `nil` where it is not known.
-    var processorMicroseconds: Double? {
-        guard isPrivate else { return nil }
-        return own.reduce(0) { $0 + Double(raw_cpu_us_of($1.processIdentifier)) }
-    }
-
     func cleanUp() {
         for server in own { server.cleanUp() }
     }

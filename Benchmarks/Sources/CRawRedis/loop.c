@@ -166,8 +166,7 @@ static int is_next_a_release(const raw_plan *plan, const expectation *expected) 
 
 static void count_reply(const raw_plan *plan, redisReply *reply, expectation *expected, raw_result *result) {
     if (is_next_a_release(plan, expected)) {
-        if (is_deletion(reply)) result->completed_releases++;
-        else result->refused_releases++;
+        if (!is_deletion(reply)) result->refused_releases++;
     } else if (!is_grant(reply)) {
         result->refused_acquires++;
     }
@@ -258,7 +257,7 @@ static int half(const raw_plan *plan, const raw_command *commands, const raw_loc
 static int run_batches(const raw_plan *plan, raw_lock *locks, raw_result *result) {
     expectation expected[MAXIMUM_NODES] = {{0, 0}};
     uint64_t random = plan->seed, start = raw_now_ns(), before = start;
-    int64_t name = plan->first_name;
+    int64_t name = 0;
     int needs_token = proposes_token(plan->acquires);
     while (before - start < plan->duration_ns && (plan->maximum_pairs == 0 || result->pairs < plan->maximum_pairs)) {
         uint64_t now;

@@ -5,7 +5,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>
@@ -64,33 +63,9 @@ int raw_pin_process(int process, int is_pinned) {
     }
     return pinned > 0 ? 0 : -1;
 }
-
-uint64_t raw_cpu_us_of(int process) {
-    char path[64], line[1024];
-    char *rest;
-    unsigned long user = 0, system = 0;
-    FILE *file;
-    size_t length;
-    snprintf(path, sizeof(path), "/proc/%d/stat", process);
-    file = fopen(path, "r");
-    if (file == NULL) return 0;
-    length = fread(line, 1, sizeof(line) - 1, file);
-    fclose(file);
-    line[length] = '\0';
-    // The second field is the program's name in parentheses, with anything inside.
-    rest = strrchr(line, ')');
-    if (rest == NULL) return 0;
-    if (sscanf(rest + 1, " %*c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %lu %lu", &user, &system) != 2) return 0;
-    return (uint64_t)(user + system) * 1000000u / (uint64_t)sysconf(_SC_CLK_TCK);
-}
 #else
 int raw_pin_process(int process, int is_pinned) {
     (void)process, (void)is_pinned;
     return -1;
-}
-
-uint64_t raw_cpu_us_of(int process) {
-    (void)process;
-    return 0;
 }
 #endif

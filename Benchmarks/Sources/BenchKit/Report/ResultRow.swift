@@ -34,8 +34,6 @@ struct ResultRow: Sendable, Equatable, Codable {
     /// Whether it comes from a run that was too short to be believed.
     var isQuick = false
     var unit = Unit.pair
-    /// Whether it is what others are compared with. Only rows of holds say so.
-    var isBaseline = false
     var roundTrip: RoundTrip?
     var rounds = 0
     var opsPerSecond: Spread?

@@ -54,7 +54,7 @@ struct BaselineTurns {
             var row = ResultRow(
                 workload: workload, impl: "\(baseline.title), \(Figure.count(items, "item"))", nodes: 1,
                 workers: baseline == .sqlite ? 1 : stage.pgbench.connections)
-            (row.unit, row.isBaseline) = (.hold, true)
+            row.unit = .hold
             row.rounds = speeds.count
             row.opsPerSecond = Spread(speeds)
             return row

@@ -66,8 +66,6 @@ typedef struct raw_plan {
     // Names are this, followed by a number from 0 to `names` - 1, taken in turn. At least `depth` of them.
     const char *name_prefix;
     int64_t names;
-    // Where to begin.
-    int64_t first_name;
     uint64_t seed;
     uint64_t duration_ns;
     // 0 for no limit.
@@ -85,7 +83,6 @@ typedef struct raw_result {
     // Replies that were not a grant, or not a deletion.
     uint64_t refused_acquires;
     uint64_t refused_releases;
-    uint64_t completed_releases;
     // How long the batches took: RAW_TIME_CLASSES counts, which the caller has set to 0.
     uint64_t *times;
     char error[256];
@@ -106,7 +103,5 @@ int raw_core_count(void);
 
 // User and system time of this process so far, in microseconds.
 uint64_t raw_process_cpu_us(void);
-// The same of any process, by its number; 0 where the system does not tell. In steps of a hundredth of a second.
-uint64_t raw_cpu_us_of(int process);
 
 #endif

@@ -97,11 +97,12 @@ struct QuorumVoteTests {
                 // On a busy machine, the client may ask a second time.
                 proxy.set(.requests, .acquire, .pass)
             }
-            let released = ContinuousClock.now
             for proxy in quorum.proxies { proxy.release(.requests) }
             let lease = try await acquired
             #expect(before.duration(to: .now) >= .milliseconds(100))
-            #expect(lease.deadline < released + RedisLocks.Configuration.patient.validity, "the wait is paid for")
+            // Validity counts from the last request, whose answers were delayed, too.
+            let left = ContinuousClock.now.duration(to: lease.deadline)
+            #expect(left <= RedisLocks.Configuration.patient.validity - .milliseconds(100), "the wait is paid for")
             try await lease.release()
         }
     }

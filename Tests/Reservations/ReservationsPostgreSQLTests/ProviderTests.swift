@@ -21,10 +21,9 @@ struct ProviderTests {
         let words = try command(supervisor.folder)
         try supervisor.start(words[0], Array(words.dropFirst()))
         let log = "\(supervisor.folder)/log"
-        try await waitUntil("\(words[0]) is ready") {
-            (try? String(contentsOfFile: log, encoding: .utf8))?.contains(ready) == true
-        }
-        try await body(try String(contentsOfFile: log, encoding: .utf8))
+        // Foundation leaks its buffer when it reads an empty file.
+        try await waitUntil("\(words[0]) is ready") { (try? readText(log))?.contains(ready) == true }
+        try await body(try readText(log))
     }
 
     /// PgBouncer in transaction mode, before a database whose defaults are not those that the store needs.

@@ -39,31 +39,37 @@ package final class Tally: Sendable {
 
     private let items = Mutex<[String: Counts]>([:])
 
-    /// The items of requests that wait in lines: verdicts name only the request.
-    private let wanted = Mutex<[RequestName: String]>([:])
+    /// The items of requests that wait in lines: verdicts name only the request. Senders are counted, so that a repetition that
+    /// leaves does not take the first one along.
+    private let wanted = Mutex<[RequestName: (item: String, senders: Int)]>([:])
     /// A limit, since requests that another process decides are never removed here.
     private static let maximumWanted = 200_000
     private static let maximumItems = 10_000
 
     package init() {}
 
-    func wait(_ claims: [Claim]) {
+    package func wait(_ claims: [Claim]) {
         wanted.withLock { wanted in
             if wanted.count >= Self.maximumWanted { wanted = [:] }
             for claim in claims {
                 guard let name = claim.name, let item = claim.cart.buckets.first?.item else { continue }
-                wanted[name] = item
+                wanted[name, default: (item, 0)].senders += 1
             }
         }
     }
 
-    func leave(_ names: [RequestName]) {
+    package func leave(_ names: [RequestName]) {
         guard !names.isEmpty else { return }
-        wanted.withLock { wanted in for name in names { wanted[name] = nil } }
+        wanted.withLock { wanted in
+            for name in names {
+                wanted[name]?.senders -= 1
+                if wanted[name]?.senders == 0 { wanted[name] = nil }
+            }
+        }
     }
 
-    func decide(_ verdicts: [BatchOutcome.Verdict]) {
-        let items = wanted.withLock { wanted in verdicts.map { wanted.removeValue(forKey: $0.request) } }
+    package func decide(_ verdicts: [BatchOutcome.Verdict]) {
+        let items = wanted.withLock { wanted in verdicts.map { wanted.removeValue(forKey: $0.request)?.item } }
         for (verdict, item) in zip(verdicts, items) {
             guard let item else { continue }
             count(item) { if verdict.kind == .held { $0.held += 1 } else { $0.refused += 1 } }

@@ -82,7 +82,7 @@ package struct ServiceSettings: Sendable {
         }
     }
 
-    /// With it, all names are the library's defaults, which processes of earlier versions use.
+    /// With it, all names are the library's defaults, and so are shared with processes that set no prefix.
     package static let defaultPrefix = "rsv:"
 
     var linePrefix: String { prefix + "line:" }

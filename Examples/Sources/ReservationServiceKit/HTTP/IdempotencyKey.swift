@@ -4,7 +4,7 @@ import Reservations
 
 /// An `Idempotency-Key` as it was sent: bare, or as a string of RFC 8941, in quotes. Both name the same request.
 ///
-/// It is stored bare. But earlier versions stored the quotes, too: a request that the store knows so goes on under that name.
+/// It is stored bare. A store may also hold keys with their quotes: such a request goes on under that name.
 struct IdempotencyKey {
     private let sent: String
     /// `nil` when it is no string in quotes.

@@ -14,15 +14,15 @@
 --
 -- Why it is safe: Redis runs a script alone. The tokens are written before the names, so that a script cut short can only burn tokens.
 -- string.format prints numbers: '..' would keep 14 digits.
-local n, T, block = #KEYS - 2, tonumber(ARGV[2]), tonumber(ARGV[4])
+local n = #KEYS - 2
 local tokens = KEYS[n + 1]
 local time = redis.call('TIME')
-local us = tonumber(time[1]) * 1000000 + tonumber(time[2])
-local ms = math.floor(us / 1000)
+local us = time[1] * 1000000 + time[2]
 
 -- Restart guard: a node that is new, emptied, or whose clock fell behind `since` does not vote for `guard` ms.
-local guard = tonumber(ARGV[5])
+local guard = ARGV[5] + 0
 if guard > 0 then
+  local ms = (us - us % 1000) / 1000
   local record = KEYS[n + 2]
   local boot = redis.call('HMGET', record, 'rid', 'since', 'kept')
   local since = tonumber(boot[2] or '')
@@ -35,6 +35,32 @@ if guard > 0 then
   if ms - since < guard then return {-1, '', guard - (ms - since), us} end
 end
 
+-- The short path: one free name and one token. It does what the full logic below would, and leaves all else to that: also errors, such
+-- as those of servers before 6.2, which know neither GT nor NOMKSTREAM. It reads the name first, so that a user who could not release
+-- a lock gets none.
+local id
+if n == 1 and ARGV[4] == '1' and not redis.call('GET', KEYS[1]) then
+  local token
+  if ARGV[2] ~= '0' then
+    local process = guard > 0 and string.sub(ARGV[6], 1, 16) or string.sub(ARGV[6], 17, 32)
+    if #ARGV == 8 and ARGV[2] + 0 < 9007199254740991
+      and redis.pcall('ZADD', tokens, 'XX', 'GT', 'CH', ARGV[2], process .. ':' .. ARGV[8]) == 1 then token = ARGV[2] end
+  elseif ARGV[8] == '0' then
+    local added = redis.pcall('XADD', tokens, 'NOMKSTREAM', 'MAXLEN', '0', '*', '', '')
+    if type(added) == 'string' then
+      id = added
+      -- 13 digits of ms that stay below the last token, and an index below 1000.
+      local at, index = string.match(id, '^([1-8]%d%d%d%d%d%d%d%d%d%d%d%d)%-(%d%d?%d?)$')
+      if at then token = at .. (#index == 1 and '00' or #index == 2 and '0' or '') .. index end
+    end
+  end
+  if token then
+    redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[3])
+    return {1, token, ARGV[3] + 0, us}
+  end
+end
+
+local T, block = tonumber(ARGV[2]), tonumber(ARGV[4])
 local mine, free, wait = 0, 0, 0
 for i = 1, n do
   local holder = redis.call('GET', KEYS[i])                  -- reading registers the name for client tracking
@@ -51,7 +77,7 @@ local status = 1
 if T >= 9007199254740991 then return redis.error_reply('EXHAUSTED fencing tokens') end
 if T > 0 then
   -- A lane keeps the last token that was accepted for its names, and accepts only greater ones. The lanes are the members of a sorted
-  -- set, named after the server process: so who takes a name by plain commands finds none where this process does not vote yet.
+  -- set, named after the server process: clients that take a name without a script rely on finding none before it votes.
   -- Each begins at what the process before has kept in it, or a second behind the clock, which the guard has brought past all that was lost.
   -- Those that a client without the guard makes have another name: for the others they are no sign that the process votes.
   local process, last = string.sub(ARGV[6], 1, 16) .. ':', 0
@@ -82,9 +108,10 @@ if T > 0 then
 else
   -- The sequence is a stream, whose ids only grow, whatever the clock does: id ms-i is token ms * 1000 + i. One that was
   -- forgotten begins 5 ms ahead of the clock, since many blocks in one ms may have brought it ahead; no server restarts sooner.
-  local id = nil
-  if redis.call('EXISTS', tokens) == 1 then
+  if not id and redis.call('EXISTS', tokens) == 1 then
     id = redis.call('XADD', tokens, 'MAXLEN', '0', '*', '', '')
+  end
+  if id then
     local at, index = string.match(id, '^(%d+)-(%d+)$')
     local last = tonumber(index) + block - 1
     if last > 999 then at, last = tonumber(at) + 1, block - 1 end

@@ -3,8 +3,7 @@
 // hiredis (0.14 to 1.x) reserves gigabytes for `*500000000` before anyone can object. But its reader builds replies through a table
 // of functions, and a function that returns NULL makes the reader fail. So the table here is where limits are enforced, while parsing.
 //
-// Memory: see reply_block.h. A child is hung into its parent before the constructor returns, so whatever the reader drops, it
-// drops as one tree.
+// Memory: what is within the limits is built by hiredis' own constructors, and freed by freeReplyObject().
 // Thread: whichever calls redisReaderGetReply(), which is the reactor's.
 
 #ifndef REDIS_LOCKS_CHIREDIS_SHIM_H
@@ -22,7 +21,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 #include "connect.h"
-#include "reply_block.h"
 
 #if HIREDIS_MAJOR >= 1
 typedef size_t redis_locks_count;
@@ -54,8 +52,8 @@ typedef struct redis_locks_guard {
     size_t total;
     size_t bytes;
     int trip;
-    // For the next reply; may be NULL.
-    struct redis_locks_block *spare;
+    // The reader's own table.
+    const redisReplyObjectFunctions *make;
 } redis_locks_guard;
 
 static inline redis_locks_guard *redis_locks_guard_of(const redisReadTask *task) {
@@ -67,58 +65,30 @@ static inline void *redis_locks_refuse(redis_locks_guard *guard, int trip) {
     return NULL;
 }
 
-// Gives back what the guard keeps. After the context that it was installed in.
-static inline void redis_locks_empty_guard(redis_locks_guard *guard) {
-    REDIS_LOCKS_FREE(guard->spare);
-    guard->spare = NULL;
-}
-
-// Makes a reply of `type`, for its parent. NULL when there is no memory.
-static inline redisReply *redis_locks_make(const redisReadTask *task, int type) {
+// The guard, with its counts set back if the task begins a reply.
+static inline redis_locks_guard *redis_locks_begin(const redisReadTask *task) {
     redis_locks_guard *guard = redis_locks_guard_of(task);
-    redisReply *reply;
     if (task->parent == NULL) guard->total = guard->bytes = 0;
-    reply = task->parent == NULL ? (redisReply *)redis_locks_make_block(&guard->spare)
-                                 : redis_locks_make_child(redis_locks_block_of(task));
-    if (reply == NULL) return (redisReply *)redis_locks_refuse(guard, REDIS_LOCKS_TRIP_MEMORY);
-    reply->type = type;
-    return reply;
+    return guard;
 }
 
-static inline void *redis_locks_adopt(const redisReadTask *task, redisReply *reply) {
-    if (task->parent != NULL) ((redisReply *)task->parent->obj)->element[task->idx] = reply;
-    return reply;
+static inline void *redis_locks_made(redis_locks_guard *guard, void *reply) {
+    return reply != NULL ? reply : redis_locks_refuse(guard, REDIS_LOCKS_TRIP_MEMORY);
 }
 
 static inline void *redis_locks_create_string(const redisReadTask *task, char *bytes, size_t len) {
-    redis_locks_guard *guard = redis_locks_guard_of(task);
-    redisReply *reply;
+    redis_locks_guard *guard = redis_locks_begin(task);
     if (task->type != REDIS_REPLY_STRING && task->type != REDIS_REPLY_STATUS && task->type != REDIS_REPLY_ERROR)
         return redis_locks_refuse(guard, REDIS_LOCKS_TRIP_TYPE);
     if (len > (task->type == REDIS_REPLY_STRING ? guard->max_bulk : guard->max_line))
         return redis_locks_refuse(guard, REDIS_LOCKS_TRIP_BULK);
-    reply = redis_locks_make(task, task->type);
-    if (reply == NULL) return NULL;
     guard->bytes += len;
-    if (guard->bytes > guard->max_bytes) {
-        redis_locks_unmake(task, reply);
-        return redis_locks_refuse(guard, REDIS_LOCKS_TRIP_BYTES);
-    }
-    reply->str = redis_locks_make_text(task->parent == NULL ? (redis_locks_block *)reply : redis_locks_block_of(task),
-                                       len + 1);
-    if (reply->str == NULL) {
-        redis_locks_unmake(task, reply);
-        return redis_locks_refuse(guard, REDIS_LOCKS_TRIP_MEMORY);
-    }
-    if (len > 0) memcpy(reply->str, bytes, len);
-    reply->str[len] = '\0';
-    reply->len = len;
-    return redis_locks_adopt(task, reply);
+    if (guard->bytes > guard->max_bytes) return redis_locks_refuse(guard, REDIS_LOCKS_TRIP_BYTES);
+    return redis_locks_made(guard, guard->make->createString(task, bytes, len));
 }
 
 static inline void *redis_locks_create_array(const redisReadTask *task, redis_locks_count count) {
-    redis_locks_guard *guard = redis_locks_guard_of(task);
-    redisReply *reply;
+    redis_locks_guard *guard = redis_locks_begin(task);
     const redisReadTask *ancestor;
     size_t depth = 1;
     size_t elements = (size_t)count;
@@ -126,36 +96,19 @@ static inline void *redis_locks_create_array(const redisReadTask *task, redis_lo
     for (ancestor = task->parent; ancestor != NULL && depth <= guard->max_depth; ancestor = ancestor->parent) depth++;
     if (depth > guard->max_depth) return redis_locks_refuse(guard, REDIS_LOCKS_TRIP_DEPTH);
     if (count < 0 || elements > guard->max_elements) return redis_locks_refuse(guard, REDIS_LOCKS_TRIP_ELEMENTS);
-    reply = redis_locks_make(task, REDIS_REPLY_ARRAY);
-    if (reply == NULL) return NULL;
     guard->total += elements;
-    if (guard->total > guard->max_total) {
-        redis_locks_unmake(task, reply);
-        return redis_locks_refuse(guard, REDIS_LOCKS_TRIP_TOTAL);
-    }
-    if (elements > 0) {
-        reply->element = redis_locks_make_slots(
-            task->parent == NULL ? (redis_locks_block *)reply : redis_locks_block_of(task), elements);
-        if (reply->element == NULL) {
-            redis_locks_unmake(task, reply);
-            return redis_locks_refuse(guard, REDIS_LOCKS_TRIP_MEMORY);
-        }
-    }
-    reply->elements = elements;
-    return redis_locks_adopt(task, reply);
+    if (guard->total > guard->max_total) return redis_locks_refuse(guard, REDIS_LOCKS_TRIP_TOTAL);
+    return redis_locks_made(guard, guard->make->createArray(task, count));
 }
 
 static inline void *redis_locks_create_integer(const redisReadTask *task, long long value) {
-    redisReply *reply = redis_locks_make(task, REDIS_REPLY_INTEGER);
-    if (reply == NULL) return NULL;
-    reply->integer = value;
-    return redis_locks_adopt(task, reply);
+    redis_locks_guard *guard = redis_locks_begin(task);
+    return redis_locks_made(guard, guard->make->createInteger(task, value));
 }
 
 static inline void *redis_locks_create_nil(const redisReadTask *task) {
-    redisReply *reply = redis_locks_make(task, REDIS_REPLY_NIL);
-    if (reply == NULL) return NULL;
-    return redis_locks_adopt(task, reply);
+    redis_locks_guard *guard = redis_locks_begin(task);
+    return redis_locks_made(guard, guard->make->createNil(task));
 }
 
 #if HIREDIS_MAJOR >= 1
@@ -182,8 +135,9 @@ static inline void redis_locks_install_guard(redisReader *reader, redis_locks_gu
         .createBool = redis_locks_create_bool,
 #endif
         .createNil = redis_locks_create_nil,
-        .freeObject = redis_locks_free_tree,
+        .freeObject = freeReplyObject,
     };
+    guard->make = reader->fn;
     reader->fn = &functions;
     reader->privdata = guard;
 }

@@ -1,6 +1,6 @@
 import Reactor
 
-/// The life of one connection: get credentials, resolve, try the addresses, shake hands, and again after a back-off.
+/// The life of one connection: get the endpoint and credentials, resolve, try the addresses, shake hands, and again after a back-off.
 ///
 /// Belongs to the Reactor. It and its owner refer to each other until ``close(by:)``.
 final class Connector: LinkDelegate {
@@ -18,24 +18,21 @@ final class Connector: LinkDelegate {
     /// More addresses than this would leave none of them a fair share of the connect timeout.
     private static let maximumAddresses = 8
 
-    let location: String
-    /// With the credentials of the present attempt.
+    /// With the endpoint and the credentials of the present attempt.
     private var url: RedisURL
+    private let endpoints: any EndpointProvider
     private let defaultUser: String?
     private let configuration: RedisConfiguration
     private let preamble: RedisPreamble
     private let reactor: Reactor
     private let resolver: Resolver
     private var question: Resolver.Question?
+    private var endpointRequest: EndpointRequest?
     private var credentialsRequest: CredentialsRequest?
     /// Set by the first ``demand(by:)``: an owner that never asked for a connection need not be closed.
     private var owner: (any ConnectorOwner)?
 
-    private var state = State.idle {
-        didSet { if case .ready(let link, _) = state { readyLink = link } else { readyLink = nil } }
-    }
-    /// The ready link, kept apart because each command needs it, and copying `state` is slow.
-    private(set) var readyLink: Link?
+    private var state = State.idle
     private var backOff: BackOff
     private var timer: TimerID?
     private var attemptDeadline = Instant.now
@@ -62,7 +59,7 @@ final class Connector: LinkDelegate {
         self.preamble = preamble
         self.reactor = reactor
         self.resolver = resolver
-        location = url.location
+        endpoints = configuration.endpoints ?? FixedEndpoint(url)
         backOff = BackOff(base: configuration.backOffBase, ceiling: configuration.backOffCeiling)
     }
 
@@ -84,11 +81,11 @@ final class Connector: LinkDelegate {
         return nil
     }
 
-    /// Sends an encoded command on the ready connection. False when there is none.
-    func send(_ command: ArraySlice<UInt8>) -> Bool {
-        readyLink?.send(command) ?? false
-    }
+    /// Sends a command on the ready connection. False when there is none.
+    func send(_ command: RedisCommand) -> Bool { readyLink?.send(command) ?? false }
 
+    var location: String { url.location }
+    var readyLink: Link? { if case .ready(let link, _) = state { link } else { nil } }
     var isReady: Bool { readyLink != nil }
 
     var currentLink: Link? {
@@ -158,8 +155,25 @@ final class Connector: LinkDelegate {
         setHealth(.connecting)
         lastError = nil
         attemptDeadline = reactor.now + configuration.connectTimeout
-        guard let provider = configuration.credentials else { return findAddresses() }
         state = .resolving
+        setTimer(at: attemptDeadline) { [location] in
+            RedisError(
+                .connectTimedOut, "The provider of the address of \(location) took longer than `connectTimeout`.")
+        }
+        endpointRequest = EndpointRequest(endpoints, reactor: reactor) { result in
+            do throws(RedisError) {
+                self.url.endpoint = try result.get()
+                // A password that may go to a local server in the clear may not go to any other.
+                try self.url.checkCredentials(for: self.configuration)
+            } catch {
+                return self.fail(error)
+            }
+            self.findCredentials()
+        }
+    }
+
+    private func findCredentials() {
+        guard let provider = configuration.credentials else { return findAddresses() }
         setTimer(at: attemptDeadline) { [location] in
             RedisError(
                 .connectTimedOut, "The provider of credentials for \(location) took longer than `connectTimeout`.")
@@ -181,7 +195,6 @@ final class Connector: LinkDelegate {
         case .tcp(let host, let port) where Resolver.isNumeric(host):
             tryAddresses([.tcp(address: host, port: port)])
         case .tcp(let host, let port):
-            state = .resolving
             setTimer(at: attemptDeadline) { self.unresolvedError }
             question = resolver.resolve([host]) { self.resolved($0[host], port: port) }
         }
@@ -190,6 +203,7 @@ final class Connector: LinkDelegate {
     private func abandonQuestions() {
         if let question { resolver.abandon(question) }
         question = nil
+        endpointRequest.take()?.abandon()
         credentialsRequest.take()?.abandon()
     }
 
@@ -206,12 +220,7 @@ final class Connector: LinkDelegate {
 
     private func tryAddresses(_ addresses: [LinkAddress]) {
         self.addresses = addresses[...]
-        // Not within the owner's `submit`: an immediate refusal would complete the command before it returns.
-        state = .resolving
-        reactor.atEndOfTurn {
-            guard case .resolving = self.state else { return }
-            self.tryNextAddress()
-        }
+        tryNextAddress()
     }
 
     /// Each address gets an equal share of what is left of the attempt's time.
@@ -264,10 +273,7 @@ final class Connector: LinkDelegate {
         }
         lastFailure = error
         var generator = SystemRandomNumberGenerator()
-        // Changed in a copy: otherwise each look at it, one for every reply, would be checked for overlapping accesses at run time.
-        var increased = backOff
-        let until = reactor.now + increased.next(using: &generator)
-        backOff = increased
+        let until = reactor.now + backOff.next(using: &generator)
         state = .backingOff
         timer = reactor.schedule(at: until) { self.backOffIsOver() }
         setHealth(.backingOff(until: until, error))
@@ -288,7 +294,7 @@ final class Connector: LinkDelegate {
         let handshake = Handshake(url: url, clientName: configuration.clientName, preamble: preamble)
         state = .shakingHands(link, handshake)
         greeted = reactor.now
-        for command in handshake.commands { _ = link.send(command.encoded) }
+        for command in handshake.commands { _ = link.send(command) }
     }
 
     func link(_ link: Link, didReceive value: RedisValue) {

@@ -21,9 +21,6 @@ package struct RedisLimits: Sendable, Equatable {
     /// replies are taken out, so what is left is one element and its header.
     var unparsedBytes: Int { max(bulkBytes, lineBytes) + 64 }
 
-    /// Whether none of the ``ShortReplies`` exceeds a limit.
-    var allowsShortReplies: Bool { min(bulkBytes, lineBytes, totalBytes) >= ShortReplies.longest }
-
     /// - Returns: a guard for one connection. The caller frees it, after the context that refers to it.
     package func makeGuard() -> UnsafeMutablePointer<redis_locks_guard> {
         let pointer = UnsafeMutablePointer<redis_locks_guard>.allocate(capacity: 1)

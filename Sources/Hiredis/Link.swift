@@ -18,8 +18,8 @@ protocol LinkDelegate: AnyObject {
 
 /// One hiredis context and its socket.
 ///
-/// hiredis connects, buffers what is written, and parses replies, but for ``ShortReplies``; when, is decided here. Its own asynchronous
-/// side would allocate memory for each command, look for subscriptions in each, and trust the server's replies more than its parser does.
+/// hiredis encodes commands, buffers them, and parses replies; when, is decided here. Its own asynchronous side would look for
+/// subscriptions in each command, and trust the server's replies more than its parser does.
 ///
 /// The memory rules, which the whole of `Hiredis` rests on:
 /// - The context has one owner, this link, which frees it exactly once: see ``free()``. No C code keeps a pointer into Swift.
@@ -31,10 +31,6 @@ final class Link: ReadinessHandler {
     private let guardian: UnsafeMutablePointer<redis_locks_guard>
     /// Takes what one read brings, of which nothing stays here.
     private let input = UnsafeMutableRawBufferPointer.allocate(byteCount: 16 * 1_024, alignment: 1)
-    /// Calls nobody while it changes, so accesses do not overlap.
-    @exclusivity(unchecked) private var room: ReplyRoom
-    /// Whether hiredis has been given the beginning of a reply, and not its end.
-    private var isWithinReply = false
     private let limits: RedisLimits
     private let earlyWriteSize: Int
     private let location: String
@@ -65,7 +61,6 @@ final class Link: ReadinessHandler {
     ) {
         limits = configuration.limits
         earlyWriteSize = configuration.earlyWriteSize
-        room = ReplyRoom(isUsed: configuration.reusesReplies)
         self.peer = peer
         self.location = location
         self.reactor = reactor
@@ -74,7 +69,6 @@ final class Link: ReadinessHandler {
     }
 
     deinit {
-        redis_locks_empty_guard(guardian)
         guardian.deallocate()
         input.deallocate()
     }
@@ -106,15 +100,9 @@ final class Link: ReadinessHandler {
 
     /// Hands one command to the socket layer; it leaves at the end of this turn, or before it when there are many.
     /// Returns false when the link is gone.
-    ///
-    /// - Parameter command: as ``RESPEncoder`` leaves it.
-    func send(_ command: ArraySlice<UInt8>) -> Bool {
+    func send(_ command: RedisCommand) -> Bool {
         guard let context, !isClosed, !isBroken else { return false }
-        let isTaken = command.withUnsafeBytes { bytes in
-            redisAppendFormattedCommand(
-                context, bytes.baseAddress?.assumingMemoryBound(to: CChar.self), bytes.count) == REDIS_OK
-        }
-        guard isTaken else {
+        guard command.withArgv({ redisAppendCommandArgv(context, $0, $1, $2) }) == REDIS_OK else {
             isBroken = true
             reactor.atEndOfTurn {
                 if !self.isClosed { self.fail(self.lossOfConnection("there was no memory for a command")) }
@@ -206,25 +194,15 @@ final class Link: ReadinessHandler {
     /// Delivers all replies that are complete with these bytes.
     private func parse(_ bytes: UnsafeRawBufferPointer) {
         lastRead = .now
-        var replies = ShortReplies(bytes)
-        if !isWithinReply, limits.allowsShortReplies {
-            while !isClosed, let value = replies.next(in: &room) { delegate?.link(self, didReceive: value) }
-        }
-        if !replies.rest.isEmpty { parseByHiredis(replies.rest) }
-    }
-
-    private func parseByHiredis(_ bytes: UnsafeRawBufferPointer) {
         guard !isClosed, let context else { return }
         // If there is no memory for them, the reader says so below.
         redisReaderFeed(context.pointee.reader, bytes.baseAddress?.assumingMemoryBound(to: CChar.self), bytes.count)
-        isWithinReply = true
-        while isWithinReply, !isClosed, let reader = self.context?.pointee.reader {
+        while !isClosed, let reader = self.context?.pointee.reader {
             var reply: UnsafeMutableRawPointer?
             guard redisReaderGetReply(reader, &reply) == REDIS_OK else { return fail(misreading(by: reader)) }
             guard let reply else { break }
-            isWithinReply = unparsedBytes > 0
-            let value = room.value(of: reply.assumingMemoryBound(to: redisReply.self).pointee)
-            redis_locks_free_tree(reply)
+            let value = RedisValue(reply.assumingMemoryBound(to: redisReply.self).pointee)
+            freeReplyObject(reply)
             delegate?.link(self, didReceive: value)
         }
         if !isClosed, unparsedBytes > limits.unparsedBytes { fail(limits.tooLong(at: location)) }

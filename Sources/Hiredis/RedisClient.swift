@@ -9,8 +9,6 @@ package actor RedisClient {
     package nonisolated let reactor: Reactor
     private nonisolated let ownsReactor: Bool
     let connection: RedisConnection
-    private var observers: [UInt64: AsyncStream<RedisHealth>.Continuation] = [:]
-    private var lastObserver: UInt64 = 0
 
     package nonisolated var unownedExecutor: UnownedSerialExecutor { reactor.asUnownedSerialExecutor() }
 
@@ -84,7 +82,7 @@ package actor RedisClient {
         return await withTaskCancellationHandler {
             await withUnsafeContinuation { task in
                 ticket.task = task
-                ticket.several = connection.submit(commands, deadline: .now + timeout) { ticket.answer($0) }
+                ticket.requests = connection.submit(commands, deadline: .now + timeout) { ticket.answer($0) }
             }
         } onCancel: {
             cancel(ticket)
@@ -99,7 +97,7 @@ package actor RedisClient {
         let result = await withTaskCancellationHandler {
             await withUnsafeContinuation { task in
                 ticket.task = task
-                ticket.only = start(connection) { ticket.answer($0) }
+                ticket.requests = [start(connection) { ticket.answer($0) }]
             }
         } onCancel: {
             cancel(ticket)
@@ -112,20 +110,17 @@ package actor RedisClient {
     private nonisolated func cancel(_ ticket: Ticket<some Sendable>) {
         reactor.execute {
             self.assumeIsolated { client in
-                if let id = ticket.only { client.connection.cancel(id) }
-                for id in ticket.several { client.connection.cancel(id) }
+                for id in ticket.requests { client.connection.cancel(id) }
             }
         }
     }
 
-    /// A task that waits, and what it has submitted. Closures that capture nothing else take no memory.
+    /// A task that waits, and what it has submitted.
     ///
     /// Guard: read and written on the Reactor only.
     private final class Ticket<Answer: Sendable>: @unchecked Sendable {
         var task: UnsafeContinuation<Answer, Never>?
-        /// A single command needs no array.
-        var only: RequestID?
-        var several: [RequestID] = []
+        var requests: [RequestID] = []
 
         func answer(_ answer: Answer) { task.take()?.resume(returning: answer) }
     }
@@ -136,43 +131,6 @@ package actor RedisClient {
 
     /// How many times a connection was made ready.
     package var generation: UInt64 { connection.generation }
-
-    /// The present health and its changes, as far as the reader keeps up: it may miss all but the latest. Ends when the
-    /// client is closed.
-    package func healthChanges() -> AsyncStream<RedisHealth> {
-        let (stream, continuation) = AsyncStream.makeStream(of: RedisHealth.self, bufferingPolicy: .bufferingNewest(1))
-        continuation.yield(connection.health)
-        guard connection.health != .closed else {
-            continuation.finish()
-            return stream
-        }
-        if connection.onHealthChange == nil {
-            // Called on the Reactor, which is where this actor is.
-            connection.onHealthChange = { [weak self] health in
-                self?.assumeIsolated { $0.announce(health) }
-            }
-        }
-        lastObserver += 1
-        let id = lastObserver
-        observers[id] = continuation
-        continuation.onTermination = { [weak self] _ in
-            guard let self else { return }
-            self.reactor.execute { self.assumeIsolated { $0.observers[id] = nil } }
-        }
-        return stream
-    }
-
-    private func announce(_ health: RedisHealth) {
-        for observer in observers.values { observer.yield(health) }
-        guard health == .closed else { return }
-        for observer in observers.values { observer.finish() }
-    }
-
-    /// Connects, and stays connected, without a command that asks for it.
-    package func keepConnected(_ keep: Bool = true) {
-        connection.isWanted = { keep }
-        if keep { connection.connect() }
-    }
 
     /// See ``RedisConnection/replaceConnection(because:)``.
     package func replaceConnection(because reason: RedisError) { connection.replaceConnection(because: reason) }

@@ -1,11 +1,10 @@
 /// One command: a verb and its arguments, as bytes.
 ///
-/// Arguments are stored one behind the other, so that building a command costs two allocations however many it has.
 /// Its description is the verb alone: arguments hold owner values and passwords.
 package struct RedisCommand: Sendable, Equatable, CustomStringConvertible, CustomReflectable {
-    private(set) var bytes: [UInt8] = []
+    private var bytes: [UInt8] = []
     /// Where each argument ends in `bytes`.
-    private(set) var ends: [Int] = []
+    private var ends: [Int] = []
 
     /// - Parameter verb: the command's name, such as `GET`.
     package init(verb: String) {
@@ -41,8 +40,23 @@ package struct RedisCommand: Sendable, Equatable, CustomStringConvertible, Custo
     package var count: Int { ends.count }
 
     package func argument(_ index: Int) -> ArraySlice<UInt8> {
-        bytes[(index == 0 ? 0 : ends[index - 1])..<ends[index]]
+        bytes[start(of: index)..<ends[index]]
     }
+
+    /// The arguments as hiredis' `...Argv` functions take them. The pointers must not escape.
+    func withArgv<Result>(
+        _ body: (_ count: CInt, _ starts: UnsafeMutablePointer<UnsafePointer<CChar>?>, _ lengths: UnsafePointer<Int>) ->
+            Result
+    ) -> Result {
+        let lengths = ends.indices.map { ends[$0] - start(of: $0) }
+        return bytes.withUnsafeBytes { bytes in
+            let first = bytes.baseAddress?.assumingMemoryBound(to: CChar.self)
+            var starts = ends.indices.map { first?.advanced(by: start(of: $0)) }
+            return body(CInt(count), &starts, lengths)
+        }
+    }
+
+    private func start(of index: Int) -> Int { index == 0 ? 0 : ends[index - 1] }
 
     /// The verb, as it was given.
     package var name: String { String(decoding: argument(0), as: UTF8.self) }

@@ -19,15 +19,14 @@ package struct RedisConfiguration: Sendable {
     /// The commands of a turn leave together; but once so many bytes wait, they leave before its end: the server works on the first while
     /// the next are written. Each write costs as much as some commands.
     package var earlyWriteSize = 6_000
-    /// Whether a short reply is put into the memory of the one before, if nobody has kept that. For replies that are read on the Reactor:
-    /// the thread sanitizer does not see that another thread has let go of one.
-    package var reusesReplies = false
     /// When the system starts to probe a silent connection, in whole seconds.
     package var keepalive: Duration = .seconds(15)
     /// Lets a password cross a network unencrypted. Anyone on the path can read it, and use it.
     package var unsafeAllowPlaintextPasswords = false
     /// Asked for each connection, in place of the URL's password.
     package var credentials: RedisCredentials.Provider?
+    /// Asked for each connection where the server is; `nil`: where the URL says. Connections with one configuration share it.
+    package var endpoints: (any EndpointProvider)?
     /// Finds a host's addresses; tests have their own.
     package var lookup: Resolver.Lookup = Resolver.systemLookup
 

@@ -7,14 +7,13 @@ import Reactor
 /// - Commands are sent in the order of submission, those of one turn together. While there is no connection they
 ///   wait for one, until their deadline.
 /// - Errors that the server replies with are replies: `.success(.error(...))`.
-/// - Must be closed by whoever made it; it keeps itself alive until then. (A weak reference would slow each strong one down.)
+/// - Must be closed by whoever made it; it keeps itself alive until then.
 package final class RedisConnection {
     private let configuration: RedisConfiguration
     let reactor: Reactor
     let connector: Connector
 
     private let queue = RequestQueue()
-    @exclusivity(unchecked) private var encoder = RESPEncoder()
     private var timer: (id: TimerID, deadline: Instant)?
     /// Which scripts the server has again since it lost one, and so all of them; `nil` if it never did. The others go by their
     /// source: if one went by its digest, and again after a refusal, what was sent behind it would come before it. That may still
@@ -65,8 +64,6 @@ package final class RedisConnection {
 
     /// How many commands wait for a connection or a reply, abandoned ones included.
     package var pendingCount: Int { queue.count }
-    /// When the last command was submitted: before the server can have got it.
-    @exclusivity(unchecked) package private(set) var lastSubmission = Instant.now
     /// When the reply that is being told had arrived at the latest.
     package var lastArrival: Instant { connector.readyLink?.lastRead ?? reactor.now }
 
@@ -75,12 +72,6 @@ package final class RedisConnection {
 
     /// The present link, for tests.
     var link: Link? { connector.currentLink }
-
-    /// Connects without a command that asks for it, unless that is under way.
-    package func connect() {
-        reactor.checkIsolated()
-        if !isClosing { _ = connector.demand(by: self) }
-    }
 
     // MARK: Commands
 
@@ -115,7 +106,7 @@ package final class RedisConnection {
     }
 
     func submit(
-        _ work: consuming Request.Work,
+        _ work: Request.Work,
         deadline: Instant,
         patience: Duration? = nil,
         trackedKeys: [[UInt8]] = [],
@@ -125,7 +116,6 @@ package final class RedisConnection {
         let request = queue.makeRequest(
             work, deadline: deadline, patience: patience, trackedKeys: trackedKeys, completion: completion)
         let now = reactor.now
-        lastSubmission = now
         do throws(RedisError) {
             try check(request, at: now)
         } catch {
@@ -135,7 +125,7 @@ package final class RedisConnection {
         if connector.isReady, !queue.hasWaiting {
             arm(at: deadline)
             queue.addAhead()
-            send(request, over: connector, at: now)
+            send(request, at: now)
             return request.id
         }
         queue.add(request)
@@ -164,22 +154,21 @@ package final class RedisConnection {
 
     private func sendWaiting() {
         while connector.isReady, let request = queue.popUnsent() {
-            guard send(request, over: connector, at: reactor.now) else { return }
+            guard send(request, at: reactor.now) else { return }
         }
     }
 
     /// Reads a key so that it is registered. A refusal comes before the reply to what follows.
     private func register(_ key: [UInt8], for request: Request) {
-        encoder.encode(.registerNext)
-        guard sendEncoded(.command(.registerNext), aheadOf: request) else { return }
-        encoder.encode("PTTL", arguments: 1) { $0.append(key) }
-        sendEncoded(.registration, aheadOf: request)
+        var read = RedisCommand(verb: "PTTL")
+        read.append(bytes: key)
+        if send(.registerNext, aheadOf: request) { send(read, aheadOf: request) }
     }
 
     @discardableResult
-    private func sendEncoded(_ work: consuming Request.Work, aheadOf request: Request) -> Bool {
-        guard connector.send(encoder.bytes) else { return false }
-        let ahead = queue.makeRequest(work, deadline: request.deadline) {
+    private func send(_ command: RedisCommand, aheadOf request: Request) -> Bool {
+        guard connector.send(command) else { return false }
+        let ahead = queue.makeRequest(.command(command), deadline: request.deadline) {
             if case .success(.error(let refusal)) = $0 { self.onTrackingRefused?(refusal) }
         }
         queue.addAhead()
@@ -189,12 +178,12 @@ package final class RedisConnection {
 
     /// Returns whether it was sent; if not, it waits for the next connection.
     @discardableResult
-    private func send(_ request: Request, over connector: Connector, at now: Instant) -> Bool {
+    private func send(_ request: Request, at now: Instant) -> Bool {
         for key in request.trackedKeys { register(key, for: request) }
         if let regainedScripts, let script = request.script, !regainedScripts.contains(script) {
             request.isBySource = true
         }
-        if connector.send(request.encode(with: &encoder)) {
+        if connector.send(request.makeCommand()) {
             request.expectAnswer(at: now)
             let timer = request.timer.take()
             if let timer { reactor.cancel(timer) }
@@ -226,7 +215,6 @@ package final class RedisConnection {
 
     private func receive(_ value: RedisValue) {
         guard let request = queue.oldestSent else { return connector.replace(afterUnasked: value) }
-        guard let value = request.answer(with: value) else { return }
         connector.confirmHealthy()
         if let sentAt = request.sentAt { roundTrip?.record(lastArrival - sentAt) }
         queue.removeOldestSent()
@@ -234,15 +222,13 @@ package final class RedisConnection {
             !request.isAbandoned
         {
             regainedScripts = []
-            send(request, over: connector, at: reactor.now)
+            send(request, at: reactor.now)
             return
         }
         if request.isBySource, !request.isAbandoned, let script = request.script {
-            // Not changed in place, for the same reason as the connector's back-off.
-            regainedScripts = regainedScripts?.union([script])
+            regainedScripts?.insert(script)
         }
         if let complete = queue.retire(request) { complete(.success(value)) }
-        queue.recycle(request)
         settle()
     }
 

@@ -9,13 +9,9 @@ package final class RedisScript: Sendable, Hashable {
     /// SHA-1 of the source, 40 lower-case hexadecimal digits.
     package let sha1: String
 
-    /// `EVALSHA` and the digest as they cross the wire, each time the same.
-    let encodedCall: [UInt8]
-
     package init(source: String) {
         self.source = source
         sha1 = SHA1.hexadecimalDigest(of: Array(source.utf8))
-        encodedCall = Array("$7\r\nEVALSHA\r\n$\(sha1.utf8.count)\r\n\(sha1)\r\n".utf8)
     }
 
     /// What puts the script into the server's cache; normally part of a ``Preamble``.
@@ -42,26 +38,28 @@ package final class RedisScript: Sendable, Hashable {
 /// (its `run_id`) is true of the process that gets them.
 package struct RedisScriptCall {
     package let script: RedisScript
-    package let keyCount: Int
-    package let argumentCount: Int
-    /// Writes the keys, then the arguments; exactly as many as were announced.
-    package let write: (inout RESPEncoder) -> Void
+    private let keyCount: Int
+    private let write: (inout RedisCommand) -> Void
 
-    package init(
-        _ script: RedisScript, keys keyCount: Int, arguments argumentCount: Int,
-        write: @escaping (inout RESPEncoder) -> Void
-    ) {
+    /// - Parameter write: appends `keyCount` keys, then the arguments.
+    package init(_ script: RedisScript, keys keyCount: Int, write: @escaping (inout RedisCommand) -> Void) {
         self.script = script
         self.keyCount = keyCount
-        self.argumentCount = argumentCount
         self.write = write
     }
 
     package init(_ script: RedisScript, keys: [String], arguments: [String]) {
-        self.init(script, keys: keys.count, arguments: arguments.count) { encoder in
-            for key in keys { encoder.append(key) }
-            for argument in arguments { encoder.append(argument) }
+        self.init(script, keys: keys.count) { command in
+            for word in keys + arguments { command.append(word) }
         }
+    }
+
+    /// EVALSHA, or EVAL where the server does not have the script.
+    func command(bySource: Bool) -> RedisCommand {
+        var command = bySource ? RedisCommand("EVAL", script.source) : RedisCommand("EVALSHA", script.sha1)
+        command.append(keyCount)
+        write(&command)
+        return command
     }
 }
 
@@ -78,7 +76,7 @@ extension RedisConnection {
     ///     by the script itself Redis 7.0 would register all keys that it is given.
     @discardableResult
     package func evaluate(
-        _ call: consuming RedisScriptCall,
+        _ call: RedisScriptCall,
         deadline: Instant,
         patience: Duration? = nil,
         trackedKeys: [[UInt8]] = [],

@@ -150,33 +150,7 @@ package final class RedisSubscriber {
         } else {
             var command = RedisCommand(verb: "UNSUBSCRIBE")
             command.append(bytes: channel.name)
-            _ = connector.send(command.encoded)
-        }
-    }
-
-    /// The events of one channel, for a task. Ending the iteration, or cancelling the task, ends the subscription.
-    ///
-    /// - Parameter limit: how many events wait for a slow reader; older ones are dropped beyond that.
-    package func events(of channel: String, limit: Int = 1_024) -> AsyncStream<RedisSubscriptionEvent> {
-        let (stream, continuation) = AsyncStream.makeStream(
-            of: RedisSubscriptionEvent.self, bufferingPolicy: .bufferingNewest(limit))
-        let id = subscribe(to: channel) { event in
-            continuation.yield(event)
-            if case .interrupted(let error) = event, error.code == .closed { continuation.finish() }
-        }
-        let (reactor, receiver) = (reactor, Receiver(self))
-        continuation.onTermination = { _ in
-            reactor.execute { receiver.subscriber?.unsubscribe(id) }
-        }
-        return stream
-    }
-
-    /// Carries the subscriber through a stream's termination handler. Guard: `subscriber` is read on the Reactor only.
-    private final class Receiver: @unchecked Sendable {
-        private(set) weak var subscriber: RedisSubscriber?
-
-        init(_ subscriber: RedisSubscriber) {
-            self.subscriber = subscriber
+            _ = connector.send(command)
         }
     }
 
@@ -206,7 +180,7 @@ package final class RedisSubscriber {
     private func sendSubscribe(_ name: [UInt8]) {
         var command = RedisCommand(verb: "SUBSCRIBE")
         command.append(bytes: name)
-        _ = connector.send(command.encoded)
+        _ = connector.send(command)
     }
 
     private func find(_ name: [UInt8]) -> Channel? { channels.first { $0.name == name } }

@@ -13,7 +13,7 @@ package struct RedisURL: Sendable, Hashable, CustomStringConvertible, CustomRefl
         case unix(path: String)
     }
 
-    package let endpoint: Endpoint
+    package internal(set) var endpoint: Endpoint
     package internal(set) var user: String?
     package internal(set) var password: String?
     package let database: Int

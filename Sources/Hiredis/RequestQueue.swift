@@ -10,32 +10,18 @@ package struct RequestID: Hashable, Sendable {
 final class Request {
     typealias Completion = (Result<RedisValue, RedisError>) -> Void
 
-    /// Not copyable, as each look at it would copy what it holds.
-    enum Work: ~Copyable {
+    enum Work {
         case command(RedisCommand)
         case script(RedisScriptCall)
-        case group(any RedisCommandGroup)
-        /// The `PTTL` by which a key is registered for tracking. Whoever makes it writes it; it is never sent again.
-        case registration
-        /// That of a spare request.
-        case nothing
-
-        var commandCount: Int {
-            switch self {
-            case .command: 1
-            case .script: 1
-            case .group(let group): group.count
-            case .registration: 1
-            case .nothing: 0
-            }
-        }
     }
 
-    private(set) var id = RequestID(rawValue: 0)
-    @exclusivity(unchecked) private var work = Work.nothing
+    let id: RequestID
+    private let work: Work
     private(set) var deadline: Instant
     /// How long it may stay unanswered once it is sent, if that is less; `nil`: until its deadline.
-    private(set) var patience: Duration?
+    let patience: Duration?
+    /// Keys that are to be registered for client tracking right before it.
+    let trackedKeys: [[UInt8]]
     /// `nil` once called: what is left is a slot in the pipeline, whose reply will be dropped.
     private var completion: Completion?
     /// When it was handed to the socket, `nil` while it waits.
@@ -44,31 +30,17 @@ final class Request {
     var timer: TimerID?
     /// Whether it went out as `EVAL`.
     var isBySource = false
-    /// Keys that are to be registered for client tracking right before it.
-    @exclusivity(unchecked) private(set) var trackedKeys: [[UInt8]] = []
-    @exclusivity(unchecked) private var answer = GroupAnswer(count: 0)
 
-    fileprivate init(deadline: Instant) { self.deadline = deadline }
-
-    /// Sets every property: the object may have served another command.
-    fileprivate func begin(
-        _ work: consuming Work, as id: RequestID, deadline: Instant, patience: Duration?, trackedKeys: [[UInt8]],
+    fileprivate init(
+        _ work: Work, id: RequestID, deadline: Instant, patience: Duration?, trackedKeys: [[UInt8]],
         completion: @escaping Completion
     ) {
         self.id = id
-        answer = GroupAnswer(count: work.commandCount)
         self.work = work
         self.deadline = deadline
         self.patience = patience
         self.trackedKeys = trackedKeys
         self.completion = completion
-        (sentAt, timer, isBySource) = (nil, nil, false)
-    }
-
-    /// Lets go of what it was given, which may be large, or wanted for the next command.
-    fileprivate func end() {
-        work = .nothing
-        trackedKeys = []
     }
 
     /// The request is sent: from now on, ``patience`` limits its wait.
@@ -82,16 +54,13 @@ final class Request {
         switch work {
         case .command(let command): command.name
         case .script: isBySource ? "EVAL" : "EVALSHA"
-        case .group: "a group of commands"
-        case .registration: "PTTL"
-        case .nothing: "nothing"
         }
     }
 
     var script: RedisScript? {
         switch work {
         case .script(let call): call.script
-        default: nil
+        case .command: nil
         }
     }
 
@@ -99,23 +68,17 @@ final class Request {
     var changesReplies: Bool {
         switch work {
         case .command(let command): command.changesReplies
-        default: false
+        case .script: false
         }
     }
 
-    /// As it crosses the wire.
-    func encode(with encoder: inout RESPEncoder) -> ArraySlice<UInt8> {
+    /// What to send now.
+    func makeCommand() -> RedisCommand {
         switch work {
-        case .command(let command): encoder.encode(command)
-        case .script(let call): encoder.encode(call, bySource: isBySource)
-        case .group(let group): return group.encoded(with: &encoder)
-        default: preconditionFailure("A request is sent that has no command.")
+        case .command(let command): command
+        case .script(let call): call.command(bySource: isBySource)
         }
-        return encoder.bytes
     }
-
-    /// What the server has answered, once that is complete: see ``RedisCommandGroup``.
-    func answer(with value: RedisValue) -> RedisValue? { answer.add(value) }
 
     func takeCompletion() -> Completion? {
         completion.take()
@@ -123,24 +86,18 @@ final class Request {
 }
 
 /// The commands of one connection: those that wait to be sent, and those that wait for their reply, both in order.
-///
-/// The numbers are kept apart from the lines, which each command would otherwise look at six times more. Nothing here calls anybody while it
-/// changes, so accesses do not overlap, and are not checked for that.
 final class RequestQueue {
-    @exclusivity(unchecked) private var waiting = Deque<Request>() { didSet { waitingCount = waiting.count } }
-    private var waitingCount = 0
-    @exclusivity(unchecked) private var inFlight = Deque<Request>()
-    private var inFlightCount = 0
+    private var waiting = Deque<Request>()
+    private var inFlight = Deque<Request>()
     private var lastID: UInt64 = 0
-    @exclusivity(unchecked) private var spares = Spares<Request>()
     /// How many requests somebody waits for.
     private(set) var liveCount = 0
 
     /// All slots, abandoned ones included.
-    var count: Int { waitingCount + inFlightCount }
+    var count: Int { waiting.count + inFlight.count }
     var oldestSent: Request? { inFlight.first }
     /// Whether anything stands in line to be sent, abandoned or not.
-    var hasWaiting: Bool { waitingCount > 0 }
+    var hasWaiting: Bool { !waiting.isEmpty }
     /// Whether there are slots for which nobody waits any more.
     var hasAbandoned: Bool { liveCount < count }
     /// Whether somebody waits for a command that has not been sent.
@@ -148,21 +105,13 @@ final class RequestQueue {
 
     /// The request is in neither line yet.
     func makeRequest(
-        _ work: consuming Request.Work, deadline: Instant, patience: Duration? = nil, trackedKeys: [[UInt8]] = [],
+        _ work: Request.Work, deadline: Instant, patience: Duration? = nil, trackedKeys: [[UInt8]] = [],
         completion: @escaping Request.Completion
     ) -> Request {
         lastID += 1
-        let request = spares.take() ?? Request(deadline: deadline)
-        request.begin(
-            work, as: RequestID(rawValue: lastID), deadline: deadline, patience: patience, trackedKeys: trackedKeys,
+        return Request(
+            work, id: RequestID(rawValue: lastID), deadline: deadline, patience: patience, trackedKeys: trackedKeys,
             completion: completion)
-        return request
-    }
-
-    /// The request is answered and retired: its object may serve another.
-    func recycle(_ request: Request) {
-        request.end()
-        spares.keep(request)
     }
 
     func add(_ request: Request) {
@@ -185,7 +134,6 @@ final class RequestQueue {
 
     func noteSent(_ request: Request, at now: Instant) {
         request.sentAt = now
-        inFlightCount += 1
         inFlight.append(request)
     }
 
@@ -196,7 +144,6 @@ final class RequestQueue {
 
     func removeOldestSent() {
         inFlight.removeFirst()
-        inFlightCount -= 1
     }
 
     /// Finds a request that somebody waits for: for cancelling it.
@@ -208,7 +155,7 @@ final class RequestQueue {
     func retire(_ request: Request) -> Request.Completion? {
         guard let completion = request.takeCompletion() else { return nil }
         liveCount -= 1
-        if request.sentAt == nil && waitingCount > 64 && waitingCount > liveCount * 2 {
+        if request.sentAt == nil && waiting.count > 64 && waiting.count > liveCount * 2 {
             waiting.removeAll { $0.isAbandoned }
         }
         return completion
@@ -216,10 +163,7 @@ final class RequestQueue {
 
     /// Takes all slots of the pipeline out, oldest first: their connection is gone.
     func takeSent() -> [Request] {
-        defer {
-            inFlight.removeAll()
-            inFlightCount = 0
-        }
+        defer { inFlight.removeAll() }
         return Array(inFlight)
     }
 

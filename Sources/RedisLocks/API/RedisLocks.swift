@@ -44,10 +44,7 @@ public final class RedisLocks: Service, Sendable {
         let identities = try RedisLockNode.check(nodes, configuration: configuration)
         let reactor = try Self.makeReactor(callerPatience: configuration.maximumBlocking)
         var runtime = LockRuntime(reactor: reactor, timers: reactor) {
-            let proposal = PlainProposal()
-            return identities.map {
-                RedisLockNode.checked($0, configuration: configuration, reactor: reactor, proposal: proposal)
-            }
+            identities.map { RedisLockNode.checked($0, configuration: configuration, reactor: reactor) }
         }
         runtime.timesNodes = LockMetrics.areCollected
         runtime.tellsOfSuccess = LockMetrics.areCollected || logger.logLevel <= .debug

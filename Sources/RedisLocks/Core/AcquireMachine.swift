@@ -117,13 +117,12 @@ package struct AcquireMachine: ~Copyable {
         case .reply(.granted(let token)):
             won.insert(node)
             top = max(top, token)
-        case .reply(.passed), .reply(.undecided(mayHold: true)): passed.insert(node)
-        case .reply(.held), .reply(.quarantined), .reply(.undecided(mayHold: false)):
+        case .reply(.passed): passed.insert(node)
+        case .reply(.held), .reply(.quarantined):
             lose(node, response.acquireOutcome, failure: nil)
         case .reply: lose(node, response.acquireOutcome, failure: .ambiguous)
         case .failure(let failure): lose(node, failure.outcome, failure: failure.effect)
         }
-        if case .reply(.undecided) = response { isVague = true }
         return decide(at: now)
     }
 
@@ -216,8 +215,7 @@ extension NodeResponse {
     /// What an answer to ACQUIRE tells of the node.
     package var acquireOutcome: NodeReport.Outcome {
         switch self {
-        case .reply(.granted), .reply(.passed), .reply(.undecided(mayHold: true)): .won
-        case .reply(.undecided(mayHold: false)): .heldByOther(remaining: nil)
+        case .reply(.granted), .reply(.passed): .won
         case .reply(.held(let remaining)): .heldByOther(remaining: remaining.map { .milliseconds($0) })
         case .reply(.quarantined(let remaining)): .quarantined(remaining: .milliseconds(remaining))
         case .reply: .refused("answered something else than was asked")

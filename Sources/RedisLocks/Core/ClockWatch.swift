@@ -1,24 +1,5 @@
 import Reactor
 
-/// One look at a server's wall clock.
-package struct ClockReading: Sendable, Equatable {
-    /// What it showed, in microseconds.
-    package var server: Int64
-    /// By how much more it may have shown: one that tells only milliseconds does not tell the rest.
-    package var unknown: Int64
-    /// Our clock before the request left.
-    package var sent: Instant
-    /// Our clock when the answer was there.
-    package var received: Instant
-
-    package init(server: Int64, unknown: Int64 = 0, sent: Instant, received: Instant) {
-        self.server = server
-        self.unknown = unknown
-        self.sent = sent
-        self.received = received
-    }
-}
-
 /// What is known about the clocks of the nodes, by which they expire keys, and clients propose tokens.
 ///
 /// A node read its clock at some instant between our request and its answer, so its offset to our clock lies in an
@@ -80,7 +61,7 @@ package struct ClockWatch: ~Copyable {
     package mutating func observe(_ reading: ClockReading, of node: Int) -> Duration {
         let low = reading.server - microseconds(reading.received)
         var new = Offset(
-            low: low, high: reading.server + reading.unknown - microseconds(reading.sent), sent: reading.sent,
+            low: low, high: reading.server - microseconds(reading.sent), sent: reading.sent,
             at: reading.received, best: low)
         guard let old = offsets[node] else {
             note(new, of: node)

@@ -64,7 +64,7 @@ package enum EngineEvent: Sendable {
 }
 
 /// One try at taking the names, with an owner value of its own. Belongs to the engine.
-final class Attempt: NodeCaller {
+final class Attempt {
     private let engine: LockEngine
     /// Who made it. That one knows the attempt, too, while it asks.
     let waiter: Waiter
@@ -120,7 +120,6 @@ final class Attempt: NodeCaller {
 
     /// The nodes are asked again: by the script, which also knows names that are the owner's already.
     func restart(at now: Instant) {
-        request.isProbablyFree = false
         machine.restart(at: now)
         took = now - sent
         sent = now
@@ -135,7 +134,7 @@ final class Attempt: NodeCaller {
     func request(to node: any LockNode) -> AcquireRequest {
         var request = request
         request.isDurable = node.isDurable
-        request.isTracked = outlook != nil && node.isWatching
+        request.isTracked = outlook != nil && request.names.allSatisfy(node.isWatching)
         return request
     }
 }

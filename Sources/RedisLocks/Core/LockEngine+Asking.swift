@@ -42,10 +42,10 @@ extension LockEngine {
 
     /// Asks again where the connection turns out to be broken, or has gone silent, which nobody may have noticed before.
     private func reach(_ node: any LockNode, then answer: @escaping (NodeResponse) -> Void) {
-        node.send(.ping, deadline: now + settings.connectTimeout) { pong in
+        self.ask(node, .ping, deadline: now + settings.connectTimeout) { pong in
             guard pong.failure?.effect == .ambiguous else { return answer(pong) }
             // With time of its own: it takes all of the first one's to give a silent connection up.
-            node.send(.ping, deadline: self.now + self.settings.connectTimeout, completion: answer)
+            self.ask(node, .ping, deadline: self.now + self.settings.connectTimeout, completion: answer)
         }
     }
 
@@ -70,7 +70,7 @@ extension LockEngine {
         for index in far { waiter.notes.note(.timedOut, of: index, labels: labels) }
         let answers = makeAnswers()
         for index in far {
-            nodes[index].send(.ping, deadline: now + times.longestNodeTimeout) { response in
+            ask(nodes[index], .ping, deadline: now + times.longestNodeTimeout) { response in
                 self.heard(response, from: index)
                 answers.add(response, from: index)
                 guard answers.responses.count == far.count, self.line.contains(waiter) else { return }

@@ -2,6 +2,16 @@ import Reactor
 
 /// Which answers count, as far as that depends on the clocks of the nodes.
 extension LockEngine {
+    /// Sends a request, and keeps what its answer says of the node's clock.
+    func ask(
+        _ node: any LockNode, _ request: NodeRequest, deadline: Instant, completion: @escaping (NodeResponse) -> Void
+    ) {
+        node.send(request, deadline: deadline) { response, reading in
+            if let reading { self.readings[ObjectIdentifier(node)] = reading }
+            completion(response)
+        }
+    }
+
     /// Notes whether a node answered, and what it said of its clock.
     func heard(_ response: NodeResponse, from index: Int) {
         guard nodes.indices.contains(index) else { return }
@@ -11,10 +21,12 @@ extension LockEngine {
         if let failure { silences[index] = failure.effect == .permanent ? nil : now }
         switch response {
         case .reply(.granted), .reply(.passed): voters.insert(index)
-        case .reply(.undecided(mayHold: true)), .failure: voters.remove(index)
+        case .failure: voters.remove(index)
         case .reply: break
         }
-        guard let reading = nodes[index].lastReading, clocks.isWorthALook(at: reading, of: index) else { return }
+        guard let reading = readings[ObjectIdentifier(nodes[index])], clocks.isWorthALook(at: reading, of: index) else {
+            return
+        }
         let step = clocks.observe(reading, of: index)
         if step > .zero { clocks.noteStep(of: index, at: now) }
         if step > Self.stepWorthTelling { report(.clockStepped(node: labels[index], by: step)) }
@@ -33,7 +45,7 @@ extension LockEngine {
     /// A grant is no vote if the node's clock is off. Its key may stay; a failed attempt's RELEASE deletes it.
     func trusted(_ response: NodeResponse, from index: Int, in attempt: Attempt, _ terms: LockTerms) -> NodeResponse {
         switch response {
-        case .reply(.granted), .reply(.passed), .reply(.undecided(mayHold: true)):
+        case .reply(.granted), .reply(.passed):
             guard ClockWatch.canCompare(nodes.count) else { return response }
             let skew =
                 (Mutant.isOn(.clockSkewIgnored) ? nil : clocks.skew(of: index))

@@ -9,7 +9,7 @@ extension LockEngine {
         // Who asks for the last time needs no news, but the next in line does.
         guard now < waiter.budgetEnd || line.successor(of: waiter.id) != nil else { return nil }
         var watched = NodeSet()
-        for index in nodes.indices where nodes[index].isWatching { watched.insert(index) }
+        for index in nodes.indices where nodes[index].isWatching(waiter.terms.names[0]) { watched.insert(index) }
         return watched.isEmpty ? nil : Outlook(nodes: nodes.count, watched: watched)
     }
 
@@ -24,7 +24,7 @@ extension LockEngine {
     }
 
     /// Whether enough nodes announce changes, so that a waiter hears when it may get the names.
-    var isTold: Bool { nodes.count(where: \.isWatching) >= nodes.count / 2 + 1 }
+    var isTold: Bool { nodes.count { $0.isWatching(LockName(key: [])) } >= nodes.count / 2 + 1 }
 
     /// The attempt was refused, and there is time left.
     func pause(_ waiter: Waiter, after attempt: Attempt, _ refusal: AcquireMachine.Refusal) {

@@ -30,7 +30,7 @@ extension LockEngine {
         let request = AcquireRequest(
             names: [], owner: OwnerID(using: &generator), ttl: 1, top: 1, guardTime: guardTime.milliseconds,
             isDurable: node.isDurable)
-        node.send(.acquire(request), deadline: deadline) { _ in completion() }
+        ask(node, .acquire(request), deadline: deadline) { _ in completion() }
     }
 
     /// If a node is in quarantine, plans a renewal for its end, which writes the lease to the node. Operators may then

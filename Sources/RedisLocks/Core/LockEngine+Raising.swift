@@ -53,7 +53,7 @@ extension LockEngine {
 
     /// In microseconds. A lone node does not tell it when it is asked by plain commands.
     private func latestClock(_ lease: LeaseRecord) async -> Int64 {
-        let told = nodes.compactMap(\.lastReading).map { $0.server + (now - $0.received).inMicroseconds }
+        let told = readings.values.map { $0.server + (now - $0.received).inMicroseconds }
         if let latest = told.max() { return latest }
         let look = NodeRequest.inspect(lease.terms.names[0], tokens: nil)
         let answers = await askAll { node, answer in

@@ -14,7 +14,7 @@ extension LockEngine {
             if !Mutant.isOn(.lateExtendAccepted), !Mutant.isOn(.lostLeaseResurrected) {
                 limit = min(limit, lease.state.deadline)
             }
-            node.send(request, deadline: limit, to: renewal, tag: index)
+            ask(node, request, deadline: limit) { renewal.answered($0, tag: index) }
         }
     }
 
@@ -97,7 +97,7 @@ extension LockEngine {
         request.block = lease.block
         if nodes.count > 1 { request.top = lease.top }
         lease.unanswered[index] = nil
-        node.send(.acquire(request), deadline: now + lease.terms.times.timeout(at: node)) { response in
+        ask(node, .acquire(request), deadline: now + lease.terms.times.timeout(at: node)) { response in
             self.heard(response, from: index)
             lease.planting.remove(index)
             if response.failure?.effect == .ambiguous { lease.unanswered[index] = .ambiguous }
@@ -119,7 +119,7 @@ extension LockEngine {
 }
 
 /// One try at extending a lease. Belongs to the engine.
-private final class Renewal: NodeCaller {
+private final class Renewal {
     private let engine: LockEngine
     let lease: LeaseRecord
     let start: Instant

@@ -159,7 +159,6 @@ extension LockEngine {
         var request = AcquireRequest(terms, owner: OwnerID(using: &generator))
         request.block = block(for: waiter)
         let isProbablyFree = isProbablyFree(for: waiter)
-        request.isProbablyFree = isProbablyFree
         var machine = AcquireMachine(nodes: nodes.count, terms: terms, start: start, budgetEnd: waiter.budgetEnd)
         // After a notification: all but one of those who were told lose, and shall not ask twice for that.
         if isProbablyFree, waiter.attempts > 1, isTold { machine.looksUntil = waiter.budgetEnd }
@@ -174,10 +173,10 @@ extension LockEngine {
     private func send(_ attempt: Attempt, of waiter: Waiter) {
         if nodes.count > 1 { attempt.request.top = proposedTop(for: attempt, waiter.terms) }
         for (index, node) in nodes.enumerated() {
-            var request = attempt.request(to: node)
-            if nodes.count > 1, !voters.contains(index) { request.isProbablyFree = false }
+            let request = attempt.request(to: node)
             let deadline = attempt.sent + waiter.terms.times.timeout(at: node)
-            node.send(.acquire(request), deadline: deadline, to: attempt, tag: attempt.tag(of: index))
+            let tag = attempt.tag(of: index)
+            ask(node, .acquire(request), deadline: deadline) { attempt.answered($0, tag: tag) }
         }
     }
 
@@ -189,20 +188,8 @@ extension LockEngine {
             covered: terms.times.coveredLead)
     }
 
-    /// A node that took the name and no token may have been emptied. Then its quarantine begins now, and not with the next lock.
-    private func startQuarantine(at index: Int, _ terms: LockTerms) {
-        guard nodes.count > 1, let guardTime = terms.times.guardTime else { return }
-        askToVote(nodes[index], guardTime: guardTime, deadline: now + terms.times.timeout(at: nodes[index]))
-    }
-
     func acquireAnswered(_ attempt: Attempt, by index: Int, with response: NodeResponse) {
-        let (waiter, round) = (attempt.heir ?? attempt.waiter, attempt.round)
-        defer {
-            // Otherwise this node is asked again in any case.
-            if response == .reply(.undecided(mayHold: true)), attempt.round == round {
-                startQuarantine(at: index, waiter.terms)
-            }
-        }
+        let waiter = attempt.heir ?? attempt.waiter
         // The current attempt is noted below, unless this answer grants it. A tracked one is noted here in any case.
         let isNotedBelow = waiter.attempt === attempt && attempt.outlook == nil
         if !isNotedBelow, line.contains(waiter) { waiter.notes.note(response, of: index, labels: labels) }
@@ -237,7 +224,7 @@ extension LockEngine {
         of attempt: Attempt, by index: Int, _ response: NodeResponse, _ terms: LockTerms
     ) {
         switch response {
-        case .reply(.granted), .reply(.passed), .reply(.undecided(mayHold: true)):
+        case .reply(.granted), .reply(.passed):
             releaseQuietly(terms, owner: attempt.owner, at: index, mayGrantLater: false)
         case .failure(let failure) where failure.effect == .ambiguous || attempt.round > 0:
             releaseQuietly(terms, owner: attempt.owner, at: index, mayGrantLater: true)

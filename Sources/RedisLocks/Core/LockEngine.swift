@@ -33,6 +33,7 @@ package actor LockEngine {
     /// Those of several nodes that have accepted or refused a token, and have not failed since. Plain commands would tell nothing of the
     /// others, and would not begin the quarantine of one that has restarted.
     var voters = NodeSet()
+    var readings: [ObjectIdentifier: ClockReading] = [:]
     /// Why a node did not answer the last time it was asked; `nil` when it did.
     var absences: [NodeReport.Outcome?] = []
     /// When each node last failed to answer. Only meaningful where ``absences`` has a value.
@@ -238,7 +239,7 @@ package actor LockEngine {
     }
 
     /// The same for the answer of a node.
-    nonisolated func assumeIsolated<Caller: NodeCaller>(
+    nonisolated func assumeIsolated<Caller: AnyObject>(
         with caller: Caller, _ response: NodeResponse, tag: Int,
         _ body: @escaping (isolated LockEngine, Caller, NodeResponse, Int) -> Void
     ) {
@@ -331,7 +332,7 @@ package actor LockEngine {
             let majority = nodes.count / 2 + 1
             let answers = makeAnswers()
             for (index, node) in nodes.enumerated() {
-                node.send(.ping, deadline: now + settings.connectTimeout) { response in
+                ask(node, .ping, deadline: now + settings.connectTimeout) { response in
                     self.heard(response, from: index)
                     answers.add(response, from: index)
                     let isEnough = answers.count(of: .reply(.pong)) >= majority || answers.isComplete

@@ -30,7 +30,7 @@ final class RecentNames: Sendable {
                 guard !places.isEmpty else { return nil }
                 for choice in 0..<Self.choices {
                     let known = places[Self.place(of: digest, choice)]
-                    if let name = known.first, name.consists(of: bytes) { return known }
+                    if let name = known.first, name.bytes.elementsEqual(bytes) { return known }
                 }
                 return nil
             }

@@ -3,7 +3,7 @@ import Reactor
 /// One release under way: asks every node, asks again where the answer got lost, and ends in bounded time.
 ///
 /// Belongs to the engine.
-final class Release: NodeCaller {
+final class Release {
     private enum Answer {
         case released, notOurs, silent
     }
@@ -65,8 +65,9 @@ final class Release: NodeCaller {
         guard engine.nodes.indices.contains(index) else { return settle(index, .silent, in: engine) }
         let request = NodeRequest.release(names: lease.terms.names, owner: lease.owner)
         let node = engine.nodes[index]
-        node.send(
-            request, deadline: now + lease.terms.times.timeout(at: node), to: self, tag: retriesLeft << 8 | index)
+        node.send(request, deadline: now + lease.terms.times.timeout(at: node)) {
+            self.answered($0, tag: retriesLeft << 8 | index)
+        }
     }
 
     func answered(_ response: NodeResponse, tag: Int) {

@@ -9,7 +9,7 @@ struct NodeSetUp: Sendable {
 
     /// The scripts' commands, tried on a missing key: some users may take locks, but not renew or release them.
     private static let probes = [
-        RedisCommand("PEXPIRE", "{redis-locks:may}:fence", "1"), RedisCommand("DEL", "{redis-locks:may}:fence"),
+        RedisCommand("PEXPIRE", Keyspace.probeKey, "1"), RedisCommand("DEL", Keyspace.probeKey),
     ]
 
     /// - Parameter facts: gets what the server says of itself.
@@ -21,9 +21,8 @@ struct NodeSetUp: Sendable {
     }
 
     var preamble: RedisPreamble {
-        RedisPreamble(commands: ServerFacts.commands + Self.probes + ScriptRun.scripts.map(\.loadCommand)) {
-            verdict(on: $0)
-        }
+        let loads = LeaseKind.allCases.flatMap(\.primitive.scripts).map(\.loadCommand)
+        return RedisPreamble(commands: ServerFacts.commands + Self.probes + loads) { verdict(on: $0) }
     }
 
     private func verdict(on replies: [RedisValue]) -> RedisError? {

@@ -3,31 +3,19 @@ import Reactor
 
 /// A lock node that is a Redis server, over one connection.
 ///
-/// Must be closed; its connection keeps it alive until then. (A weak reference would slow each strong one down.)
+/// Must be closed; its connection keeps it alive until then.
 final class RedisLockNode: LockNode {
+    typealias Completion = (NodeResponse, ClockReading?) -> Void
+
     let label: String
     var onEvent: ((NodeEvent) -> Void)?
 
     let isDurable: Bool
-    @exclusivity(unchecked) private(set) var lastReading: ClockReading?
 
     let connection: RedisConnection
-    let reactor: Reactor
-    let facts: FactsCell
-    /// How long the idle sequence of tokens is kept that each name has in a cluster, in ms.
-    static let sequenceExpiry: Int64 = 7 * 86_400_000
-    /// See ``ServerFacts/takesPlainCommands``.
-    private var takesPlainCommands = false
-    /// Until ACQUIRE has run, plain commands might grant a lock that this user cannot renew or release.
-    var hasRunScript = false
-    @exclusivity(unchecked) private var plainTrials = PlainTrials()
-    private let isAlone: Bool
+    let server = FactsCell()
+    private let reactor: Reactor
     private var roleChecked: Instant
-    @exclusivity(unchecked) var routine = AcquireRoutine()
-    let proposal: PlainProposal
-    @exclusivity(unchecked) var spareRuns = Spares<ScriptRun>()
-    @exclusivity(unchecked) var spareAcquires = Spares<PlainAcquire>()
-    @exclusivity(unchecked) var spareLooks = Spares<Look>()
     private var wasReady = false
     private var toldCaveats: [String] = []
     /// The last refusal that was logged: later requests try the node again, and are refused for the same reason.
@@ -37,7 +25,7 @@ final class RedisLockNode: LockNode {
     private let url: RedisURL
     private let connectionConfiguration: RedisConfiguration
     /// How long a release may stay unanswered. One that cleans up waits for a connection as long as the ttl, but not for an answer.
-    let releasePatience: Duration
+    private let releasePatience: Duration
     /// Made for the first task that waits.
     private var watch: NodeWatch?
     var onChange: ((NodeChange) -> Void)?
@@ -48,21 +36,18 @@ final class RedisLockNode: LockNode {
 
     /// - Throws: what ``check(_:configuration:)`` would have refused.
     init(
-        _ identity: NodeIdentity, configuration: RedisLocks.Configuration, reactor: Reactor, proposal: PlainProposal,
+        _ identity: NodeIdentity, configuration: RedisLocks.Configuration, reactor: Reactor,
         lookup: @escaping Resolver.Lookup
     ) throws(RedisError) {
         self.reactor = reactor
-        self.proposal = proposal
         label = "\(identity.url)"
         isDurable = identity.isDurable
-        isAlone = identity.isAlone
-        let facts = FactsCell()
-        self.facts = facts
         roleChecked = reactor.now
-        let preamble = NodeSetUp(identity, configuration: configuration, facts: facts).preamble
+        let preamble = NodeSetUp(identity, configuration: configuration, facts: server).preamble
         url = identity.url
         var connectionConfiguration = Self.connectionConfiguration(configuration)
         connectionConfiguration.lookup = lookup
+        connectionConfiguration.endpoints = FixedEndpoint(identity.url)
         // While one of several servers gets its part, the others work.
         if !identity.isAlone { connectionConfiguration.earlyWriteSize = 1 << 16 }
         self.connectionConfiguration = connectionConfiguration
@@ -101,15 +86,13 @@ final class RedisLockNode: LockNode {
     }
 
     /// A node whose settings have passed ``check(_:configuration:)``.
-    ///
-    /// - Parameter proposal: shared by the client's nodes.
     static func checked(
-        _ identity: NodeIdentity, configuration: RedisLocks.Configuration, reactor: Reactor, proposal: PlainProposal,
+        _ identity: NodeIdentity, configuration: RedisLocks.Configuration, reactor: Reactor,
         lookup: @escaping Resolver.Lookup = Resolver.systemLookup
     ) -> RedisLockNode {
         do {
             return try RedisLockNode(
-                identity, configuration: configuration, reactor: reactor, proposal: proposal, lookup: lookup)
+                identity, configuration: configuration, reactor: reactor, lookup: lookup)
         } catch {
             preconditionFailure("Settings that were checked are refused: \(error)")
         }
@@ -122,7 +105,6 @@ final class RedisLockNode: LockNode {
         result.connectTimeout = configuration.connectTimeout
         result.clientName = configuration.clientName
         result.credentials = configuration.credentials.map(RedisLocks.Credentials.forConnections)
-        result.reusesReplies = true
         result.unsafeAllowPlaintextPasswords = configuration.unsafeAllowPlaintextPasswords
         // One command for each waiter and each lease, and some to spare: the waiters' limit is the one that users meet.
         result.maximumPending = configuration.maximumWaiters * 2 + 65_536
@@ -131,67 +113,86 @@ final class RedisLockNode: LockNode {
 
     // MARK: Requests
 
-    func send(
-        _ request: NodeRequest, deadline: Instant, completion: @escaping (NodeResponse) -> Void
-    ) {
+    func send(_ request: NodeRequest, deadline: Instant, completion: @escaping (NodeResponse, ClockReading?) -> Void) {
+        var admin: RedisNodeAdmin { RedisNodeAdmin(node: self, deadline: deadline) { completion($0, nil) } }
         switch request {
-        case .acquire, .extend, .release: run(request, deadline: deadline, .closure(completion))
-        case .propose(let request, let names):
-            ScriptRun.start(
-                .acquire(request, lanesOf: names), at: self, deadline: deadline, completion: .closure(completion))
-        case .raise(let name, let top): raiseSequence(of: name, to: top, deadline: deadline, completion)
-        case .inspect(let name, let tokens): inspect(name, tokens: tokens, deadline: deadline, completion)
-        case .look(let name): Look.start(at: name, on: self, deadline: deadline, completion: completion)
-        case .findTokens:
-            lookForTokens(from: "0", of: facts.runID, deadline: deadline, completion) { completion(.reply(.pong)) }
-        case .initialize(let isForced): initialize(isForced: isForced, deadline: deadline, completion)
-        case .breakLock(let name): breakLock(name, deadline: deadline, completion)
+        case .acquire(let request): acquire(request, lanesOf: request.names, deadline: deadline, completion)
+        case .propose(let request, let names): acquire(request, lanesOf: names, deadline: deadline, completion)
+        case .extend(let names, let owner, let ttl, let kind):
+            let call = kind.primitive.extend(names, owner: owner, ttl: ttl)
+            run(call, deadline: deadline, decode: ScriptReply.extend, completion)
+        case .release(let names, let owner, let kind):
+            release(by: kind.primitive.release(names, owner: owner), deadline: deadline, completion)
+        case .look(let name): look(at: name, deadline: deadline) { completion($0, nil) }
         case .ping: ping(deadline: deadline, completion)
+        case .raise(let name, let top): admin.raiseSequence(of: name, to: top)
+        case .inspect(let name, let tokens): admin.inspect(name, tokens: tokens)
+        case .findTokens: admin.findTokens()
+        case .initialize(let isForced): admin.initialize(isForced: isForced)
+        case .breakLock(let name): admin.breakLock(name)
         }
     }
 
-    func send(_ request: NodeRequest, deadline: Instant, to caller: any NodeCaller, tag: Int) {
-        run(request, deadline: deadline, .caller(caller, tag: tag))
+    private func acquire(
+        _ request: AcquireRequest, lanesOf names: [LockName], deadline: Instant, _ completion: @escaping Completion
+    ) {
+        // Two names may share a slot by chance; then the server would not refuse them.
+        if request.names.count > 1, server.facts.isCluster {
+            let refusal = NodeFailure(.permanent, .refused("CROSSSLOT A Redis Cluster locks one name at a time"))
+            return reactor.atEndOfTurn { completion(.failure(refusal), nil) }
+        }
+        run(
+            request.kind.primitive.acquire(request, lanesOf: names, on: server), deadline: deadline,
+            trackedKeys: request.isTracked ? request.names.map(\.bytes) : [], decode: ScriptReply.acquire, completion)
     }
 
-    /// What each lock does.
-    private func run(_ request: NodeRequest, deadline: Instant, _ completion: NodeCompletion) {
-        switch request {
-        case .acquire(let request)
-        where request.isPlain && takesPlainCommands && (isAlone ? hasRunScript : plainTrials.mayTry()):
-            PlainAcquire.start(request, at: self, deadline: deadline, completion: completion)
-        case .acquire(let request) where request.names.count > 1 && facts.isCluster:
-            reactor.atEndOfTurn { completion(.failure(NodeFailure(.permanent, .refused(Self.crossSlot)))) }
-        case .acquire(let request):
-            ScriptRun.start(.acquire(request), at: self, deadline: deadline, completion: completion)
-        case .extend(let names, let owner, let ttl):
-            ScriptRun.start(.extend(names, owner, ttl: ttl), at: self, deadline: deadline, completion: completion)
-        case .release(let names, let owner):
-            ScriptRun.start(.release(names, owner), at: self, deadline: deadline, completion: completion)
-        default: send(request, deadline: deadline) { completion($0) }
+    func release(by call: RedisScriptCall, deadline: Instant, _ completion: @escaping Completion) {
+        run(call, deadline: deadline, patience: releasePatience, decode: ScriptReply.release, completion)
+    }
+
+    private func run(
+        _ call: RedisScriptCall, deadline: Instant, patience: Duration? = nil, trackedKeys: [[UInt8]] = [],
+        decode: @escaping (RedisValue) -> NodeReply?, _ completion: @escaping Completion
+    ) {
+        let (script, sent) = (call.script, reactor.now)
+        connection.evaluate(call, deadline: deadline, patience: patience, trackedKeys: trackedKeys) { [self] result in
+            let value = try? result.get()
+            let reading = value.flatMap(ScriptReply.serverTime).map { self.reading($0, sent: sent) }
+            let error = value?.serverError.map(script.explained)
+            let response = response(to: error.map { .success(.error($0)) } ?? result, decode)
+            if case .reply(.held) = response { checkRole() }
+            if error?.code == "MOVED" { checkRole() }
+            completion(response, reading)
+        }
+    }
+
+    /// Reads for how long a name is held, and has the server announce its next change.
+    private func look(at name: LockName, deadline: Instant, _ completion: @escaping (NodeResponse) -> Void) {
+        var read = RedisCommand(verb: "PTTL")
+        read.append(bytes: name.bytes)
+        connection.submit([.registerNext, read], deadline: deadline) { [self] results in
+            // If either fails, the waiter backs off, and its acquire finds out why.
+            let registration = try? results[0].get()
+            if let refusal = registration?.serverError { connection.onTrackingRefused?(refusal) }
+            let isRegistered = registration != nil && registration?.serverError == nil
+            let response = response(to: results[isRegistered ? 1 : 0], ScriptReply.look)
+            if case .reply(.held) = response { checkRole() }
+            completion(response)
         }
     }
 
     /// Asks for the time, by which the first tokens are proposed.
-    private func ping(deadline: Instant, _ completion: @escaping (NodeResponse) -> Void) {
+    private func ping(deadline: Instant, _ completion: @escaping Completion) {
         let sent = reactor.now
-        submit(RedisCommand("TIME"), deadline: deadline, completion) { value in
-            guard let time = ScriptReply.time(value) else { return nil }
-            self.noteReading(ClockReading(server: time, sent: sent, received: self.connection.lastArrival))
-            return .pong
+        connection.submit(RedisCommand("TIME"), deadline: deadline) { [self] result in
+            let reading = (try? result.get()).flatMap(ScriptReply.time).map { self.reading($0, sent: sent) }
+            completion(response(to: result) { _ in reading == nil ? nil : .pong }, reading)
         }
     }
 
-    /// Two names may share a slot by chance; then the server would not refuse them.
-    private static let crossSlot = "CROSSSLOT A Redis Cluster locks one name at a time"
-
-    func submit(
-        _ command: RedisCommand, deadline: Instant, _ completion: @escaping (NodeResponse) -> Void,
-        decode: @escaping (RedisValue) -> NodeReply?
-    ) {
-        connection.submit(command, deadline: deadline) { result in
-            completion(self.response(to: result, decode))
-        }
+    /// Of the reply that is being delivered.
+    private func reading(_ time: Int64, sent: Instant) -> ClockReading {
+        ClockReading(server: time, sent: sent, received: connection.lastArrival)
     }
 
     // MARK: Connection
@@ -203,7 +204,7 @@ final class RedisLockNode: LockNode {
         set { connection.isWanted = newValue }
     }
 
-    var isWatching: Bool { watch?.isWatching ?? false }
+    func isWatching(_ name: LockName) -> Bool { watch?.isWatching ?? false }
 
     func setWatched(_ isWatched: Bool) {
         if isWatched, watch == nil { makeWatch() }
@@ -236,9 +237,6 @@ final class RedisLockNode: LockNode {
     func close(deadline: Instant, completion: @escaping () -> Void) {
         watch?.closeNow()
         watch = nil
-        spareRuns.close()
-        spareAcquires.close()
-        spareLooks.close()
         connection.close(deadline: deadline, completion: completion)
     }
 
@@ -252,12 +250,10 @@ final class RedisLockNode: LockNode {
         switch health {
         case .ready:
             wasReady = true
-            takesPlainCommands = facts.all.takesPlainCommands(isLone: isAlone)
-            plainTrials = PlainTrials()
             toldRefusal = nil
             roleChecked = reactor.now
             onEvent?(.connected)
-            let caveats = facts.all.caveats
+            let caveats = server.facts.caveats
             for caveat in caveats where !toldCaveats.contains(caveat) { onEvent?(.caveat(caveat)) }
             toldCaveats = caveats
         case .refused(let error): refused(error)
@@ -275,13 +271,11 @@ final class RedisLockNode: LockNode {
         toldRefusal = error.message
     }
 
-    func noteReading(_ reading: ClockReading) { lastReading = reading }
-
-    func notePlainAcquire(isInVain: Bool) { plainTrials.ended(inVain: isInVain) }
-
-    /// Asks for it from time to time, when an answer may be that of a replica.
-    func checkRole() {
-        guard reactor.now - roleChecked >= Self.roleInterval, let command = facts.all.info.roleCommand else { return }
+    /// Asks for the role from time to time, when an answer may be that of a replica.
+    private func checkRole() {
+        guard reactor.now - roleChecked >= Self.roleInterval, let command = server.facts.info.roleCommand else {
+            return
+        }
         roleChecked = reactor.now
         // Short, for while the oldest request has time, a connection that has gone silent is not replaced.
         let deadline = reactor.now + connectionConfiguration.stallBound / 4
@@ -322,23 +316,6 @@ final class RedisLockNode: LockNode {
             return trouble.map { .unreachable($0) } ?? .timedOut
         default:
             return .unreachable(error.message)
-        }
-    }
-}
-
-extension NodeFailure {
-    /// A server's error reply.
-    package init(_ error: RedisServerError) {
-        self.init(Effect(error.outcome), .refused(error.message))
-    }
-}
-
-extension NodeFailure.Effect {
-    fileprivate init(_ outcome: RedisOutcome) {
-        switch outcome {
-        case .notApplied: self = .notApplied
-        case .ambiguous: self = .ambiguous
-        case .misconfigured: self = .permanent
         }
     }
 }

@@ -19,20 +19,8 @@ struct ServerFacts: Equatable {
     /// `nil` where the server does not say.
     private var hasAppendOnlyFile: Bool? { info["aof_enabled"].map { $0 != "0" } }
 
-    /// What the names of this server process' lanes begin with, if all clients have the restart guard on, or all off: see ACQUIRE.
-    func lanePrefix(isGuarded: Bool) -> [UInt8] {
-        Array(runID.utf8.dropFirst(isGuarded ? 0 : 16).prefix(16)) + [UInt8(ascii: ":")]
-    }
-
     /// Whether each name has a sequence of its own: a script may not use keys of different slots.
     var isCluster: Bool { mode == "cluster" }
-
-    /// Whether it can be asked for a name and a token by plain commands. `NOMKSTREAM` came with 6.2; one of several nodes also needs
-    /// `PEXPIRETIME`, which came with 7.0.
-    func takesPlainCommands(isLone: Bool) -> Bool {
-        let numbers = version.split(separator: ".").prefix(2).compactMap { Int($0) }
-        return !isCluster && numbers.count == 2 && (numbers[0], numbers[1]) >= (isLone ? (6, 2) : (7, 0))
-    }
 
     /// What its operator should know, although it may serve.
     var caveats: [String] {
@@ -81,31 +69,13 @@ struct ServerFacts: Equatable {
 
 /// What the last handshake learnt of the server. Written by the handshake's verdict, which may run anywhere.
 final class FactsCell: Sendable {
-    private struct Fields {
-        var facts = ServerFacts.parse([])
-        var isKnown = false
-        /// Each request needs some of these.
-        var runID = ""
-        var isCluster = false
-        var prefixes: (guarded: [UInt8], unguarded: [UInt8]) = ([], [])
-    }
+    private let last = Mutex<ServerFacts?>(nil)
 
-    private let fields = Mutex(Fields())
+    func set(_ facts: ServerFacts) { last.withLock { $0 = facts } }
 
-    func set(_ new: ServerFacts) {
-        let prefixes = (new.lanePrefix(isGuarded: true), new.lanePrefix(isGuarded: false))
-        fields.withLock {
-            $0 = Fields(facts: new, isKnown: true, runID: new.runID, isCluster: new.isCluster, prefixes: prefixes)
-        }
-    }
-
-    /// See ``ServerFacts/lanePrefix(isGuarded:)``.
-    func lanePrefix(isGuarded: Bool) -> [UInt8] {
-        fields.withLock { isGuarded ? $0.prefixes.guarded : $0.prefixes.unguarded }
-    }
     /// Whether there has been a handshake.
-    var isKnown: Bool { fields.withLock { $0.isKnown } }
-    var runID: String { fields.withLock { $0.runID } }
-    var isCluster: Bool { fields.withLock { $0.isCluster } }
-    var all: ServerFacts { fields.withLock { $0.facts } }
+    var isKnown: Bool { last.withLock { $0 != nil } }
+
+    /// Empty before the first handshake.
+    var facts: ServerFacts { last.withLock { $0 } ?? .parse([]) }
 }

@@ -73,7 +73,7 @@ extension FaultPlan.Entry {
     fileprivate func fits(_ request: NodeRequest) -> Bool {
         guard kinds.contains(request.kind) else { return false }
         guard let owner else { return true }
-        if case .extend(_, owner, _) = request { return true }
+        if case .extend(_, owner, _, _) = request { return true }
         return false
     }
 }
@@ -104,7 +104,7 @@ extension NodeRequest {
     /// Whether the reply says what time it is at the server.
     package var tellsTime: Bool {
         switch self {
-        case .acquire, .extend, .ping: true
+        case .acquire, .extend, .ping, .propose: true
         default: false
         }
     }
@@ -113,7 +113,7 @@ extension NodeRequest {
     var owner: OwnerID? {
         switch self {
         case .acquire(let request): request.owner
-        case .extend(_, let owner, _), .release(_, let owner): owner
+        case .extend(_, let owner, _, _), .release(_, let owner, _): owner
         default: nil
         }
     }
@@ -121,7 +121,7 @@ extension NodeRequest {
     package var names: [LockName] {
         switch self {
         case .acquire(let request): request.names
-        case .extend(let names, _, _), .release(let names, _), .propose(_, let names): names
+        case .extend(let names, _, _, _), .release(let names, _, _), .propose(_, let names): names
         case .inspect(let name, _), .look(let name), .breakLock(let name), .raise(let name, _): [name]
         case .findTokens, .initialize, .ping: []
         }

@@ -7,7 +7,7 @@ import RedisLocks
 /// Belongs to the reactor, like every node.
 final class InMemoryNode: LockNode {
     private struct Pending {
-        let completion: (NodeResponse) -> Void
+        let completion: (NodeResponse, ClockReading?) -> Void
         let submitted: Instant
         /// The server's clock when it executed the request: part of the reply.
         var serverTime: WallTime?
@@ -37,9 +37,8 @@ final class InMemoryNode: LockNode {
     var onEvent: ((NodeEvent) -> Void)?
     var label: String { server.label }
     var isDurable: Bool { server.isDurable }
-    private(set) var lastReading: ClockReading?
     var onChange: ((NodeChange) -> Void)?
-    private(set) var isWatching = false
+    private var isTracking = false
     private var isAskedToWatch = false
     private var watchTimer: TimerID?
 
@@ -52,6 +51,8 @@ final class InMemoryNode: LockNode {
 
     // MARK: Changes
 
+    func isWatching(_ name: LockName) -> Bool { isTracking }
+
     func setWatched(_ isWatched: Bool) {
         guard isWatched, !isAskedToWatch else { return }
         isAskedToWatch = true
@@ -61,10 +62,10 @@ final class InMemoryNode: LockNode {
     /// A watch begins with a connection of its own, which takes a moment; it ends with either connection.
     func updateWatch(after delay: Duration = watchDelay) {
         guard isAskedToWatch, server.tellsOfChanges, !isClosing else { return endWatch() }
-        guard !isWatching, watchTimer == nil else { return }
+        guard !isTracking, watchTimer == nil else { return }
         watchTimer = time.schedule(at: time.now + delay) { [self] in
             watchTimer = nil
-            isWatching = true
+            isTracking = true
             onChange?(.began)
         }
     }
@@ -72,14 +73,14 @@ final class InMemoryNode: LockNode {
     private func endWatch() {
         if let watchTimer { time.cancel(watchTimer) }
         watchTimer = nil
-        guard isWatching else { return }
-        isWatching = false
+        guard isTracking else { return }
+        isTracking = false
         server.forgetReads(of: self)
         tellSoon { $0.onChange?(.ended) }
     }
 
     func tell(_ keys: [[UInt8]]) {
-        if isWatching { onChange?(.changed(keys)) }
+        if isTracking { onChange?(.changed(keys)) }
     }
 
     /// Not within the engine's own call.
@@ -90,7 +91,7 @@ final class InMemoryNode: LockNode {
     // MARK: Requests
 
     func send(
-        _ request: NodeRequest, deadline: Instant, completion: @escaping (NodeResponse) -> Void
+        _ request: NodeRequest, deadline: Instant, completion: @escaping (NodeResponse, ClockReading?) -> Void
     ) {
         lastRequest += 1
         pending[lastRequest] = Pending(completion: completion, submitted: time.now)
@@ -108,7 +109,7 @@ final class InMemoryNode: LockNode {
         // Those that have waited for the connection go first.
         if !unsent.isEmpty, !server.hasOutage { reconnect() }
         var message = message
-        if case .release(_, let owner) = message.request {
+        if case .release(_, let owner, _) = message.request {
             // As a real one: a release is not awaited for a ttl once it is sent.
             message.deadline = min(message.deadline, time.now + Self.configuration.stallBound)
             // What it takes back must not come after it, where only other kinds of requests found no connection.
@@ -225,10 +226,11 @@ final class InMemoryNode: LockNode {
         guard let request = pending.removeValue(forKey: id) else { return }
         unsent[id] = nil
         if let timer = request.timer { time.cancel(timer) }
+        var reading: ClockReading?
         if case .reply = response, let serverTime = request.serverTime {
-            lastReading = ClockReading(server: serverTime.microseconds, sent: request.submitted, received: time.now)
+            reading = ClockReading(server: serverTime.microseconds, sent: request.submitted, received: time.now)
         }
-        request.completion(response)
+        request.completion(response, reading)
         closeIfDone()
     }
 

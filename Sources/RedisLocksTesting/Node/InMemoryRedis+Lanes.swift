@@ -34,7 +34,7 @@ package struct Lanes: Sendable, Equatable {
 
 /// Where the tokens are that several nodes accept.
 extension InMemoryRedis {
-    static let lanesKey = Array(LockName.lanesKey.utf8)
+    static let lanesKey = Array(Keyspace.lanesKey.utf8)
 
     package func lanes(at now: WallTime) throws(ScriptError) -> Lanes? {
         switch entry(Self.lanesKey, at: now)?.value {
@@ -42,23 +42,6 @@ extension InMemoryRedis {
         case nil: return nil
         case .string, .hash, .stream: throw .wrongType
         }
-    }
-
-    /// `SET name owner NX PX ttl`, and `ZADD` with `XX`, `GT` and `CH`.
-    mutating func proposePlainly(_ request: AcquireRequest, at now: WallTime) -> NodeReply {
-        let name = request.names[0]
-        let isFree = entry(name.bytes, at: now) == nil
-        if isFree { set(name.bytes, request.owner.bytes, expiringIn: request.ttl, at: now) }
-        var isAccepted = false
-        let process = Lanes.process(runID, isGuarded: request.guardTime > 0)
-        if var lanes = (try? lanes(at: now)) ?? nil, lanes.process == process {
-            isAccepted = Self.accepts(request, behind: lanes[name.lane])
-            if isAccepted {
-                lanes[name.lane] = request.top
-                set(Self.lanesKey, to: Entry(.lanes(lanes)))
-            }
-        }
-        return isFree && isAccepted ? .granted(top: request.top) : .undecided(mayHold: isFree)
     }
 
     /// As ACQUIRE does it.

@@ -5,24 +5,20 @@ import RedisLocks
 extension InMemoryRedis {
     /// Executes one request. The reply is what the production node makes of the same server's reply.
     ///
-    /// - Parameters:
-    ///   - takesPlainCommands: whether free names may be taken by them. The result is the same; some locks take another request.
-    ///   - isDurable: whether the client takes the server for durable. ACQUIRE says so itself.
+    /// - Parameter isDurable: whether the client takes the server for durable. ACQUIRE says so itself.
     package mutating func execute(
-        _ request: NodeRequest, takesPlainCommands: Bool = false, isDurable: Bool = false, at now: WallTime
+        _ request: NodeRequest, isDurable: Bool = false, at now: WallTime
     ) -> NodeResponse {
         switch request {
-        case .acquire(let arguments) where takesPlainCommands && arguments.isPlain:
-            .reply(arguments.top > 0 ? proposePlainly(arguments, at: now) : acquirePlainly(arguments, at: now))
         case .acquire(let arguments):
             decode(acquire(arguments, runID: runID, at: now), Self.acquired)
         case .propose(let arguments, let names):
             decode(acquire(arguments, lanesOf: names, runID: runID, at: now), Self.acquired)
-        case .extend(let names, let owner, let ttl):
+        case .extend(let names, let owner, let ttl, .exclusive):
             decode(extend(names: names, owner: owner, ttl: ttl, at: now), Self.extended)
         case .raise(_, let top):
             decode(raiseSequence(to: top, at: now)) { _ in .raised }
-        case .release(let names, let owner):
+        case .release(let names, let owner, .exclusive):
             decode(release(names: names, owner: owner, at: now)) { $0.first?.integer.map(NodeReply.released) }
         case .inspect(let name, let tokens):
             .reply(inspect(name, isLone: tokens == .sequence, isDurable: isDurable, at: now))

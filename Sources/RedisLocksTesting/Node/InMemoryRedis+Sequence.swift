@@ -20,20 +20,9 @@ package struct StreamID: Sendable, Equatable {
 
 /// Where a lone node's tokens come from.
 extension InMemoryRedis {
-    static let sequenceKey = Array(LockName.sequenceKey.utf8)
+    static let sequenceKey = Array(Keyspace.sequenceKey.utf8)
     /// By how many microseconds a new sequence begins ahead of the clock.
     static let sequenceLead: Int64 = 5000
-
-    /// `SET name owner NX PX ttl`, and `XADD` with `NOMKSTREAM`.
-    mutating func acquirePlainly(_ request: AcquireRequest, at now: WallTime) -> NodeReply {
-        let name = request.names[0].bytes
-        guard entry(name, at: now) == nil else { return .undecided(mayHold: false) }
-        set(name, request.owner.bytes, expiringIn: request.ttl, at: now)
-        guard let next = try? addNext(to: Self.sequenceKey, at: now), next.index < 1000 else {
-            return .undecided(mayHold: true)
-        }
-        return .granted(top: next.token)
-    }
 
     mutating func raiseSequence(to top: Int64, at now: WallTime) -> Reply {
         if case .stream(let last)? = entry(Self.sequenceKey, at: now)?.value, last.token >= top {

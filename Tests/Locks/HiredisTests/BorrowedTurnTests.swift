@@ -58,7 +58,7 @@ struct BorrowedTurnTests {
     /// Returns whether all that happened on the calling thread.
     private func writeToTheDead(_ client: RedisClient, _ peer: FakePeer, _ go: DispatchSemaphore) async throws -> Bool {
         await client.keepConnected()
-        for await health in await client.healthChanges() where health == .ready { break }
+        await client.waitForHealth(\.isReady)
         await client.keepConnected(false)
         let reactor = client.reactor
         reactor.isLendingTurns = true

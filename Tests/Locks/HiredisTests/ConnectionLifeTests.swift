@@ -223,19 +223,6 @@ struct ConnectionLifeTests {
         #expect(await unsent?.mayHaveBeenExecuted == false)
     }
 
-    @Test("observers of the health hear of the end")
-    func healthStreamEnds() async throws {
-        let client = try RedisClient(url: RedisURL("redis://127.0.0.1:1"), configuration: testConfiguration())
-        let stream = await client.healthChanges()
-        await client.close(timeout: .zero)
-        var last: RedisHealth?
-        for await health in stream { last = health }
-        #expect(last == .closed)
-        var late: [RedisHealth] = []
-        for await health in await client.healthChanges() { late.append(health) }
-        #expect(late == [.closed])
-    }
-
     @Test("a connection that was never asked for anything need not be closed")
     func unused() async throws {
         let reactor = try Reactor()

@@ -53,7 +53,7 @@ struct ScriptTests {
                 let replies = Record<String?>()
                 _ = await client.withConnection { connection in
                     // There is no connection yet: it waits for the first one, whose number is 1.
-                    let call = RedisScriptCall(script, keys: 0, arguments: 1) {
+                    let call = RedisScriptCall(script, keys: 0) {
                         $0.append(Int64(connection.generation))
                     }
                     connection.evaluate(call, deadline: .now + .seconds(100)) {

@@ -270,26 +270,4 @@ struct SubscriberTests {
             }
         }
     }
-
-    @Test("a stream of events ends its subscription when it is dropped")
-    func stream() async throws {
-        try await RedisTestServer.with { server in
-            try await withSubscriber(server.url) { subscriber in
-                let events = await subscriber.reactor.perform { [box = subscriber.subscriber] in
-                    box.value.events(of: "a")
-                }
-                var seen: [Event] = []
-                for await event in events {
-                    seen.append(event)
-                    if event == .subscribed { try server.command("PUBLISH", "a", "x") } else { break }
-                }
-                #expect(seen == [.subscribed, .message(.bulk(Array("x".utf8)))])
-                let task = Task { for await _ in events {} }
-                task.cancel()
-                await task.value
-                try await waitUntil("the server knows") { try server.command("PUBSUB", "CHANNELS").isEmpty }
-                #expect(await subscriber.health() == .idle)
-            }
-        }
-    }
 }

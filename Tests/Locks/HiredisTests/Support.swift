@@ -39,7 +39,7 @@ extension RedisClient {
         }
     }
 
-    /// Records each change of health from now on; in place of ``healthChanges()``, which may skip some.
+    /// Records each change of health from now on.
     func recordHealth() -> Record<RedisHealth> {
         let record = Record<RedisHealth>()
         connection.onHealthChange = { record.append($0) }
@@ -49,8 +49,21 @@ extension RedisClient {
     /// Waits for a health that `predicate` accepts.
     @discardableResult
     func waitForHealth(_ predicate: (RedisHealth) -> Bool) async -> RedisHealth? {
-        for await health in healthChanges() where predicate(health) { return health }
+        let (changes, continuation) = AsyncStream.makeStream(of: RedisHealth.self)
+        let earlier = connection.onHealthChange
+        connection.onHealthChange = { health in
+            earlier?(health)
+            continuation.yield(health)
+        }
+        continuation.yield(connection.health)
+        for await health in changes where predicate(health) { return health }
         return nil
+    }
+
+    /// Connects, and stays connected, without a command that asks for it.
+    func keepConnected(_ keep: Bool = true) {
+        connection.isWanted = { keep }
+        if keep { _ = connection.connector.demand(by: connection) }
     }
 }
 

@@ -28,31 +28,12 @@ struct ValueTests {
         #expect(digest != SHA1.digest(of: [UInt8](repeating: 0x61, count: length + 1)))
     }
 
-    @Test("a command crosses the wire as an array of bulk strings")
-    func encoding() {
-        let command = RedisCommand("SET", "", "g\u{E4}ste")
-        #expect(
-            String(decoding: command.encoded, as: UTF8.self)
-                == "*3\r\n$3\r\nSET\r\n$0\r\n\r\n$6\r\ng\u{E4}ste\r\n")
-    }
-
     @Test("a script goes by its digest, or by its source, with keys before arguments", arguments: [false, true])
     func scriptEncoding(bySource: Bool) {
         let script = RedisScript(source: "return 1")
-        let call = RedisScriptCall(script, keys: 2, arguments: 3) { encoder in
-            encoder.append("a")
-            encoder.append(braced: Array("a".utf8), suffix: ":fence")
-            encoder.append(Int64.min)
-            encoder.append(Int64(0))
-            encoder.append(Int64.max)
-        }
-        var encoder = RESPEncoder()
-        // What the encoder held before is gone.
-        encoder.encode(RedisCommand("PING"))
-        encoder.encode(call, bySource: bySource)
-        let start = bySource ? "$4\r\nEVAL\r\n$8\r\nreturn 1\r\n" : "$7\r\nEVALSHA\r\n$40\r\n\(script.sha1)\r\n"
-        let rest = "$1\r\n2\r\n$1\r\na\r\n$9\r\n{a}:fence\r\n$20\r\n\(Int64.min)\r\n$1\r\n0\r\n$19\r\n\(Int64.max)\r\n"
-        #expect(String(decoding: encoder.bytes, as: UTF8.self) == "*8\r\n" + start + rest)
+        let call = RedisScriptCall(script, keys: ["a", "b"], arguments: ["c"])
+        let (verb, name) = bySource ? ("EVAL", "return 1") : ("EVALSHA", script.sha1)
+        #expect(call.command(bySource: bySource) == RedisCommand(verb, name, "2", "a", "b", "c"))
     }
 
     @Test(

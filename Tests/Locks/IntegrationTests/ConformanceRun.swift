@@ -111,7 +111,7 @@ final class ConformanceRun {
     private func take(_ step: ConformanceStep) throws -> InMemoryRedis.Reply? {
         switch step {
         case .acquire(let request, let runID):
-            let tokens = request.top > 0 ? LockName.lanesKey : LockName.sequenceKey
+            let tokens = request.top > 0 ? Keyspace.lanesKey : Keyspace.sequenceKey
             return try both(
                 "acquire", scripts.acquire, keys: request.names.map(\.string) + [tokens, LockName.bootKey],
                 [

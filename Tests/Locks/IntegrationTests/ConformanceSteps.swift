@@ -147,7 +147,7 @@ struct ConformanceGenerator {
         owners.randomElement(using: &generator) ?? owners[0]
     }
 
-    private var tokensKey: String { mode == .sequence ? LockName.sequenceKey : LockName.lanesKey }
+    private var tokensKey: String { mode == .sequence ? Keyspace.sequenceKey : Keyspace.lanesKey }
 
     /// Far longer than a test, and far apart, so that a slow machine cannot confuse them.
     private mutating func ttl() -> Int64 {

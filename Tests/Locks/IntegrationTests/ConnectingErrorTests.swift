@@ -109,7 +109,7 @@ struct ConnectingErrorTests {
         let runtime = LockRuntime(reactor: reactor, timers: reactor) {
             identities.map {
                 RedisLockNode.checked(
-                    $0, configuration: configuration, reactor: reactor, proposal: PlainProposal(),
+                    $0, configuration: configuration, reactor: reactor,
                     lookup: { Resolver.lookUp($0, asksNameService: false) })
             }
         }

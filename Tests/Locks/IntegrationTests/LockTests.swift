@@ -21,27 +21,27 @@ struct LockTests {
             try await lease.release()
             #expect(try server.command("EXISTS", "seat:A12") == "0")
             #expect(!lease.isValid && lease.remaining == .zero)
-            #expect(try server.command("KEYS", "*") == LockName.sequenceKey)
-            #expect(try server.command("PTTL", LockName.sequenceKey) == "-1")
+            #expect(try server.command("KEYS", "*") == Keyspace.sequenceKey)
+            #expect(try server.command("PTTL", Keyspace.sequenceKey) == "-1")
         }
     }
 
-    @Test("Acquire and release are one round trip each: two plain commands, and a script")
+    @Test("Acquire and release are one round trip each, and a free name takes the short path of the script")
     func roundTrips() async throws {
         try await withLocks(configuration: .patient) { server, locks in
-            // A client's first lock is taken by the script.
+            // The first lock begins the sequence of tokens.
             try await locks.withLock("first") { _ in }
             let before = try server.commandCounts()
             for _ in 0..<50 {
                 try await locks.withLock("counted") { _ in }
             }
             let after = try server.commandCounts()
-            for command in ["set", "xadd", "evalsha"] {
-                #expect(after[command, default: 0] - before[command, default: 0] == 50, "\(command)")
+            for (command, each) in ["evalsha": 2, "time": 1, "get": 2, "xadd": 1, "set": 1, "del": 1] {
+                #expect(after[command, default: 0] - before[command, default: 0] == 50 * each, "\(command)")
             }
             #expect(after["eval", default: 0] == before["eval", default: 0])
             // What scripts call is counted as well; nothing else was sent.
-            let inner: Set = ["evalsha", "set", "xadd", "get", "del", "info"]
+            let inner: Set = ["evalsha", "time", "set", "xadd", "get", "del", "info"]
             for (command, count) in after where !inner.contains(command) {
                 #expect(count == before[command, default: 0], "\(command)")
             }

@@ -108,7 +108,7 @@ struct ManagedServerTests {
     }
 
     @Test(
-        "A lock that could not be renewed is not granted, although plain commands would do for that",
+        "A lock that could not be renewed is not granted",
         arguments: ["@scripting", "evalsha", "time", "get"])
     func unrenewable(missing: String) async throws {
         var options = RedisTestServer.Options()

@@ -19,24 +19,22 @@ struct SequenceTests {
             for round in 0..<300 {
                 tokens.append(try await Self.token(locks, names))
                 if round % 3 == 0 { try server.command("FLUSHALL") }
-                if round % 3 == 1 { try server.command("DEL", LockName.sequenceKey) }
+                if round % 3 == 1 { try server.command("DEL", Keyspace.sequenceKey) }
             }
             #expect(zip(tokens, tokens.dropFirst()).allSatisfy { $0 < $1 })
         }
     }
 
-    @Test("The stream is emptied now and then, which does not set it back")
+    @Test("The stream is kept empty, which does not set it back")
     func trimmed() async throws {
         try await withLocks(configuration: .patient) { server, locks in
             var (tokens, lengths): ([Int64], [Int]) = ([], [])
-            for _ in 0..<1000 {
+            for _ in 0..<100 {
                 tokens.append(try await Self.token(locks))
-                lengths.append(try #require(Int(server.send(["XLEN", LockName.sequenceKey]).description)))
+                lengths.append(try #require(Int(server.send(["XLEN", Keyspace.sequenceKey]).description)))
             }
             #expect(zip(tokens, tokens.dropFirst()).allSatisfy { $0 < $1 })
-            // By chance, less than once in 10^11 runs.
-            #expect(lengths.allSatisfy { $0 < 500 })
-            #expect(lengths.count { $0 == 0 } < 250)
+            #expect(lengths.allSatisfy { $0 == 0 })
             #expect(try server.lastToken() == tokens.last)
         }
     }
@@ -48,7 +46,7 @@ struct SequenceTests {
             guard case .array(let parts) = try server.send(["TIME"]) else { throw TestSupportError("no time") }
             let clock = parts.compactMap { Int64($0.description) }
             let ahead = clock[0] * 1000 + clock[1] / 1000 + 4
-            try server.command("XADD", LockName.sequenceKey, "MAXLEN", "0", "\(ahead)-0", "", "")
+            try server.command("XADD", Keyspace.sequenceKey, "MAXLEN", "0", "\(ahead)-0", "", "")
             let before = try await Self.token(locks)
             try server.command("FLUSHALL")
             let after = try await Self.token(locks)
@@ -61,7 +59,7 @@ struct SequenceTests {
     func clockBehind() async throws {
         try await withLocks(configuration: .patient) { server, locks in
             let ahead = try await Self.token(locks) / 1000 + 3_600_000
-            try server.command("XADD", LockName.sequenceKey, "MAXLEN", "0", "\(ahead)-5", "", "")
+            try server.command("XADD", Keyspace.sequenceKey, "MAXLEN", "0", "\(ahead)-5", "", "")
             var tokens: [Int64] = []
             for _ in 0..<1100 { tokens.append(try await Self.token(locks)) }
             #expect(tokens.first == ahead * 1000 + 6)
@@ -107,7 +105,7 @@ struct SequenceTests {
         }
     }
 
-    @Test("A name that is taken is asked for by the script alone, once that is known")
+    @Test("To find a name taken costs one request, and no token")
     func taken() async throws {
         try await withLocks(configuration: .patient) { server, locks in
             _ = try await Self.token(locks)
@@ -116,26 +114,13 @@ struct SequenceTests {
             for _ in 0..<5 { #expect(try await locks.acquireIfAvailable("held") == nil) }
             let after = try server.commandCounts()
             #expect(after["evalsha", default: 0] - before["evalsha", default: 0] == 5)
-            #expect(after["xadd", default: 0] - before["xadd", default: 0] == 1, "nobody hears of a token in vain")
+            #expect(after["xadd", default: 0] - before["xadd", default: 0] == 0)
             #expect(try server.command("GET", "held") == "somebody else")
         }
     }
 
-    @Test("Each of the two questions has its own time: on a slow line, a name that is held is no error")
-    func slowLine() async throws {
-        let configuration = RedisLocks.Configuration.patient.with { $0.nodeTimeout = .seconds(4) }
-        try await withNodes(.init(count: 1, isProxied: true), configuration: configuration) { quorum, locks in
-            try quorum.servers[0].command("SET", "held", "somebody else")
-            try await locks.withLock("first") { _ in }
-            quorum.proxies[0].set(.replies, .delay(.milliseconds(2100)))
-            #expect(try await locks.acquireIfAvailable("held") == nil)
-            #expect(
-                quorum.proxies[0].seen.requests(.acquire).dropFirst().map { $0.arguments[0] } == ["SET", "EVALSHA"])
-        }
-    }
-
-    @Test("Who is cancelled between the two questions does not take the name afterwards")
-    func cancelledBetween() async throws {
+    @Test("Who is cancelled before the refusal arrives does not take the name afterwards")
+    func cancelledBeforeRefusal() async throws {
         try await withNodes(.init(count: 1, isProxied: true)) { quorum, locks in
             let (server, proxy) = (quorum.servers[0], quorum.proxies[0])
             try server.command("SET", "x", "somebody else")
@@ -153,20 +138,9 @@ struct SequenceTests {
         }
     }
 
-    @Test("Old servers, and those of a cluster, are asked by the script")
-    func plainCommands() {
-        func server(_ version: String, _ mode: String) -> ServerFacts {
-            ServerFacts.parse([.bulk(Array("redis_version:\(version)\r\nredis_mode:\(mode)\r\n".utf8))])
-        }
-        for version in ["6.2.0", "7.0.15", "8.2.1", "10.0.0", "255.255.255"] {
-            #expect(server(version, "standalone").takesPlainCommands(isLone: true))
-            #expect(server(version, "standalone").takesPlainCommands(isLone: false) == (version != "6.2.0"))
-            #expect(!server(version, "cluster").takesPlainCommands(isLone: true))
-        }
-        #expect(ServerFacts.parse([.bulk(Array("server_mode:cluster\r\n".utf8))]).isCluster, "Valkey 8 calls it so")
-        for version in ["5.0.14", "6.0.16", "7", ""] {
-            #expect(!server(version, "standalone").takesPlainCommands(isLone: true))
-        }
+    @Test("A cluster is known by either name of the field", arguments: ["redis_mode", "server_mode"])
+    func cluster(field: String) {
+        #expect(ServerFacts.parse([.bulk(Array("\(field):cluster\r\n".utf8))]).isCluster)
     }
 
     @Test("An id stands for a token, if it is one of the thousand of its millisecond")

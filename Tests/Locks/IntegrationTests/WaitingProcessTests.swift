@@ -98,12 +98,10 @@ struct WaitingProcessTests {
                 try await waitUntil("all wait") { clients.allSatisfy { $0.engine.waiterCount == 3 } }
                 try await waitUntil("all are told") { try server.trackingCount() == 64 }
                 for (name, count) in [("x", 64), ("y", 56)] {
-                    // Who was refused only once asks by a plain SET.
-                    let asked = try await server.settledCount(of: ["evalsha", "set"])
+                    let asked = try await server.settledCount()
                     try server.command("DEL", name)
-                    try await waitUntil("all have asked") { try server.calls(of: ["evalsha", "set"]) >= asked + count }
-                    // The winner may need a script behind its SET, and that sets the name, too.
-                    #expect(try await server.settledCount(of: ["evalsha", "set"]) <= asked + count + 2)
+                    try await waitUntil("all have asked") { try server.calls(of: ["evalsha"]) >= asked + count }
+                    #expect(try await server.settledCount() == asked + count)
                 }
                 for worker in workers { try worker.process.kill() }
                 for task in tasks { task.cancel() }
@@ -121,14 +119,12 @@ struct WaitingProcessTests {
             try await server.waitUntilRegistered()
             async let waiting = locks.acquire("x", wait: .upTo(.seconds(600)))
             try await server.waitUntilRegistered(2)
-            // By plain commands the first time, by the script when it knows of rivals. A script that is refused sets nothing.
-            let acquires = { try server.evaluations + server.commands()["set", default: 0] }
             for change in 1...3 {
-                let asked = try acquires()
+                let asked = try server.evaluations
                 // As if another had been faster: it is told of a change, and the name is held.
                 try server.command("PEXPIRE", "x", "\(600_000 + change * 1_000)")
                 try await server.waitUntilRegistered(2)
-                #expect(try acquires() == asked + 1, "after change \(change)")
+                #expect(try server.evaluations == asked + 1, "after change \(change)")
             }
             try server.command("DEL", "x", "other")
             for lease in try await [waiting, other] { try await lease.release() }

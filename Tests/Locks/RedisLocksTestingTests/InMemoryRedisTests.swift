@@ -78,24 +78,6 @@ struct InMemoryRedisTests {
         #expect(acquire([name], owner, guardTime: 5_000, at: later(12_000)) == .reply(.quarantined(remaining: 5_000)))
     }
 
-    @Test("Plain commands get a token only where this server process votes")
-    mutating func plainCommands() {
-        let owner = OwnerID(using: &generator)
-        func plainly(_ name: LockName, at now: WallTime) -> NodeResponse {
-            var request = AcquireRequest(names: [name], owner: owner, ttl: 10_000, top: now.microseconds + 1)
-            request.guardTime = 5_000
-            request.isProbablyFree = true
-            return redis.execute(.acquire(request), takesPlainCommands: true, at: now)
-        }
-        #expect(plainly(name, at: start) == .reply(.undecided(mayHold: true)))
-        #expect(plainly(name, at: start) == .reply(.undecided(mayHold: false)))
-        _ = acquire([other], owner, guardTime: 5_000, at: start)
-        _ = acquire([other], owner, guardTime: 5_000, at: later(5_000))
-        #expect(plainly(name, at: later(20_000)) == .reply(.granted(top: later(20_000).microseconds + 1)))
-        redis.runID = Array(String(repeating: "2", count: 40).utf8)
-        #expect(plainly(name, at: later(40_000)) == .reply(.undecided(mayHold: true)))
-    }
-
     @Test(
         "A node that has forgotten its tokens accepts those after its clock, and after a quarantine those of the last second, too"
     )

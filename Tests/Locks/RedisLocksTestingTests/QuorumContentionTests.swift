@@ -160,7 +160,6 @@ struct QuorumContentionTests {
         }
 
         var label: String { near.label }
-        var lastReading: ClockReading? { near.lastReading }
         var isDurable: Bool { near.isDurable }
         var onEvent: ((NodeEvent) -> Void)?
 
@@ -168,9 +167,13 @@ struct QuorumContentionTests {
             _ = time.schedule(at: time.now + delay, action)
         }
 
-        func send(_ request: NodeRequest, deadline: Instant, completion: @escaping (NodeResponse) -> Void) {
+        func send(
+            _ request: NodeRequest, deadline: Instant, completion: @escaping (NodeResponse, ClockReading?) -> Void
+        ) {
             after(there) { [self] in
-                near.send(request, deadline: deadline) { response in self.after(self.back) { completion(response) } }
+                near.send(request, deadline: deadline) { response, reading in
+                    self.after(self.back) { completion(response, reading) }
+                }
             }
         }
 

@@ -162,47 +162,6 @@ struct AcquireMachineTests {
         #expect(machine.nodesToRelease == [0, 1])
     }
 
-    @Test(
-        "Plain commands do not tell for how long others have the names: before it gives up, the attempt asks by the script"
-    )
-    func vague() {
-        for count in [1, 3] {
-            var machine = machine(count)
-            if count > 1 {
-                expect(machine.acquireAnswered(by: 2, with: .reply(.undecided(mayHold: false)), at: at(1)), is: .wait)
-            }
-            expect(machine.acquireAnswered(by: 0, with: .reply(.undecided(mayHold: false)), at: at(1)), is: .askAgain)
-            #expect(machine.rounds == 0)
-            machine.restart(at: at(2))
-            if count > 1 {
-                expect(machine.acquireAnswered(by: 2, with: .reply(.held(remaining: 40)), at: at(3)), is: .wait)
-            }
-            let action = machine.acquireAnswered(by: 0, with: .reply(.held(remaining: 40)), at: at(3))
-            #expect(action == .refused(.contended(hint: .milliseconds(40))))
-            #expect(
-                machine.nodesToRelease == (count > 1 ? [1] : []),
-                "nothing was left where others had the names both times")
-        }
-    }
-
-    @Test("Who reads the name after a refusal needs no script to learn that, unless the wait is over by then")
-    func vagueBeforeLook() {
-        for (answered, action) in [(Int64(1), AcquireMachine.Action.refused(.contended(hint: nil))), (5, .askAgain)] {
-            var machine = machine(1)
-            machine.looksUntil = at(5)
-            expect(
-                machine.acquireAnswered(by: 0, with: .reply(.undecided(mayHold: false)), at: at(answered)), is: action)
-        }
-    }
-
-    @Test("Plain commands that took the names and got no token are followed by the script, and that is no round")
-    func vagueToken() {
-        var machine = machine(3)
-        _ = machine.acquireAnswered(by: 0, with: .reply(.undecided(mayHold: true)), at: at(1))
-        expect(machine.acquireAnswered(by: 1, with: .reply(.undecided(mayHold: true)), at: at(1)), is: .askAgain)
-        #expect(machine.rounds == 0 && machine.nodesToRelease == [0, 1, 2])
-    }
-
     @Test("Grants that come too late are refused as late")
     func lateMajority() {
         var machine = machine(3)

@@ -11,7 +11,7 @@ struct ValueTests {
     func goodNames(name: String) throws {
         let lockName = try LockName(name)
         #expect(lockName.bytes == Array(name.utf8))
-        #expect(lockName.fenceKeyString == "{\(name)}:fence")
+        #expect(Keyspace.fenceKey(of: lockName) == "{\(name)}:fence")
     }
 
     @Test(

@@ -43,7 +43,7 @@ final class RawAttempt: @unchecked Sendable {
 
     /// To a ms, so that clients often propose the same.
     private var roughTime: Int64? {
-        let times = links.compactMap(\.lastReading).map { reading in
+        let times = links.compactMap(\.newestReading).map { reading in
             reading.server + (task.client.now - reading.received).milliseconds * 1000
         }
         return times.max().map { $0 / 1000 * 1000 }

@@ -211,7 +211,7 @@ final class SimulatedClient: TimerScheduler, @unchecked Sendable {
 
     /// A lease is being extended (`nil`), or has been by a server.
     func noteExtension(_ request: NodeRequest, by server: Int?) {
-        guard case .extend(_, let owner, let ttl) = request else { return }
+        guard case .extend(_, let owner, let ttl, _) = request else { return }
         if server == nil, tasks.contains(where: { $0.isRenewedEarly(owner, ttl: ttl) }) {
             world.sometimes.note(.renewedEarly)
         }

@@ -8,7 +8,7 @@ import RedisLocksTesting
 /// Guard: a simulation and all of its parts are used on one reactor, in one job.
 final class SimulatedLink: LockNode, @unchecked Sendable {
     private struct Pending {
-        var completion: ((NodeResponse) -> Void)?
+        var completion: ((NodeResponse, ClockReading?) -> Void)?
         var generation: UInt32
         var connection: Int32 = 0
         /// By the client's clock.
@@ -24,7 +24,8 @@ final class SimulatedLink: LockNode, @unchecked Sendable {
     var label: String { server.label }
     var isDurable: Bool { server.plan.isDurable }
     var onEvent: ((NodeEvent) -> Void)?
-    private(set) var lastReading: ClockReading?
+    /// For attempts that run without the engine, and so without what it knows of clocks.
+    private(set) var newestReading: ClockReading?
     var onChange: ((NodeChange) -> Void)?
     var watch: SimulatedWatch
 
@@ -53,7 +54,7 @@ final class SimulatedLink: LockNode, @unchecked Sendable {
     // MARK: Sending
 
     func send(
-        _ request: NodeRequest, deadline: Instant, completion: @escaping (NodeResponse) -> Void
+        _ request: NodeRequest, deadline: Instant, completion: @escaping (NodeResponse, ClockReading?) -> Void
     ) {
         let slot = open(completion)
         let generation = pending[Int(slot)].generation
@@ -72,7 +73,7 @@ final class SimulatedLink: LockNode, @unchecked Sendable {
         transmit(SimulatedMessage(self, slot, generation, connection, request), departure)
     }
 
-    private func open(_ completion: @escaping (NodeResponse) -> Void) -> Int32 {
+    private func open(_ completion: @escaping (NodeResponse, ClockReading?) -> Void) -> Int32 {
         let slot: Int32
         if let reused = free.popLast() {
             slot = reused
@@ -163,13 +164,15 @@ final class SimulatedLink: LockNode, @unchecked Sendable {
     func deliver(_ message: SimulatedMessage) {
         guard let response = message.response else { return }
         if message.isUnknownScript { return resend(message) }
+        var reading: ClockReading?
         if case .reply = response, message.request.tellsTime {
-            lastReading = ClockReading(
+            reading = ClockReading(
                 server: message.wall.microseconds, sent: pending[Int(message.slot)].sent, received: client.now)
+            newestReading = reading
         }
         if response == .reply(.extended) { client.noteExtension(message.request, by: server.index) }
         if case .acquire(let request) = message.request { client.noteLateGrant(request, response) }
-        complete(message.slot, response)
+        complete(message.slot, response, reading)
     }
 
     /// Returns `false` when the request was answered before.
@@ -181,12 +184,12 @@ final class SimulatedLink: LockNode, @unchecked Sendable {
         return true
     }
 
-    private func complete(_ slot: Int32, _ response: NodeResponse) {
+    private func complete(_ slot: Int32, _ response: NodeResponse, _ reading: ClockReading? = nil) {
         pending[Int(slot)].generation &+= 1
         guard let completion = pending[Int(slot)].completion else { return }
         pending[Int(slot)].completion = nil
         free.append(slot)
-        completion(response)
+        completion(response, reading)
     }
 
     // MARK: Connections

@@ -60,7 +60,7 @@ final class SimulatedServer: @unchecked Sendable {
             written = redis
             lastWrite = now
         }
-        return redis.execute(request, takesPlainCommands: true, at: wall(now))
+        return redis.execute(request, at: wall(now))
     }
 
     func takeBackup() { backup = redis }

@@ -28,7 +28,7 @@ struct SimulatedWatch {
 }
 
 extension SimulatedLink {
-    var isWatching: Bool { watch.isOn }
+    func isWatching(_ name: LockName) -> Bool { watch.isOn }
 
     /// As in the shipped shell, what was set up is kept for a while when nobody waits any more: here, for good.
     func setWatched(_ isWatched: Bool) {

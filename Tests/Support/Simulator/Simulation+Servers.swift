@@ -110,7 +110,7 @@ extension Simulation {
 extension NodeRequest {
     fileprivate var scriptBit: UInt8? {
         switch self {
-        case .acquire(let request): request.isPlain ? nil : 1
+        case .acquire: 1
         case .extend: 2
         case .release: 4
         default: nil
@@ -122,13 +122,13 @@ extension SimulatedServer {
     fileprivate func makeLanes(at wall: WallTime, isGuarded: Bool) {
         let process = Lanes.process(redis.runID, isGuarded: isGuarded)
         let lanes = Lanes(process: process, first: wall.microseconds)
-        redis.set(Array(LockName.lanesKey.utf8), to: InMemoryRedis.Entry(.lanes(lanes)))
+        redis.set(Array(Keyspace.lanesKey.utf8), to: InMemoryRedis.Entry(.lanes(lanes)))
     }
 
     /// Nothing, where no lanes exist: before the server votes.
     fileprivate func raiseLanes(of names: [LockName], to token: Int64, at now: Int64) {
         guard var lanes = (try? redis.lanes(at: wall(now))) ?? nil else { return }
         for name in names { lanes[name.lane] = max(lanes[name.lane], token) }
-        redis.set(Array(LockName.lanesKey.utf8), to: InMemoryRedis.Entry(.lanes(lanes)))
+        redis.set(Array(Keyspace.lanesKey.utf8), to: InMemoryRedis.Entry(.lanes(lanes)))
     }
 }

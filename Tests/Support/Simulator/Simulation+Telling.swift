@@ -59,7 +59,7 @@ extension Simulation {
         server.flush()
         server.reads = []
         for client in clients {
-            for link in client.links where link.server === server && link.isWatching { link.tell(-1) }
+            for link in client.links where link.server === server && link.watch.isOn { link.tell(-1) }
         }
     }
 

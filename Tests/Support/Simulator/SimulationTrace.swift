@@ -34,8 +34,8 @@ extension NodeRequest {
         case .acquire(let request):
             "ACQUIRE \(list(request.names)) by \(short(request.owner)), ttl \(request.ttl), block \(request.block), top "
                 + "\(request.top), guard \(request.guardTime)\(request.isDurable ? ", durable" : "")"
-        case .extend(let names, let owner, let ttl): "EXTEND \(list(names)) by \(short(owner)), ttl \(ttl)"
-        case .release(let names, let owner): "RELEASE \(list(names)) by \(short(owner))"
+        case .extend(let names, let owner, let ttl, _): "EXTEND \(list(names)) by \(short(owner)), ttl \(ttl)"
+        case .release(let names, let owner, _): "RELEASE \(list(names)) by \(short(owner))"
         default: "\(self)"
         }
     }

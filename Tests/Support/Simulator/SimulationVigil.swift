@@ -156,7 +156,7 @@ final class SimulationVigil: @unchecked Sendable {
         }
         world.drain(until: world.now + Self.settling)
         let quiet = watchers.filter { client in
-            !deaf.contains(client.index) && client.links.allSatisfy(\.isWatching)
+            !deaf.contains(client.index) && client.links.allSatisfy(\.watch.isOn)
         }
         let asked = quiet.map(\.questionsSent)
         world.drain(until: world.now + world.chaos.between(500_000_000, 4_000_000_000))

@@ -36,7 +36,6 @@ package final class FakeLockNode: Sendable {
     package typealias Behaviour = @Sendable (Request, Int) -> Answer
 
     package struct Options: Sendable {
-        /// Before 6.2, a lone node is asked for locks by scripts only.
         package var version = "6.0.16"
         package var role = "master"
         /// What the first connections hear instead of an answer to their first command; each of them is closed then.

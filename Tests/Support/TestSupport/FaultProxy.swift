@@ -26,17 +26,15 @@ package final class FaultProxy: Sendable {
         package let connection: Int
         /// What the client called itself with `CLIENT SETNAME`.
         package let client: String
-        /// Of PostgreSQL the statements' texts, each before its parameters. Of commands that take a name without a script only those of
-        /// the first.
+        /// Of PostgreSQL the statements' texts, each before its parameters.
         package let arguments: [String]
         /// The lock script that is asked for.
         package let script: Script?
         /// When it had come in completely.
         package let at: ContinuousClock.Instant
 
-        /// The owner value: the script's first argument, or what the name is set to.
+        /// The owner value: the script's first argument.
         package var owner: String? {
-            if script != nil, arguments[0] == "SET" { return arguments[2] }
             guard script != nil, let keys = Int(arguments[2]), arguments.count > 3 + keys else { return nil }
             return arguments[3 + keys]
         }

@@ -26,8 +26,6 @@ final class FaultProxyLink {
         let request: FaultProxy.Request
         let isSwallowed: Bool
         var answer = PostgreSQLFrames.Answer.untilReady
-        /// How many commands the request has.
-        var commands = 1
     }
 
     let index: Int
@@ -140,44 +138,29 @@ final class FaultProxyLink {
     private func takeRequest(in state: inout FaultProxyState) throws -> Bool {
         let lane = FaultProxy.Direction.requests.rawValue
         let unread = lanes[lane].unread
-        var commands = 1
-        var (arguments, length, answer): ([String], Int, PostgreSQLFrames.Answer)
+        let (arguments, length, answer): ([String], Int, PostgreSQLFrames.Answer)
         if frames != nil {
             guard let frame = try frames?.request(unread) else { return false }
             (arguments, length, answer) = (frame.arguments, frame.length, frame.answer)
         } else {
             guard let frame = try RESPFrame.request(unread) else { return false }
             (arguments, length, answer) = (frame.arguments, frame.length, .untilReady)
-            // What a client sends right behind a name that it takes without a script. To the rules it is one request.
-            var following: Set<String> = arguments.count == 6 && arguments[3] == "NX" ? ["XADD", "ZADD"] : []
-            while !following.isEmpty {
-                guard let next = try RESPFrame.request(unread.dropFirst(length)) else { return false }
-                guard following.contains(next.arguments[0]) else { break }
-                length += next.length
-                commands += 1
-                following = next.arguments[0] == "ZADD" ? ["PEXPIRETIME"] : []
-            }
         }
         lanes[lane].unread = unread.dropFirst(length)
         let request = note(arguments, in: &state)
         let item = Item(bytes: Array(unread.prefix(length)), request: request)
-        apply(state.rules[lane](request), to: item, in: .requests, answer, commands: commands)
+        apply(state.rules[lane](request), to: item, in: .requests, answer)
         return true
     }
 
     private func takeReply(in state: inout FaultProxyState) throws -> Bool {
         let lane = FaultProxy.Direction.replies.rawValue
         let unread = lanes[lane].unread
-        var length = 0
-        for _ in 0..<(expected.first?.commands ?? 1) {
-            let rest = unread.dropFirst(length)
-            let next =
-                try frames == nil
-                ? RESPFrame.replyLength(rest)
-                : PostgreSQLFrames.replyLength(rest, as: expected.first?.answer ?? .untilReady)
-            guard let next else { return false }
-            length += next
-        }
+        let length =
+            try frames == nil
+            ? RESPFrame.replyLength(unread)
+            : PostgreSQLFrames.replyLength(unread, as: expected.first?.answer ?? .untilReady)
+        guard let length else { return false }
         let bytes = Array(unread.prefix(length))
         lanes[lane].unread = unread.dropFirst(length)
         guard !expected.isEmpty else {
@@ -200,8 +183,6 @@ final class FaultProxyLink {
             script = scripts.firstIndex { (isBySource ? $0 : RedisScript(source: $0).sha1) == arguments[1] }
                 .flatMap(FaultProxy.Script.init(rawValue:))
         }
-        // What a node is sent for a name that is probably free.
-        if arguments.count == 6, arguments[0] == "SET", arguments[3] == "NX" { script = .acquire }
         let request = FaultProxy.Request(
             number: state.seen.requests.count + 1, connection: index, client: name, arguments: arguments,
             script: script,
@@ -212,7 +193,7 @@ final class FaultProxyLink {
 
     private func apply(
         _ verdict: FaultProxy.Verdict, to item: Item, in direction: FaultProxy.Direction,
-        _ answer: PostgreSQLFrames.Answer = .none, commands: Int = 1
+        _ answer: PostgreSQLFrames.Answer = .none
     ) {
         // What is lost is read and counted all the same.
         guard !lanes[direction.rawValue].isLost else { return }
@@ -231,9 +212,9 @@ final class FaultProxyLink {
         }
         lanes[direction.rawValue].queue.append(item)
         guard direction == .requests, answer != .none, let request = item.request else { return }
-        expected.append(Expected(request: request, isSwallowed: false, answer: answer, commands: commands))
+        expected.append(Expected(request: request, isSwallowed: false, answer: answer))
         if case .duplicate = verdict {
-            expected.append(Expected(request: request, isSwallowed: true, answer: answer, commands: commands))
+            expected.append(Expected(request: request, isSwallowed: true, answer: answer))
         }
     }
 

@@ -195,13 +195,13 @@ struct QuorumRefusalTests {
         let line = try String(contentsOf: file, encoding: .utf8).split(separator: "\n").first {
             $0.hasPrefix("ACL SETUSER")
         }
-        let words = try (#require(line) + " +pexpiretime").split(separator: " ").dropFirst(2).filter { $0 != missing }
+        let words = try #require(line).split(separator: " ").dropFirst(2).filter { $0 != missing }
         return words.joined(separator: " ").replacing(">PASSWORD", with: ">hush-hush")
     }
 
     @Test(
-        "The documented permissions suffice; without one of them, names are taken by scripts, or the error says what is missing",
-        arguments: ["", "+pexpiretime", "+zadd"])
+        "The documented permissions suffice; without one of them, the error says what is missing",
+        arguments: ["", "+zadd"])
     func documentedPermissions(missing: String) async throws {
         var server = RedisTestServer.Options()
         server.users = [try Self.permissions(without: missing)]
@@ -214,14 +214,11 @@ struct QuorumRefusalTests {
                     #expect(error.code == .misconfigured && error.message.contains("give it the rights"))
                     return
                 }
-                try await locks.acquire("seat:1").release()
-                // Until the client has read that a node voted, it asks it by the script again.
+                for _ in 0..<100 { try await locks.acquire("seat:1").release() }
                 _ = try await locks.status(of: "seat:1")
-                for _ in 0..<99 { try await locks.acquire("seat:1").release() }
-                _ = try await locks.status(of: "seat:1")
+                // Only the first lock, which makes the lanes, needs more than the short path.
                 let counts = try quorum.servers[0].commandCounts()
-                // 100 releases, and the first acquire. In vain, plain commands are tried again after 1, 3, 7 locks, and so on.
-                #expect((100...(missing.isEmpty ? 110 : 210)).contains(counts["evalsha"] ?? 0))
+                #expect(counts["zadd", default: 0] >= 100 && counts["zscore", default: 0] <= 10, "\(counts)")
             }
         }
     }
@@ -232,8 +229,8 @@ struct QuorumRefusalTests {
         func put(_ quorum: RedisTestQuorum, at index: Int) throws {
             let server = quorum.servers[index]
             switch self {
-            case .word: try server.command("SET", LockName.lanesKey, "abc")
-            case .list: try server.command("RPUSH", LockName.lanesKey, "1")
+            case .word: try server.command("SET", Keyspace.lanesKey, "abc")
+            case .list: try server.command("RPUSH", Keyspace.lanesKey, "1")
             case .exhausted: try quorum.setToken(of: "x", to: 9_007_199_254_740_991, at: index)
             }
         }

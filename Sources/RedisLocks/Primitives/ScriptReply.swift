@@ -78,12 +78,6 @@ enum ScriptReply {
         return seconds * 1_000_000 + microseconds
     }
 
-    /// The server's clock in microseconds when it set a key that expires then, which both are in milliseconds.
-    static func time(ofExpiry expiry: Int64, after ttl: Int64) -> Int64? {
-        guard (ttl..<plausibleTimes.upperBound / 1000).contains(expiry) else { return nil }
-        return (expiry - ttl) * 1000
-    }
-
     /// The last token of a lane, or of the sequence that `XINFO STREAM` describes.
     private static func lastToken(_ value: RedisValue) -> Int64? {
         guard let fields = value.array, let name = fields.firstIndex(where: { $0.string == "last-generated-id" }),

@@ -1,0 +1,34 @@
+import Reactor
+
+/// Says where a server is. Asked at each attempt to connect, so the answer may change; all else comes from the URL.
+package protocol EndpointProvider: Sendable {
+    /// Called on the Reactor, and calls `completion` there, once. An answer after `connectTimeout` is ignored.
+    func endpoint(completion: @escaping (Result<RedisURL.Endpoint, RedisError>) -> Void)
+}
+
+/// A server that is always where its URL says.
+package struct FixedEndpoint: EndpointProvider {
+    private let url: RedisURL
+
+    package init(_ url: RedisURL) { self.url = url }
+
+    package func endpoint(completion: @escaping (Result<RedisURL.Endpoint, RedisError>) -> Void) {
+        completion(.success(url.endpoint))
+    }
+}
+
+/// One question to an ``EndpointProvider``. Belongs to the Reactor.
+final class EndpointRequest {
+    private var completion: ((Result<RedisURL.Endpoint, RedisError>) -> Void)?
+
+    /// - Parameter completion: is not called before this returns, lest a command fail within its own `submit`.
+    init(
+        _ provider: any EndpointProvider, reactor: Reactor,
+        completion: @escaping (Result<RedisURL.Endpoint, RedisError>) -> Void
+    ) {
+        self.completion = completion
+        provider.endpoint { result in reactor.atEndOfTurn { self.completion.take()?(result) } }
+    }
+
+    func abandon() { completion = nil }
+}

@@ -1,0 +1,146 @@
+import Hiredis
+import Reactor
+
+/// Carries out one request of an operator at one server. None needs a script besides RELEASE.
+struct RedisNodeAdmin {
+    let node: RedisLockNode
+    let deadline: Instant
+    /// Called once.
+    let completion: (NodeResponse) -> Void
+
+    private var facts: ServerFacts { node.server.facts }
+
+    // MARK: Names
+
+    /// PTTL tells whether the key is there without showing its value, which is the owner's secret.
+    func inspect(_ name: LockName, tokens: TokenStore?) {
+        // Only the handshake tells whether it is a cluster, and which process.
+        guard node.server.isKnown else { return connect { inspect(name, tokens: tokens) } }
+        var pttl = RedisCommand(verb: "PTTL")
+        pttl.append(bytes: name.bytes)
+        let commands = [
+            pttl, lastToken(of: name, in: tokens),
+            RedisCommand("HMGET", Keyspace.bootKey, "rid", "since", "kept"), RedisCommand("TIME"),
+        ]
+        node.connection.submit(commands, deadline: deadline) { completion(inspection(in: $0, tokens: tokens)) }
+    }
+
+    private func inspection(in results: [Result<RedisValue, RedisError>], tokens: TokenStore?) -> NodeResponse {
+        var values: [RedisValue] = []
+        for (index, result) in results.enumerated() {
+            // XINFO replies with an error where there is no sequence yet. A lone node needs neither it nor HMGET for locks.
+            let complaint = tokens == .sequence ? (try? result.get())?.serverError : nil
+            if index == 1, let complaint, complaint.message.contains("no such key") || complaint.deniesCommand {
+                values.append(.null)
+                continue
+            }
+            if index == 2, complaint?.deniesCommand == true {
+                values.append(.array([.null, .null, .null]))
+                continue
+            }
+            switch (node.response(to: result) { _ in .pong }, result) {
+            case (.reply, .success(let value)): values.append(value)
+            case (let failure, _): return failure
+            }
+        }
+        guard let inspection = ScriptReply.inspection(values, runID: facts.runID, isDurable: node.isDurable) else {
+            return .failure(NodeFailure(.ambiguous, .refused("answered something else than was asked")))
+        }
+        return .reply(.inspected(inspection))
+    }
+
+    private func lastToken(of name: LockName, in tokens: TokenStore?) -> RedisCommand {
+        switch tokens {
+        case .sequence: RedisCommand("XINFO", "STREAM", Keyspace.sequenceKey(of: name, isCluster: facts.isCluster))
+        case .lanes(let isGuarded):
+            RedisCommand(
+                "ZSCORE", Keyspace.lanesKey, Keyspace.laneMember(of: name, runID: facts.runID, isGuarded: isGuarded))
+        case nil: RedisCommand("HMGET", Keyspace.bootKey, "fence")
+        }
+    }
+
+    /// Refused where the sequence is further already.
+    func raiseSequence(of name: LockName, to top: Int64) {
+        let key = Keyspace.sequenceKey(of: name, isCluster: facts.isCluster)
+        finish(with: RedisCommand("XADD", key, "MAXLEN", "0", "\(top / 1000)-\(top % 1000)", "", "")) { value in
+            if case .bulk = value { .raised } else { nil }
+        }
+    }
+
+    /// Releases the lock with its present value as the owner value, whoever wrote that.
+    ///
+    /// Not by a lone DEL: one that the network delivers late, after it was told as failed, would take the name from the next
+    /// holder.
+    func breakLock(_ name: LockName) {
+        var get = RedisCommand(verb: "GET")
+        get.append(bytes: name.bytes)
+        node.connection.submit(get, deadline: deadline) { result in
+            guard case .success(.bulk(let owner)) = result else {
+                return completion(node.response(to: result) { $0.isNull ? .released(0) : nil })
+            }
+            node.release(by: ExclusivePrimitive().release([name], value: owner), deadline: deadline) { response, _ in
+                completion(response)
+            }
+        }
+    }
+
+    // MARK: The boot record
+
+    /// Answers with a key that has fencing tokens, or with `pong`.
+    func findTokens() {
+        scanForTokens(from: "0", of: facts.runID) { completion(.reply(.pong)) }
+    }
+
+    /// Writes the boot record of a server that has never voted.
+    func initialize(isForced: Bool) {
+        // The connection, and with it the run_id, must be there.
+        connect {
+            let runID = facts.runID
+            if isForced { return writeBootRecord(of: runID) }
+            scanForTokens(from: "0", of: runID) { writeBootRecord(of: runID) }
+        }
+    }
+
+    /// Answers with the first key with fencing tokens that is found; calls `onNone` when there is none.
+    ///
+    /// Fails when the server restarts during the search: all pages must come from the same server process.
+    private func scanForTokens(from cursor: String, of runID: String, onNone: @escaping () -> Void) {
+        let scan = RedisCommand("SCAN", cursor, "MATCH", Keyspace.fencePattern, "COUNT", "1000")
+        node.connection.submit(scan, deadline: deadline) { result in
+            let response = node.response(to: result) { _ in .pong }
+            guard case .reply = response, case .success(let value) = result else { return completion(response) }
+            guard let page = value.array, page.count == 2, let next = page[0].string, let found = page[1].array else {
+                return completion(
+                    .failure(NodeFailure(.notApplied, .refused("answered something else than was asked"))))
+            }
+            if let key = found.first?.string { return completion(.reply(.holdsTokens(key))) }
+            guard runID == facts.runID else {
+                return completion(
+                    .failure(NodeFailure(.notApplied, .unreachable("restarted while it was looked at; try again"))))
+            }
+            guard next == "0" else { return scanForTokens(from: next, of: runID, onNone: onNone) }
+            onNone()
+        }
+    }
+
+    private func writeBootRecord(of runID: String) {
+        // Should the server restart right now, the record names a process that is gone, and the node abstains.
+        finish(with: RedisCommand("HSET", Keyspace.bootKey, "rid", runID, "since", "0")) { value in
+            if case .integer = value { .initialized } else { nil }
+        }
+    }
+
+    // MARK: Commands
+
+    /// Goes on once there has been a handshake, or answers with why there was none.
+    private func connect(then next: @escaping () -> Void) {
+        node.connection.submit(RedisCommand("PING"), deadline: deadline) { result in
+            let response = node.response(to: result, ScriptReply.ping)
+            if case .reply = response { next() } else { completion(response) }
+        }
+    }
+
+    private func finish(with command: RedisCommand, decode: @escaping (RedisValue) -> NodeReply?) {
+        node.connection.submit(command, deadline: deadline) { completion(node.response(to: $0, decode)) }
+    }
+}

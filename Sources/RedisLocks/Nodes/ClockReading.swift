@@ -1,0 +1,17 @@
+import Reactor
+
+/// One look at a server's wall clock.
+package struct ClockReading: Sendable, Equatable {
+    /// What it showed, in microseconds.
+    package var server: Int64
+    /// Our clock before the request left.
+    package var sent: Instant
+    /// Our clock when the answer was there.
+    package var received: Instant
+
+    package init(server: Int64, sent: Instant, received: Instant) {
+        self.server = server
+        self.sent = sent
+        self.received = received
+    }
+}

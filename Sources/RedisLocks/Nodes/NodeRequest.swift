@@ -1,0 +1,69 @@
+/// What a node can be asked.
+package enum NodeRequest: Sendable, Equatable {
+    case acquire(AcquireRequest)
+    case extend(names: [LockName], owner: OwnerID, ttl: Int64, kind: LeaseKind = .exclusive)
+    case release(names: [LockName], owner: OwnerID, kind: LeaseKind = .exclusive)
+    /// Lets the sequence from which a lone node issues tokens, for this name among others, go on behind `top`. No script.
+    case raise(LockName, top: Int64)
+    /// The same for one of several nodes: an ACQUIRE that takes no name, and raises the lanes of these.
+    case propose(AcquireRequest, for: [LockName])
+    /// Reads a name, and the last token, unless `tokens` is `nil`: no script.
+    case inspect(LockName, tokens: TokenStore?)
+    /// Reads whether somebody holds a name, so that a watched node tells when that changes.
+    case look(LockName)
+    /// Deletes a name, whoever holds it. Never its tokens.
+    case breakLock(LockName)
+    /// Looks for fencing tokens: whether the node has ever voted, as far as it remembers.
+    case findTokens
+    /// Lets a node that has never voted vote at once. Refused where there are fencing tokens, unless forced.
+    case initialize(isForced: Bool)
+    /// Connects, logs in and probes, if that has not happened yet.
+    case ping
+}
+
+/// The arguments of ACQUIRE. Times in ms.
+package struct AcquireRequest: Sendable, Equatable {
+    package var names: [LockName]
+    package var owner: OwnerID
+    package var ttl: Int64
+    /// How many fencing tokens are asked for.
+    package var block: Int64
+    /// The last of them, as the client proposes it to each of several nodes. 0: a lone node issues them.
+    package var top: Int64
+    package var guardTime: Int64
+    package var isDurable: Bool
+    /// Whether the node is to tell when the names change, if it can. No argument of the script.
+    package var isTracked: Bool
+    package var kind: LeaseKind = .exclusive
+
+    package init(
+        names: [LockName], owner: OwnerID, ttl: Int64, block: Int64 = 1, top: Int64 = 0, guardTime: Int64 = 0,
+        isDurable: Bool = false, isTracked: Bool = false, kind: LeaseKind = .exclusive
+    ) {
+        self.names = names
+        self.owner = owner
+        self.ttl = ttl
+        self.block = block
+        self.top = top
+        self.guardTime = guardTime
+        self.isDurable = isDurable
+        self.isTracked = isTracked
+        self.kind = kind
+    }
+}
+
+extension AcquireRequest {
+    package init(_ terms: LockTerms, owner: OwnerID, isDurable: Bool = false) {
+        self.init(
+            names: terms.names, owner: owner, ttl: terms.times.ttl.milliseconds,
+            guardTime: terms.times.guardTime?.milliseconds ?? 0, isDurable: isDurable)
+    }
+}
+
+/// Where a node has its fencing tokens.
+package enum TokenStore: Sendable, Equatable {
+    /// Alone.
+    case sequence
+    /// One of several, with the restart guard on or off.
+    case lanes(isGuarded: Bool)
+}

@@ -1,0 +1,89 @@
+import Hiredis
+
+/// What comes of a ``NodeRequest``.
+package enum NodeResponse: Sendable, Equatable {
+    case reply(NodeReply)
+    case failure(NodeFailure)
+}
+
+package enum NodeReply: Sendable, Equatable {
+    /// ACQUIRE 1: `top` is the last token of the block.
+    case granted(top: Int64)
+    /// ACQUIRE 2: the names are ours, but the tokens are not. Somebody was given `top` before.
+    case passed(top: Int64)
+    /// ACQUIRE 0: ms, `nil` when unknown.
+    case held(remaining: Int64?)
+    /// What `look` saw: nobody holds the name. Otherwise it answers `held`.
+    case free
+    /// ACQUIRE -1: ms.
+    case quarantined(remaining: Int64)
+    /// The sequence goes on behind that token.
+    case raised
+    /// EXTEND 0.
+    case notOurs
+    /// EXTEND 1.
+    case extended
+    /// RELEASE, and breaking a lock: how many keys were deleted.
+    case released(Int64)
+    /// What `inspect` saw. `remaining` in ms; `nil` for a key without expiry.
+    case inspected(Inspection)
+    case pong
+    /// The boot record is written.
+    case initialized
+    /// The node has voted before: a key with fencing tokens.
+    case holdsTokens(String)
+}
+
+/// What a node knows about a name, and about itself. Times in ms.
+package struct Inspection: Sendable, Equatable {
+    package var isHeld: Bool
+    /// `nil` for a key without expiry.
+    package var remaining: Int64?
+    package var fence: Int64?
+    /// Since when it may have forgotten what it granted, as its boot record has it; `nil` without a record of this process.
+    package var since: Int64?
+    /// The node's wall clock.
+    package var now: Int64
+
+    package init(isHeld: Bool, remaining: Int64?, fence: Int64?, since: Int64? = nil, now: Int64 = 0) {
+        self.isHeld = isHeld
+        self.remaining = remaining
+        self.fence = fence
+        self.since = since
+        self.now = now
+    }
+}
+
+/// Why a request has no reply that counts.
+package struct NodeFailure: Sendable, Equatable, Error {
+    /// What is known about its effect. The error table of the documentation names the class of every error.
+    package enum Effect: Sendable, Equatable {
+        /// Certainly not applied: trying again is safe.
+        case notApplied
+        /// May have been applied.
+        case ambiguous
+        /// Not applied, and will not be until somebody changes a setting.
+        case permanent
+
+        init(_ outcome: RedisOutcome) {
+            switch outcome {
+            case .notApplied: self = .notApplied
+            case .ambiguous: self = .ambiguous
+            case .misconfigured: self = .permanent
+            }
+        }
+    }
+
+    package var effect: Effect
+    package var outcome: NodeReport.Outcome
+
+    package init(_ effect: Effect, _ outcome: NodeReport.Outcome) {
+        self.effect = effect
+        self.outcome = outcome
+    }
+
+    /// A server's error reply.
+    package init(_ error: RedisServerError) {
+        self.init(Effect(error.outcome), .refused(error.message))
+    }
+}

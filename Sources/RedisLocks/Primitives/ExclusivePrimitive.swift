@@ -1,0 +1,51 @@
+import Hiredis
+
+/// The mutex: each name is a key whose value is the holder's owner value. The Lua files say what their arguments mean.
+struct ExclusivePrimitive: LockPrimitive {
+    private static let acquire = RedisScript(source: LockScripts.acquire)
+    private static let extend = RedisScript(source: LockScripts.extend)
+    private static let release = RedisScript(source: LockScripts.release)
+
+    var allowsHandOff: Bool { true }
+    var scripts: [RedisScript] { [Self.acquire, Self.extend, Self.release] }
+
+    func acquire(_ request: AcquireRequest, lanesOf names: [LockName], on server: FactsCell) -> RedisScriptCall {
+        RedisScriptCall(Self.acquire, keys: request.names.count + 2) { command in
+            let facts = server.facts
+            let isProposed = request.top > 0
+            for name in request.names { command.append(bytes: name.bytes) }
+            command.append(
+                isProposed ? Keyspace.lanesKey : Keyspace.sequenceKey(of: names[0], isCluster: facts.isCluster))
+            // Without the guard the script does not read the boot record, but a Redis Cluster wants a key of the same slot.
+            command.append(request.guardTime > 0 ? Keyspace.bootKey : Keyspace.fenceKey(of: names[0]))
+            command.append(bytes: request.owner.bytes)
+            for number in [request.top, request.ttl, request.block, request.guardTime] { command.append(number) }
+            command.append(facts.runID)
+            command.append(request.isDurable ? "1" : "0")
+            if isProposed {
+                for name in names { command.append(name.lane) }
+                if names.isEmpty { command.append(0) }
+            } else {
+                command.append(facts.isCluster ? Keyspace.sequenceExpiry : 0)
+            }
+        }
+    }
+
+    func extend(_ names: [LockName], owner: OwnerID, ttl: Int64) -> RedisScriptCall {
+        RedisScriptCall(Self.extend, keys: names.count) { command in
+            for name in names { command.append(bytes: name.bytes) }
+            command.append(bytes: owner.bytes)
+            command.append(ttl)
+        }
+    }
+
+    func release(_ names: [LockName], owner: OwnerID) -> RedisScriptCall { release(names, value: owner.bytes) }
+
+    /// - Parameter value: what the keys must hold, whoever wrote it.
+    func release(_ names: [LockName], value: [UInt8]) -> RedisScriptCall {
+        RedisScriptCall(Self.release, keys: names.count) { command in
+            for name in names { command.append(bytes: name.bytes) }
+            command.append(bytes: value)
+        }
+    }
+}

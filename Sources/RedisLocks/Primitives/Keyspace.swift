@@ -1,0 +1,40 @@
+/// The names of the keys that the library keeps besides locks. Clients of all versions share them, and must agree.
+package enum Keyspace {
+    /// The node's own record (see the restart guard); never a lock.
+    package static let bootKey = "redis-locks:boot"
+    /// From which a lone server issues its fencing tokens.
+    package static let sequenceKey = "{redis-locks:tokens}:fence"
+    /// Where one of several nodes keeps the tokens that it has accepted.
+    package static let lanesKey = "{redis-locks:lanes}:fence"
+    /// A key that never exists, on which permissions are tried.
+    static let probeKey = "{redis-locks:may}:fence"
+    /// What every key with fencing tokens ends in.
+    static let fenceSuffix = ":fence"
+    /// Matches all of them, for SCAN.
+    static let fencePattern = "{*}:fence"
+    /// How long an idle sequence of a single name is kept, in ms.
+    static let sequenceExpiry: Int64 = 7 * 86_400_000
+
+    /// A lane is a stripe of fencing tokens. Names share lanes, so that a node keeps nothing of each name.
+    package static let lanes = 1024
+
+    /// By FNV-1a, 32 bits.
+    static func lane(of name: [UInt8]) -> Int {
+        var hash: UInt32 = 2_166_136_261
+        for byte in name { hash = (hash ^ UInt32(byte)) &* 16_777_619 }
+        return Int(hash % UInt32(lanes))
+    }
+
+    /// What a server process calls the name's lane, if all clients have the restart guard on, or all off: see ACQUIRE.
+    static func laneMember(of name: LockName, runID: String, isGuarded: Bool) -> String {
+        "\(runID.dropFirst(isGuarded ? 0 : 16).prefix(16)):\(name.lane)"
+    }
+
+    /// A key in the same cluster slot as the name, which the braces see to.
+    package static func fenceKey(of name: LockName) -> String { "{\(name.string)}\(fenceSuffix)" }
+
+    /// In a Redis Cluster each name has a sequence of its own: a script may not use keys of different slots.
+    static func sequenceKey(of name: LockName, isCluster: Bool) -> String {
+        isCluster ? fenceKey(of: name) : sequenceKey
+    }
+}

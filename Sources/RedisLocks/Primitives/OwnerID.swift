@@ -1,0 +1,28 @@
+/// Proof of ownership: 160 random bits, fresh for every attempt, never shown.
+///
+/// A value that was reused would let a late duplicate of an old request act for a new one.
+package struct OwnerID: Hashable, Sendable {
+    /// 40 lower-case hexadecimal digits. For the wire only.
+    package let bytes: [UInt8]
+
+    private static let length = 40
+    private static let digits = Array("0123456789abcdef".utf8)
+
+    package init(using generator: inout some RandomNumberGenerator) {
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(Self.length)
+        var random: UInt64 = 0
+        for place in 0..<Self.length {
+            // One number has 16 digits.
+            if place.isMultiple(of: 16) { random = generator.next() }
+            bytes.append(Self.digits[Int(random % 16)])
+            random /= 16
+        }
+        self.bytes = bytes
+    }
+}
+
+extension OwnerID: CustomStringConvertible, CustomReflectable {
+    package var description: String { "<owner>" }
+    package var customMirror: Mirror { Mirror(self, children: []) }
+}

@@ -1,0 +1,47 @@
+import Synchronization
+import TestSupport
+import Testing
+
+@testable import Hiredis
+
+@Suite("Where a server is", .timeLimit(.minutes(5)))
+struct EndpointProviderTests {
+    private final class MovingEndpoint: EndpointProvider {
+        let current: Mutex<RedisURL.Endpoint>
+
+        init(_ endpoint: RedisURL.Endpoint) { current = Mutex(endpoint) }
+
+        func endpoint(completion: @escaping (Result<RedisURL.Endpoint, RedisError>) -> Void) {
+            completion(.success(current.withLock { $0 }))
+        }
+    }
+
+    private static func answer(_ word: String, on peer: FakePeerConnection) throws {
+        try peer.shakeHands()
+        while true {
+            _ = try peer.readCommand()
+            try peer.send("+\(word)\r\n")
+        }
+    }
+
+    @Test("each new connection goes where the provider says then")
+    func moves() async throws {
+        try await FakePeer.with {
+            try Self.answer("first", on: $0)
+        } _: { first in
+            try await FakePeer.with {
+                try Self.answer("second", on: $0)
+            } _: { second in
+                let provider = MovingEndpoint(try RedisURL(first.url).endpoint)
+                try await withClient(first.url, testConfiguration { $0.endpoints = provider }) { client in
+                    #expect(try await client.command("GET", "x") == .status("first"))
+                    let moved = try RedisURL(second.url).endpoint
+                    provider.current.withLock { $0 = moved }
+                    #expect(try await client.command("GET", "x") == .status("first"))
+                    await client.replaceConnection(because: RedisError(.connectionLost, "The server has moved."))
+                    #expect(try await client.command("GET", "x") == .status("second"))
+                }
+            }
+        }
+    }
+}

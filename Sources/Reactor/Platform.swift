@@ -73,21 +73,16 @@ package enum Platform {
     /// `ppoll(2)`, which the C library has on Linux, and whose declaration it hides from Swift.
     private static let preciseWait = dlsym(nil, "ppoll").map { unsafeBitCast($0, to: PreciseWait.self) }
 
-    /// Whether ``poll(_:atMost:)`` can wait for less than a millisecond.
-    static var waitsForMicroseconds: Bool { preciseWait != nil }
-
-    /// `poll` for a time that may be shorter than its milliseconds, where ``waitsForMicroseconds``; nothing elsewhere.
-    static func poll(_ descriptors: inout [pollfd], atMost nanoseconds: Int64) -> CInt {
-        let (seconds, rest) = nanoseconds.quotientAndRemainder(dividingBy: 1_000_000_000)
+    /// `poll(2)`, finer than its milliseconds where the system can: they are long for tasks that compete for a lock.
+    ///
+    /// - Parameter timeout: nanoseconds; `nil` for ever.
+    static func wait(for descriptors: inout [pollfd], timeout: Int64?) -> CInt {
+        let count = nfds_t(descriptors.count)
+        guard let timeout else { return poll(&descriptors, count, -1) }
+        guard let preciseWait else { return poll(&descriptors, count, CInt((timeout + 999_999) / 1_000_000)) }
+        let (seconds, rest) = timeout.quotientAndRemainder(dividingBy: 1_000_000_000)
         var time = timespec(tv_sec: Int(seconds), tv_nsec: Int(rest))
-        return preciseWait?(&descriptors, nfds_t(descriptors.count), &time, nil) ?? 0
-    }
-
-    /// Lets a thread run that waits for this core, if there is one. Only on Linux: Darwin would lower the caller's priority for a while.
-    static func giveWay() {
-        #if os(Linux)
-            sched_yield()
-        #endif
+        return preciseWait(&descriptors, count, &time, nil)
     }
 
     /// For debuggers. Glibc hides its own function from Swift, and no user misses it.
@@ -125,28 +120,6 @@ final class ThreadBody: Sendable {
     private static func runAndRelease(_ argument: UnsafeMutableRawPointer) -> (() -> Void) {
         Unmanaged<ThreadBody>.fromOpaque(argument).takeRetainedValue().body()
     }
-}
-
-/// A mutex whose waiters sleep instead of spinning, as the holder may need their core.
-///
-/// Guard: the pointer is made and freed with the object, and everything in between is the system's to order.
-final class ThreadMutex: @unchecked Sendable {
-    private let mutex = UnsafeMutablePointer<pthread_mutex_t>.allocate(capacity: 1)
-
-    init() {
-        mutex.initialize(to: pthread_mutex_t())
-        let status = pthread_mutex_init(mutex, nil)
-        precondition(status == 0, "A mutex cannot be made (errno \(status)).")
-    }
-
-    deinit {
-        pthread_mutex_destroy(mutex)
-        mutex.deallocate()
-    }
-
-    func lock() { pthread_mutex_lock(mutex) }
-    func lockIfAvailable() -> Bool { pthread_mutex_trylock(mutex) == 0 }
-    func unlock() { pthread_mutex_unlock(mutex) }
 }
 
 /// A pipe that makes a blocked `poll` return. Portable where eventfd is not.

@@ -23,9 +23,6 @@ package struct Readiness: OptionSet, Sendable {
 }
 
 /// Receives a descriptor's readiness, on the Reactor.
-///
-/// It may be told of data that is not there: a caller with a borrowed turn may have taken what the reactor's thread woke up for, or
-/// may only be trying (``Glancing``).
 package protocol ReadinessHandler: AnyObject {
     func ready(_ readiness: Readiness)
 }
@@ -37,8 +34,7 @@ package final class Watch {
     fileprivate var handler: (any ReadinessHandler)?
     fileprivate var index: Int
     /// What the descriptor is watched for; empty means errors only.
-    package var interest: Readiness { wanted }
-    fileprivate var wanted: Readiness = []
+    package fileprivate(set) var interest: Readiness = []
 
     fileprivate init(descriptor: CInt, handler: any ReadinessHandler, index: Int) {
         self.descriptor = descriptor
@@ -47,22 +43,19 @@ package final class Watch {
     }
 
     fileprivate static let removed = -1
-
-    /// Lets the handler try to read, which costs no more than to ask whether it can.
-    func tryReading() {
-        handler?.ready(.readable)
-    }
 }
 
 /// The descriptors that one `poll(2)` waits for. `poll` is portable, and right for tens of descriptors.
 final class PollSet {
+    private struct Event {
+        let watch: Watch
+        let revents: CInt
+    }
+
     private var descriptors: [pollfd]
     private var watches: [Watch?]
-    /// Whether the sleeping thread polls an outdated copy. It would miss events, or keep a closed socket open: a socket
-    /// stays open while it is polled.
-    private(set) var isStale = false
-    /// Another one after each change.
-    fileprivate private(set) var version = 0
+    /// What the last wait has found. Kept apart, because handlers add and remove watches while it is delivered.
+    private var events: [Event] = []
 
     /// - Parameter wakeUp: the descriptor at index 0, drained by the caller.
     init(wakeUp: CInt) {
@@ -74,21 +67,16 @@ final class PollSet {
         let watch = Watch(descriptor: descriptor, handler: handler, index: descriptors.count)
         descriptors.append(pollfd(fd: descriptor, events: 0, revents: 0))
         watches.append(watch)
-        // Watched for errors from the beginning.
-        isStale = true
-        version += 1
         return watch
     }
 
     func setInterest(_ interest: Readiness, of watch: Watch) {
-        guard watch.index != Watch.removed, watch.wanted != interest else { return }
-        watch.wanted = interest
-        var events: Int16 = 0
-        if interest.contains(.readable) { events |= Int16(POLLIN) }
-        if interest.contains(.writable) { events |= Int16(POLLOUT) }
-        if events & ~descriptors[watch.index].events != 0 { isStale = true }
-        descriptors[watch.index].events = events
-        version += 1
+        guard watch.index != Watch.removed, watch.interest != interest else { return }
+        watch.interest = interest
+        var mask: Int16 = 0
+        if interest.contains(.readable) { mask |= Int16(POLLIN) }
+        if interest.contains(.writable) { mask |= Int16(POLLOUT) }
+        descriptors[watch.index].events = mask
     }
 
     /// Returns the handler, so that it is released when this access has ended: its `deinit` may come back here.
@@ -96,8 +84,6 @@ final class PollSet {
         let index = watch.index
         guard index != Watch.removed else { return nil }
         watch.index = Watch.removed
-        isStale = true
-        version += 1
         let last = descriptors.count - 1
         if index != last {
             descriptors[index] = descriptors[last]
@@ -109,27 +95,31 @@ final class PollSet {
         return watch.handler.take()
     }
 
-    /// What is to be waited for, copied: while a thread waits, the set may change under another one's hands.
+    /// Waits for the descriptors. Returns whether the wake-up descriptor is readable.
     ///
-    /// - Parameter room: an array whose memory the copy may use.
-    fileprivate func copy(in room: consuming [pollfd]) -> (descriptors: [pollfd], watches: [Watch?]) {
-        room.removeAll(keepingCapacity: true)
-        room.append(contentsOf: descriptors)
-        return (room, watches)
+    /// An interrupted or failed `poll` is an empty answer: the loop comes round again.
+    ///
+    /// - Parameter timeout: nanoseconds; `nil` for ever.
+    func wait(timeout: Int64?) -> Bool {
+        guard Platform.wait(for: &descriptors, timeout: timeout) > 0 else { return false }
+        for (descriptor, watch) in zip(descriptors, watches) where descriptor.revents != 0 {
+            if let watch { events.append(Event(watch: watch, revents: CInt(descriptor.revents))) }
+        }
+        return descriptors[0].revents != 0
     }
 
-    /// The only descriptor, if it waits for nothing but input.
-    var loneReader: Watch? {
-        guard watches.count == 2, let watch = watches[1], watch.wanted == .readable else { return nil }
-        return watch
+    /// Tells the handlers what the last wait has found.
+    func deliverEvents() {
+        for event in events {
+            guard let (handler, readiness) = prepareDelivery(of: event) else { continue }
+            handler.ready(readiness)
+        }
+        events.removeAll(keepingCapacity: true)
     }
-
-    /// The reactor's thread goes to sleep with an up-to-date copy.
-    fileprivate func becomeKnown() { isStale = false }
 
     /// The handler to call, and with what. Earlier handlers of this turn may have changed what is of interest, so `nil`
     /// means that nothing is left to report. A broken descriptor is removed, or `poll` would spin on it.
-    func prepareDelivery(of event: ReadyEvent) -> (handler: any ReadinessHandler, readiness: Readiness)? {
+    private func prepareDelivery(of event: Event) -> (handler: any ReadinessHandler, readiness: Readiness)? {
         let watch = event.watch
         if event.revents & CInt(POLLNVAL) != 0 {
             return remove(watch).map { ($0, .invalid) }
@@ -137,99 +127,13 @@ final class PollSet {
         var readiness: Readiness = []
         if event.revents & (CInt(POLLERR) | CInt(POLLHUP)) != 0 {
             // Reported as readiness for whatever was asked: the next read or write will tell the reason.
-            if watch.wanted.isEmpty { return remove(watch).map { ($0, [.readable, .writable]) } }
-            readiness = watch.wanted
+            if watch.interest.isEmpty { return remove(watch).map { ($0, [.readable, .writable]) } }
+            readiness = watch.interest
         }
         if event.revents & CInt(POLLIN) != 0 { readiness.insert(.readable) }
         if event.revents & CInt(POLLOUT) != 0 { readiness.insert(.writable) }
-        readiness.formIntersection(watch.wanted)
+        readiness.formIntersection(watch.interest)
         guard !readiness.isEmpty, let handler = watch.handler else { return nil }
         return (handler, readiness)
     }
-}
-
-/// A thread's wait for a ``PollSet``'s descriptors, as they were when it lay down.
-///
-/// Guard: ``wait(timeout:)`` is called by the reactor's thread, which holds no turn then; everything else by the same thread
-/// in its turn. Nobody else touches it. The one of callers who look for their answers is used in their turns only.
-final class Sleeper {
-    /// Moved out by whoever changes it. So the compiler can prove that no two accesses overlap, and need not check it each time.
-    private var descriptors: [pollfd] = []
-    private var watches: [Watch?] = []
-    /// How many descriptors the last wait has found ready that were not taken yet, and where to look for them.
-    private var found = 0
-    private var next = 1
-    /// Of the set that was copied; `nil` where not all of it was.
-    private var version: Int?
-
-    /// - Parameter isNapping: leave the sockets to callers who stay, and wait for nothing but to be woken.
-    func lieDown(with set: PollSet, isNapping: Bool) {
-        know(set)
-        set.becomeKnown()
-        guard isNapping else { return }
-        var others = takeDescriptors()
-        others.removeSubrange(1...)
-        descriptors = others
-        version = nil
-    }
-
-    /// Waits for all of `set` for a moment, on the thread of a caller who holds the turn. Returns whether somebody else wants
-    /// the reactor.
-    func look(at set: PollSet, atMost limit: Duration) -> Bool {
-        know(set)
-        return wait(timeout: limit.nanoseconds)
-    }
-
-    private func know(_ set: PollSet) {
-        guard version != set.version else { return }
-        (descriptors, watches) = set.copy(in: takeDescriptors())
-        version = set.version
-    }
-
-    /// Waits. Returns whether the wake-up descriptor is readable.
-    ///
-    /// An interrupted or failed `poll` is an empty answer: the loop comes round again.
-    ///
-    /// - Parameter timeout: nanoseconds; -1 for ever.
-    func wait(timeout: Int64) -> Bool {
-        // A millisecond is long for tasks that compete for a lock.
-        let isPrecise = timeout > 0 && Platform.waitsForMicroseconds
-        let milliseconds = timeout < 0 ? -1 : CInt((timeout + 999_999) / 1_000_000)
-        var polled = takeDescriptors()
-        let count =
-            isPrecise
-            ? Platform.poll(&polled, atMost: timeout) : poll(&polled, nfds_t(polled.count), milliseconds)
-        return note(count, in: polled)
-    }
-
-    private func takeDescriptors() -> [pollfd] {
-        defer { descriptors = [] }
-        return descriptors
-    }
-
-    private func note(_ count: CInt, in polled: consuming [pollfd]) -> Bool {
-        descriptors = polled
-        guard count > 0 else { return false }
-        let wokenUp = descriptors[0].revents != 0
-        (found, next) = (Int(count) - (wokenUp ? 1 : 0), 1)
-        return wokenUp
-    }
-
-    /// What the last wait has found, one descriptor at a time; `nil` when all were taken.
-    func takeEvent() -> ReadyEvent? {
-        while found > 0, next < descriptors.count {
-            let revents = descriptors[next].revents
-            defer { next += 1 }
-            guard revents != 0 else { continue }
-            found -= 1
-            if let watch = watches[next] { return ReadyEvent(watch: watch, revents: CInt(revents)) }
-        }
-        return nil
-    }
-}
-
-/// What `poll` said about one descriptor.
-struct ReadyEvent {
-    fileprivate let watch: Watch
-    fileprivate let revents: CInt
 }

@@ -106,17 +106,15 @@ extension RedisLocks {
             }
         }
 
-        /// How long a task may block its thread while it waits for the answer to an acquire or a release: 0 ... 1 ms. Default 0:
-        /// not at all. Linux only.
-        ///
-        /// A task that waits gives its thread back to Swift's pool, as it should, for there are only as many as cores. But where a
-        /// server answers within tens of microseconds, waking two threads takes longer than the answer. With 100 us, say, a task
-        /// that asks while the client has nothing else to do waits for the answer itself, and goes on at once. Of use where few
-        /// tasks take many short locks, one after the other, on near servers; each of them may then keep a thread of the pool from
-        /// other tasks for that long. When an answer is not there in time, nobody blocks for a while.
-        ///
-        /// With 0, too, a task takes an answer that is there as soon as its request is written, and then goes on without being suspended.
-        public var maximumBlocking: Duration = .zero
+        /// Has no effect: a task never blocks its thread while it waits for an answer. Must be 0 ... 1 ms. Default 0.
+        @available(*, deprecated, message: "It has no effect: a task never blocks its thread.")
+        public var maximumBlocking: Duration {
+            get { storedMaximumBlocking }
+            set { storedMaximumBlocking = newValue }
+        }
+
+        /// Lets the value be checked without a deprecation warning.
+        private(set) var storedMaximumBlocking: Duration = .zero
 
         /// How many names one lock may cover: 1 ... 128. Default 16.
         public var maximumNamesPerLock = 16

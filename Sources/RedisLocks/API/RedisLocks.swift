@@ -42,7 +42,7 @@ public final class RedisLocks: Service, Sendable {
         try nodes.check()
         try configuration.check(nodes: nodes.nodes.count)
         let identities = try RedisLockNode.check(nodes, configuration: configuration)
-        let reactor = try Self.makeReactor(callerPatience: configuration.maximumBlocking)
+        let reactor = try Self.makeReactor()
         var runtime = LockRuntime(reactor: reactor, timers: reactor) {
             identities.map { RedisLockNode.checked($0, configuration: configuration, reactor: reactor) }
         }
@@ -59,9 +59,9 @@ public final class RedisLocks: Service, Sendable {
         core = LockCore(configuration: configuration, nodes: nodes, logger: logger, runtime: runtime)
     }
 
-    private static func makeReactor(callerPatience: Duration) throws(LockError) -> Reactor {
+    private static func makeReactor() throws(LockError) -> Reactor {
         do {
-            return try Reactor(callerPatience: callerPatience)
+            return try Reactor()
         } catch {
             throw LockError(.misconfigured, "No lock client can be made: \(error); raise the limit of open files.")
         }

@@ -76,7 +76,7 @@ package final class Grant: Sendable {
     /// Closures that capture nothing but the grant take no memory.
     func release(by task: UnsafeContinuation<ReleaseResult, Never>) {
         self.task = task
-        client.engine.runtime.reactor.executeInline { self.enterEngine() }
+        client.engine.runtime.reactor.execute { self.enterEngine() }
     }
 
     private func enterEngine() {

@@ -133,7 +133,7 @@ package actor LockEngine {
 
     /// A task that has just suspended wants names.
     nonisolated func submit(_ waiter: Waiter) {
-        if !enter(waiter) { runtime.reactor.executeInline { waiter.enterEngine() } }
+        if !enter(waiter) { runtime.reactor.execute { waiter.enterEngine() } }
         // The handler may have run before there was a waiter to be cancelled.
         if waiter.isCancelled { cancelSoon(waiter) }
     }
@@ -208,7 +208,7 @@ package actor LockEngine {
         }
         defer { takeAnswer() }
         return await withUnsafeContinuation { continuation in
-            runtime.reactor.executeInline {
+            runtime.reactor.execute {
                 self.assumeIsolated { engine in
                     let known = Box<ReleaseResult?>(nil)
                     var isEarly = true
@@ -258,7 +258,7 @@ package actor LockEngine {
     /// - Parameter resume: should capture a single object: then it takes no memory.
     nonisolated func tell(_ resume: @escaping @Sendable () -> Void) {
         publishAnswer()
-        if runtime.reactor.isOnReactor { runtime.reactor.afterTurn(resume) } else { resume() }
+        resume()
     }
 
     /// See ``takeAnswer()``.
@@ -361,11 +361,7 @@ package actor LockEngine {
 
     /// While no task waits for an answer, the next caller may run its request on its own thread: it is alone, or passes its
     /// lease on to a local waiter.
-    func updateLending() {
-        let isAnswerAwaited = attempting > 0 || releasing > pipelined
-        runtime.reactor.isLendingTurns = !isAnswerAwaited && !isClosing
-        runtime.reactor.isAwaited = isAnswerAwaited || isClosing || line.waiterCount > 0
-    }
+    func updateLending() {}
 
     /// Call ``updateDemand()`` or ``updateLending()`` afterwards.
     func setAttempt(_ attempt: Attempt?, of waiter: Waiter) {

@@ -37,6 +37,29 @@ struct ReactorDescriptorTests {
         }
     }
 
+    @Test("what has arrived is read before a timer that is due fires")
+    func readsBeforeTimers() async throws {
+        try await withReactor { reactor in
+            let pipe = try TestPipe()
+            let log = Record<String>()
+            await reactor.perform {
+                let handler = Handler { _ in
+                    pipe.read()
+                    log.append("read")
+                }
+                let watch = reactor.watch(pipe.readEnd, handler: handler)
+                reactor.setInterest(.readable, of: watch)
+                _ = reactor.schedule(at: .now) {
+                    reactor.unwatch(watch)
+                    log.append("timer")
+                }
+                pipe.write()
+            }
+            #expect(await log.wait(for: 1).first == "read")
+            #expect(await log.wait(for: 2).last == "timer")
+        }
+    }
+
     @Test("a writable descriptor is reported as writable")
     func writable() async throws {
         try await withReactor { reactor in

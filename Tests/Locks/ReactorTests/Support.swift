@@ -147,14 +147,6 @@ final class TestPipe: Sendable {
         _ = systemRead(readEnd, &byte, 1)
     }
 
-    /// For the only reader. Returns whether there was something.
-    func readIfThere() -> Bool {
-        var descriptor = pollfd(fd: readEnd, events: Int16(POLLIN), revents: 0)
-        guard poll(&descriptor, 1, 0) == 1 else { return false }
-        read()
-        return true
-    }
-
     func closeReadEnd() {
         isOpen.withLock { isOpen in
             if isOpen.read { close(readEnd) }

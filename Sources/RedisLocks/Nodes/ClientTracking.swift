@@ -3,8 +3,6 @@ import Hiredis
 import Reactor
 import Synchronization
 
-typealias NodeWatch = ClientTracking
-
 /// Makes a server announce changes. That takes `CLIENT TRACKING` on the node's own connection, redirected to a second
 /// one, which is subscribed to the channel on which Redis announces changes of keys that a client has read.
 ///

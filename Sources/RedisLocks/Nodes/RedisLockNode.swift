@@ -27,7 +27,7 @@ final class RedisLockNode: LockNode {
     /// How long a release may stay unanswered. One that cleans up waits for a connection as long as the ttl, but not for an answer.
     private let releasePatience: Duration
     /// Made for the first task that waits.
-    private var watch: NodeWatch?
+    private var watch: ClientTracking?
     var onChange: ((NodeChange) -> Void)?
 
     /// A replica that has the key answers "held", not READONLY, and a replica in a cluster answers MOVED. While a
@@ -220,9 +220,9 @@ final class RedisLockNode: LockNode {
 
     private func makeWatch() {
         // This does not fail in practice: the node's own connection has accepted the same URL and settings.
-        let watch: NodeWatch
+        let watch: ClientTracking
         do throws(RedisError) {
-            watch = try NodeWatch(
+            watch = try ClientTracking(
                 url, configuration: connectionConfiguration, commands: connection, reactor: reactor)
         } catch {
             onEvent?(.watchFailed(error.message))

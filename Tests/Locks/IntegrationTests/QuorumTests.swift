@@ -5,7 +5,7 @@ import Testing
 /// A quorum of real servers in plain use. What is done to it by faults stands in the files beside this.
 @Suite("A quorum of real servers", .timeLimit(.minutes(5)))
 struct QuorumTests {
-    @Test("A name that is free costs each node a release, and no other script")
+    @Test("A name that is free costs each node an acquire and a release")
     func commandCounts() async throws {
         try await withQuorum(3, configuration: .patient) { servers, locks in
             try await locks.acquire("warm").release()
@@ -15,7 +15,7 @@ struct QuorumTests {
             // An acquire returns when two have answered. The third may still have the last release before it.
             try await locks.readAllAnswers()
             let after = try servers.map { try $0.commandCounts()["evalsha"] ?? 0 }
-            #expect(zip(after, before).map { $0 - $1 } == [10, 10, 10])
+            #expect(zip(after, before).map { $0 - $1 } == [20, 20, 20])
         }
     }
 

@@ -328,7 +328,7 @@ struct WaitingTests {
         }
     }
 
-    @Test("A lock that is free costs no more than before, whether others are waited for or not")
+    @Test("A lock that is free costs an acquire and a release, whether others are waited for or not")
     func freeLocks() async throws {
         try await withLocks(configuration: .patient) { server, locks in
             try server.beginSequence()
@@ -337,7 +337,7 @@ struct WaitingTests {
                 for _ in 0..<20 { try await locks.withLock("free") { _ in } }
                 let after = try server.commands()
                 #expect(after["xadd", default: 0] - before["xadd", default: 0] == 20)
-                #expect(after["evalsha", default: 0] - before["evalsha", default: 0] == 20)
+                #expect(after["evalsha", default: 0] - before["evalsha", default: 0] == 40)
                 #expect(after["client|caching"] == before["client|caching"])
             }
         }

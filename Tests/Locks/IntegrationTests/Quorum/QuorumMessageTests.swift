@@ -49,8 +49,7 @@ struct QuorumMessageTests {
             proxy.set(.replies) { $0.script == .acquire && $0.connection == 1 ? .cut : .pass }
             let lease = try await locks.acquire("x")
             let requests = proxy.seen.requests(.acquire).dropFirst()
-            // The name may be ours already, which only the script can tell.
-            #expect(requests.map { $0.arguments[0] } == ["SET", "EVALSHA"])
+            #expect(requests.map { $0.arguments[0] } == ["EVALSHA", "EVALSHA"])
             #expect(Set(requests.map(\.owner)).count == 1)
             #expect(proxy.seen.replies(.acquire).dropFirst().count == 2, "both were executed")
             #expect(try quorum.servers[0].lastToken() == lease.fencingToken)

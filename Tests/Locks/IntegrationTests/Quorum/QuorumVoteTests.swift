@@ -28,7 +28,7 @@ struct QuorumVoteTests {
                 try await proxy.waitForReplies(.release, count: 11)
                 #expect(proxy.seen.requests.count - before[index] == 20)
                 let counts = try quorum.servers[index].commandCounts()
-                #expect(counts["evalsha"] == 10 && counts["zadd"] == 10)
+                #expect(counts["evalsha"] == 20 && counts["zadd"] == 10)
             }
         }
     }

@@ -258,7 +258,7 @@ package actor LockEngine {
     /// - Parameter resume: should capture a single object: then it takes no memory.
     nonisolated func tell(_ resume: @escaping @Sendable () -> Void) {
         publishAnswer()
-        resume()
+        if runtime.reactor.isOnReactor { runtime.reactor.atEndOfTurn(resume) } else { resume() }
     }
 
     /// See ``takeAnswer()``.

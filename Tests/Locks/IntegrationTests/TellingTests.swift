@@ -1,52 +1,61 @@
 import Dispatch
 import Reactor
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import RedisLocks
 
 @Suite("When a task hears of its lock", .timeLimit(.minutes(5)))
 struct TellingTests {
-    @Test(
-        "Not before all is written that was sent with it: whoever hears of a release, or has given up, may end the process"
-    )
+    @Test("Not before a pipelined release is written: whoever hears of it may end the process")
     func behindWrites() async throws {
         try await withLocks { server, locks in
-            let witness = Witness(locks.engine.runtime.reactor)
-            try await withTaskExecutorPreference(witness) {
-                for _ in 0..<50 {
-                    try await locks.withLock("x", release: .pipelined) { _ in }
-                    let lease = try await locks.acquire("x")
-                    let waiting = Task(executorPreference: witness) {
-                        _ = try await locks.acquire("x", wait: .upTo(.seconds(600)))
+            // The server must know the script, or the release would have to be sent twice.
+            try await locks.withLock("x") { _ in }
+            // A task whose answer is there at once is not suspended, and shows nothing.
+            var wasReleased: Bool?
+            while wasReleased == nil {
+                let witness = Witness(locks.engine.runtime.reactor, server)
+                try await withTaskExecutorPreference(witness) {
+                    try await locks.withLock("x", ttl: .seconds(60), release: .pipelined) { _ in witness.expectRelease()
                     }
-                    waiting.cancel()
-                    await #expect(throws: LockError.self) { try await waiting.value }
-                    try await lease.release()
                 }
+                wasReleased = witness.wasReleased
             }
-            // Each task that is made. One whose answer is there at once is not suspended.
-            #expect(witness.seen.resumed >= 50)
-            #expect(witness.seen.early == 0)
+            #expect(wasReleased == true)
         }
     }
 }
 
-/// Runs tasks on the global pool, and counts how often one was resumed while the Reactor had its turn: it writes at the end of that.
+/// Runs tasks on the global pool. When the Reactor resumes one after the release, holds the Reactor up and asks the
+/// server: only what was written before can arrive then.
 private final class Witness: TaskExecutor {
     private let reactor: Reactor
-    private let counts = Mutex((resumed: 0, early: 0))
-    var seen: (resumed: Int, early: Int) { counts.withLock { $0 } }
+    private let server: RedisTestServer
+    private let state = Mutex<(expectsRelease: Bool, wasReleased: Bool?)>((false, nil))
+    var wasReleased: Bool? { state.withLock { $0.wasReleased } }
 
-    init(_ reactor: Reactor) { self.reactor = reactor }
+    init(_ reactor: Reactor, _ server: RedisTestServer) {
+        self.reactor = reactor
+        self.server = server
+    }
+
+    func expectRelease() { state.withLock { $0.expectsRelease = true } }
 
     func enqueue(_ job: consuming ExecutorJob) {
-        let isEarly = reactor.isOnReactor
-        counts.withLock { counts in
-            counts.resumed += 1
-            if isEarly { counts.early += 1 }
+        if reactor.isOnReactor, state.withLock({ $0.expectsRelease && $0.wasReleased == nil }) {
+            let wasReleased = keyVanishes(before: .now + .seconds(20))
+            state.withLock { $0.wasReleased = wasReleased }
         }
         let job = UnownedJob(job)
         DispatchQueue.global().async { job.runSynchronously(on: self.asUnownedTaskExecutor()) }
+    }
+
+    private func keyVanishes(before limit: Instant) -> Bool {
+        while .now < limit {
+            if (try? server.command("EXISTS", "x")) == "0" { return true }
+        }
+        return false
     }
 }

@@ -1,15 +1,6 @@
 // swift-tools-version: 6.1
 import PackageDescription
 
-/// Deliberate mistakes that the simulator must catch; never part of what users build. Set by `scripts/simulate`.
-let mutants: [SwiftSetting] =
-    Context.environment["REDIS_LOCKS_MUTANTS"] == nil
-    ? []
-    : [
-        .define("REDIS_LOCKS_MUTANTS"),
-        .unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release)),
-    ]
-
 /// Who tells where a library's header is. On Linux the compiler finds it, and every build would complain of a flag in hiredis.pc.
 func onMac(_ pkgConfig: String) -> String? {
     #if os(macOS)
@@ -151,7 +142,7 @@ let package = Package(
         ),
         .executableTarget(
             name: "simulate", dependencies: ["HistoryChecking", "Reactor", "RedisLocks", "Simulator"],
-            path: "Tests/Tools/Simulate"),
+            path: "Tests/Tools/Simulate", exclude: ["mutants.patch"]),
 
         tests("ReactorTests", in: "Locks", ["Reactor", "TestSupport"]),
         tests("HiredisTests", in: "Locks", ["Hiredis", "TestSupport"]),
@@ -219,8 +210,4 @@ let package = Package(
 // Not all tests are wanted under each sanitizer: their names, with commas between. Set by `scripts/test`.
 if let wanted = Context.environment["REDIS_LOCKS_ONLY_TESTS"]?.split(separator: ",").map(String.init) {
     package.targets.removeAll { $0.type == .test && !wanted.contains($0.name) }
-}
-
-for target in package.targets where target.type != .system {
-    target.swiftSettings = (target.swiftSettings ?? []) + mutants
 }

@@ -6,12 +6,13 @@ import Synchronization
 /// An actor pinned to a reactor, its sockets and its timers share the thread, so a command, its write, its read and its
 /// reply never change threads. Nothing that runs here may block.
 ///
-/// - A turn: ready descriptors, due timers, queued jobs, the actions of ``atEndOfTurn(_:)``; then `poll`.
+/// - A turn: ready descriptors, due timers, queued jobs, the actions of ``atEndOfTurn(_:)``, those of
+///   ``afterTurn(_:)``; then `poll`.
 /// - Lifetime: the thread starts with the first piece of work and holds the reactor until ``stop()``. Whoever makes a
 ///   reactor stops it. Work enqueued after that is not lost: a thread is started for as long as it takes.
 /// - Threads: ``execute(_:)``, ``enqueue(_:)``, ``stop()`` and ``now`` may be called from anywhere; the rest on the
 ///   reactor only, which is checked.
-package final class Reactor: SerialExecutor, TaskExecutor, TimerScheduler {
+package final class Reactor: SerialExecutor, TaskExecutor, TimerScheduler, TurnScheduler {
     /// What other threads hand in.
     private struct Inbox {
         var jobs: Deque<ReactorJob> = []
@@ -128,6 +129,11 @@ package final class Reactor: SerialExecutor, TaskExecutor, TimerScheduler {
     package func atEndOfTurn(_ action: @escaping () -> Void) {
         checkIsolated()
         loop.endOfTurn.append(action)
+    }
+
+    package func afterTurn(_ action: @escaping () -> Void) {
+        checkIsolated()
+        loop.afterTurn.append(action)
     }
 
     /// How often the thread came out of `poll`, since the beginning. Stands still while nothing happens.

@@ -9,6 +9,7 @@ enum ReactorJob {
 final class ReactorLoop {
     var jobs = Deque<ReactorJob>()
     var endOfTurn: [() -> Void] = []
+    var afterTurn: [() -> Void] = []
     var timers = TimerHeap()
     let descriptors: PollSet
 
@@ -22,7 +23,7 @@ final class ReactorLoop {
     }
 
     /// Whether the next turn has something to run. Timers and descriptors do not count.
-    var hasWork: Bool { !jobs.isEmpty || !endOfTurn.isEmpty }
+    var hasWork: Bool { !jobs.isEmpty || !endOfTurn.isEmpty || !afterTurn.isEmpty }
 
     /// Queues what other threads have handed in.
     func append(_ newJobs: Deque<ReactorJob>) {
@@ -46,8 +47,8 @@ final class ReactorLoop {
 
     /// What the actions add is for the next turn.
     func endTurn() {
-        let actions = endOfTurn
-        endOfTurn = []
+        let actions = endOfTurn + afterTurn
+        (endOfTurn, afterTurn) = ([], [])
         for action in actions { action() }
     }
 

@@ -9,7 +9,7 @@ build_benchmarks() { build Benchmarks/.build --build-tests --package-path Benchm
 
 # The client alone, with the trait that a bare `swift test` leaves out.
 build_tls() { REDIS_LOCKS_ONLY_TESTS=HiredisTests build .build-tls --traits TLS --product swift-redis-locksPackageTests; }
-build_simulator() { REDIS_LOCKS_MUTANTS=1 build .build-sim -c release --product simulate; }
+build_simulator() { scripts/simulate --build; }
 build_released() { Tests/Compatibility/mixed-fleet --build; }
 build_install() { Tests/Compatibility/install; }
 

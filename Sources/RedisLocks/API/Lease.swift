@@ -9,12 +9,14 @@ import Reactor
 /// A lease may be stored and passed on; it ends with ``release()``. One that is thrown away without it is released as well,
 /// and reported in the log as a mistake.
 public struct Lease: Sendable {
-    let grant: Grant
+    let handle: LeaseHandle
+    var state: LeaseState { handle.grant.state }
+    private var now: Instant { handle.client.now }
 
     /// The name. For a lock over several names: the first.
-    public var name: String { grant.state.names[0].string }
+    public var name: String { state.names[0].string }
     /// All names that the lease covers.
-    public var names: [String] { grant.names }
+    public var names: [String] { state.names.map(\.string) }
 
     /// Greater than every token granted for any of the names before this acquire began, and never given out twice for any of them.
     /// Holders of different names may have the same token.
@@ -24,26 +26,26 @@ public struct Lease: Sendable {
     ///
     /// Fits a JSON number: below 2^53 until the year 2255. Order needs no clocks as long as the server keeps its tokens
     /// (see the guarantee table in the documentation).
-    public var fencingToken: Int64 { grant.state.token }
+    public var fencingToken: Int64 { state.token }
 
     /// The instant until which the lease is valid if no more renewals succeed. It moves with each renewal.
     ///
     /// Computed as the start of the last successful attempt + ttl - drift, on a clock that goes on while the machine sleeps.
-    public var deadline: ContinuousClock.Instant { grant.state.deadline.onContinuousClock }
+    public var deadline: ContinuousClock.Instant { state.deadline.onContinuousClock }
 
     /// How long the lease is valid if no more renewals succeed; zero when it is over.
     public var remaining: Duration {
-        isValid ? max(grant.state.deadline - grant.now, .zero) : .zero
+        isValid ? max(state.deadline - now, .zero) : .zero
     }
 
     /// Whether the lease is held at this moment. Cheap: two clock reads and no message.
-    public var isValid: Bool { grant.state.status(at: grant.now) == .held }
+    public var isValid: Bool { state.status(at: now) == .held }
 
     /// Throws unless the lease is held at this moment: call it right before an effect.
     ///
     /// - Throws: ``LockError/Code/leaseLost(_:)`` or, after a release, ``LockError/Code/notHeld``.
     public func checkValid() throws(LockError) {
-        switch grant.state.status(at: grant.now) {
+        switch state.status(at: now) {
         case .held: return
         case .lost(let reason): throw .lostLease(names, reason)
         case .released: throw .notHeldLease(names)
@@ -58,7 +60,7 @@ public struct Lease: Sendable {
     /// cancel the task that reads it when the work is done, as `async let` does by itself.
     public var events: AsyncStream<LeaseEvent> {
         let (stream, continuation) = AsyncStream.makeStream(of: LeaseEvent.self, bufferingPolicy: .bufferingNewest(16))
-        let state = grant.state
+        let state = state
         let observer = state.addObserver { event in
             if let event { continuation.yield(event) } else { continuation.finish() }
         }
@@ -80,8 +82,7 @@ public struct Lease: Sendable {
     /// - Throws: ``LockError/Code/notHeld`` when it was released before; ``LockError/Code/leaseLost(_:)`` when it had been lost
     ///   by then; ``LockError/Code/releaseUnconfirmed`` when too few nodes confirmed it: the names then expire within the ttl.
     public func release() async throws(LockError) {
-        guard grant.claimRelease() else { throw .notHeldLease(names) }
-        switch await grant.client.release(grant) {
+        switch await handle.release(.confirmed) ?? .notHeld {
         case .released: return
         case .notHeld: throw .notHeldLease(names)
         case .lost(let reason): throw .lostLease(names, reason)

@@ -46,10 +46,10 @@ public struct LockStatus: Sendable, Hashable {
 
     /// Whether a majority of nodes has it held; `nil` when too few could be asked to tell, or too many may have forgotten.
     public var isHeld: Bool? {
-        let majority = nodes.count / 2 + 1
+        let quorum = Quorum(of: nodes.count)
         let held = nodes.count { if case .held = $0.state { true } else { false } }
         let free = nodes.count { $0.state == .free && $0.quarantine == nil }
-        if held >= majority { return true }
-        return free > nodes.count - majority ? false : nil
+        if quorum.isReached(by: held) { return true }
+        return quorum.isPrevented(by: free) ? false : nil
     }
 }

@@ -20,12 +20,12 @@ import ServiceLifecycle
 /// A lease gives efficiency and order, as long as its assumptions hold; its fencing token, checked by the store that is
 /// written to, gives safety. `docs/guarantees.md` says what is promised, and when a promise ends.
 public final class RedisLocks: Service, Sendable {
-    let core: LockCore
+    let client: LockClient
     /// See ``Configuration/maximumNamesPerLock``: for callers that must refuse too many names before they ask.
     package let maximumNamesPerLock: Int
     /// See ``Configuration/maximumHold``: for long-running holders that must release before it ends.
-    package var maximumHold: Duration? { core.configuration.maximumHold }
-    package var engine: LockEngine { core.engine }
+    package var maximumHold: Duration? { client.configuration.maximumHold }
+    package var engine: LockEngine { client.engine }
 
     /// Makes a client. It connects with the first request, or with ``connect()``.
     ///
@@ -49,14 +49,14 @@ public final class RedisLocks: Service, Sendable {
         runtime.timesNodes = LockMetrics.areCollected
         runtime.tellsOfSuccess = LockMetrics.areCollected || logger.logLevel <= .debug
         maximumNamesPerLock = configuration.maximumNamesPerLock
-        core = LockCore(configuration: configuration, nodes: identities.count, logger: logger, runtime: runtime)
+        client = try LockClient(configuration: configuration, nodes: identities.count, logger: logger, runtime: runtime)
     }
 
     /// For tests: other nodes, another clock.
     package init(nodes: Int, configuration: Configuration, logger: Logger, runtime: LockRuntime) throws(LockError) {
         try configuration.check(nodes: nodes)
         maximumNamesPerLock = configuration.maximumNamesPerLock
-        core = LockCore(configuration: configuration, nodes: nodes, logger: logger, runtime: runtime)
+        client = try LockClient(configuration: configuration, nodes: nodes, logger: logger, runtime: runtime)
     }
 
     private static func makeReactor() throws(LockError) -> Reactor {
@@ -99,7 +99,7 @@ public final class RedisLocks: Service, Sendable {
     ///
     /// - Throws: ``LockError/Code/misconfigured``, ``LockError/Code/quorumUnreachable``, ``LockError/Code/closed``.
     public func connect() async throws(LockError) {
-        try await core.connect()
+        try await Administrator(client: client).connect()
     }
 
     /// Connects, then serves until the service group shuts down gracefully or the task is cancelled, then ``shutdown()``.
@@ -116,7 +116,7 @@ public final class RedisLocks: Service, Sendable {
         do {
             try await connect()
         } catch  where error.code == .quorumUnreachable {
-            core.observer.log(.warning, "Lock nodes cannot be reached yet", ["error": "\(error)"])
+            client.observer.log(.warning, "Lock nodes cannot be reached yet", ["error": "\(error)"])
         } catch  where error.code == .closed {
             // By a shutdown that came before, or meanwhile.
             return
@@ -135,7 +135,7 @@ public final class RedisLocks: Service, Sendable {
     /// A lease without a body (``acquire(_:ttl:wait:)-(String,_,_)``) is given up at once: end the work under it before.
     /// Inside a body it waits for that body's cancellation to take effect, for as long as the grace lasts: call it elsewhere.
     public func shutdown() async {
-        await core.shutdown()
+        await client.shutdown()
     }
 
     // MARK: Locks
@@ -172,7 +172,7 @@ public final class RedisLocks: Service, Sendable {
         isolation: isolated (any Actor)? = #isolation,
         _ body: nonisolated(nonsending) (Lease) async throws -> Result
     ) async throws -> Result {
-        try await run(body, under: core.request(name, ttl: ttl, wait: wait, hasBody: true), release: release)
+        try await run(body, under: client.request([name], ttl: ttl, wait: wait, hasBody: true), release: release)
     }
 
     /// Waits for all of `names` at once, runs `body` under them, and releases them.
@@ -189,15 +189,15 @@ public final class RedisLocks: Service, Sendable {
         isolation: isolated (any Actor)? = #isolation,
         _ body: nonisolated(nonsending) (Lease) async throws -> Result
     ) async throws -> Result {
-        try await run(body, under: core.request(Array(names), ttl: ttl, wait: wait, hasBody: true), release: release)
+        try await run(body, under: client.request(Array(names), ttl: ttl, wait: wait, hasBody: true), release: release)
     }
 
     private func run<Result>(
-        _ body: LockBody<Result>.Closure, under request: Waiter, release: ReleaseMode,
+        _ body: LockBody<Result>.Closure, under request: LockRequest, release: ReleaseMode,
         isolation: isolated (any Actor)? = #isolation
     ) async throws -> Result {
-        let result = try await LockBody.lend(body, isolation: isolation) { @Sendable [core] in
-            try await core.withLock(request, release: release, $0, mayBeHeld: false)
+        let result = try await LockBody.lend(body, isolation: isolation) { @Sendable [client] in
+            try await LeaseScope(client: client, request: request, mode: release).run($0)
         }
         guard let result else { preconditionFailure("A lock was held, and its body has not run.") }
         return result
@@ -232,9 +232,9 @@ public final class RedisLocks: Service, Sendable {
         isolation: isolated (any Actor)? = #isolation,
         _ body: nonisolated(nonsending) (Lease) async throws -> Result
     ) async throws -> Result? {
-        let request = try core.request(Array(names), ttl: ttl, wait: .zero, hasBody: true)
-        return try await LockBody.lend(body, isolation: isolation) { @Sendable [core] in
-            try await core.withLock(request, release: release, $0, mayBeHeld: true)
+        let request = try client.request(Array(names), ttl: ttl, wait: .zero, hasBody: true)
+        return try await LockBody.lend(body, isolation: isolation) { @Sendable [client] in
+            try await LeaseScope(client: client, request: request, mode: release, mayBeHeld: true).run($0)
         }
     }
 
@@ -246,14 +246,14 @@ public final class RedisLocks: Service, Sendable {
     ///
     /// - Throws: as `withLock`, with ``LockError/Code/cancelled`` for a cancelled task.
     public func acquire(_ name: String, ttl: Duration? = nil, wait: Wait? = nil) async throws(LockError) -> Lease {
-        try await core.acquire(core.request(name, ttl: ttl, wait: wait, hasBody: false))
+        try await client.acquire(client.request([name], ttl: ttl, wait: wait, hasBody: false))
     }
 
     /// Waits for all of `names` at once and takes them, all or nothing.
     ///
     /// - Throws: as ``acquire(_:ttl:wait:)-(String,_,_)``.
     public func acquire(_ names: [String], ttl: Duration? = nil, wait: Wait? = nil) async throws(LockError) -> Lease {
-        try await core.acquire(core.request(names, ttl: ttl, wait: wait, hasBody: false))
+        try await client.acquire(client.request(names, ttl: ttl, wait: wait, hasBody: false))
     }
 
     /// The same for a `Set`, or any other collection of names.
@@ -276,7 +276,7 @@ public final class RedisLocks: Service, Sendable {
     ///
     /// - Throws: as ``acquireIfAvailable(_:ttl:)-(String,_)``.
     public func acquireIfAvailable(_ names: [String], ttl: Duration? = nil) async throws(LockError) -> Lease? {
-        try await core.acquireIfAvailable(names, ttl: ttl)
+        try await client.acquireIfAvailable(names, ttl: ttl)
     }
 
     /// The same for a `Set`, or any other collection of names.
@@ -288,19 +288,7 @@ public final class RedisLocks: Service, Sendable {
 
     /// For stores that refuse a valid lease, because they have seen a greater token: later leases on its names get greater ones.
     package func raiseTokens(of lease: RedisLockLease, above seen: Int64) async {
-        var metadata: Logger.Metadata = ["names": .array(lease.names.map { .string($0) }), "seen": "\(seen)"]
-        switch await core.engine.raiseTokens(of: lease.grant, to: seen, limit: core.configuration.maximumTokenLead) {
-        case .needless: break
-        case .refused:
-            core.observer.log(
-                .error,
-                "A store has seen a fencing token far ahead of the clocks: correct its fence, or raise `maximumTokenLead`",
-                metadata)
-        case .asked(let top, let confirmations):
-            metadata["confirmations"] = "\(confirmations)"
-            metadata["fencing_token"] = "\(top)"
-            core.observer.log(.warning, "Fencing tokens raised", metadata)
-        }
+        await Administrator(client: client).raiseTokens(of: lease.handle.grant, above: seen)
     }
 
     // MARK: For operators
@@ -318,7 +306,7 @@ public final class RedisLocks: Service, Sendable {
     /// - Returns: what happened at each node, in the order of the configuration.
     /// - Throws: ``LockError/Code/closed``.
     public func initializeNodes(force: Bool = false) async throws(LockError) -> [NodeInitialization] {
-        try await core.initializeNodes(force: force)
+        try await Administrator(client: client).initializeNodes(force: force)
     }
 
     /// What every node knows about `name`. Takes no lock. It has one side effect: if a node has restarted, and no
@@ -326,7 +314,7 @@ public final class RedisLocks: Service, Sendable {
     ///
     /// - Throws: ``LockError/Code/misconfigured`` for a bad name, ``LockError/Code/closed``.
     public func status(of name: String) async throws(LockError) -> LockStatus {
-        try await core.status(of: name)
+        try await Administrator(client: client).status(of: name)
     }
 
     /// Takes the lock `name` away from whoever holds it, on every node. Its holder learns of it with its next renewal.
@@ -340,6 +328,6 @@ public final class RedisLocks: Service, Sendable {
     ///   key of another type, which is somebody's data and stays; ``LockError/Code/closed``.
     @discardableResult
     public func breakLock(_ name: String) async throws(LockError) -> Bool {
-        try await core.breakLock(name)
+        try await Administrator(client: client).breakLock(name)
     }
 }

@@ -56,7 +56,7 @@ extension AcquireRequest {
     package init(_ terms: LockTerms, owner: OwnerID, isDurable: Bool = false) {
         self.init(
             names: terms.names, owner: owner, ttl: terms.times.ttl.milliseconds,
-            guardTime: terms.times.guardTime?.milliseconds ?? 0, isDurable: isDurable)
+            guardTime: terms.times.guardTime?.milliseconds ?? 0, isDurable: isDurable, kind: terms.kind)
     }
 }
 

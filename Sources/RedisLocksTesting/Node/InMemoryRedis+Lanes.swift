@@ -68,8 +68,6 @@ extension InMemoryRedis {
     }
 
     private static func accepts(_ request: AcquireRequest, behind last: Int64) -> Bool {
-        if Mutant.isOn(.anyTokenAccepted) { return true }
-        if Mutant.isOn(.equalTokenAccepted) { return request.top >= last }
-        return request.top - request.block >= last
+        request.top - request.block >= last
     }
 }

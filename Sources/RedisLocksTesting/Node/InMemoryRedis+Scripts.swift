@@ -31,8 +31,7 @@ extension InMemoryRedis {
         reply { redis throws(ScriptError) in
             var deleted: Int64 = 0
             for name in names {
-                let isOurs = try redis.get(name.bytes, at: now) == owner.bytes || Mutant.isOn(.deleteWithoutCompare)
-                guard isOurs else { continue }
+                guard try redis.get(name.bytes, at: now) == owner.bytes else { continue }
                 if redis.delete(name.bytes, at: now) { deleted += 1 }
             }
             return .integer(deleted)
@@ -97,10 +96,6 @@ extension InMemoryRedis {
         _ request: AcquireRequest, runID: [UInt8], at now: WallTime
     ) throws(ScriptError) -> Int64? {
         guard request.guardTime > 0 else { return nil }
-        if Mutant.isOn(.quarantineFromUptime) {
-            let remaining = request.guardTime - (now.milliseconds - started.milliseconds)
-            return remaining > 0 ? remaining : nil
-        }
         let key = Boot.key
         let boot = try hash(key, at: now)
         let isSameProcess = boot[Boot.process] == runID

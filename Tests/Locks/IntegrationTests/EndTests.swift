@@ -20,7 +20,7 @@ struct EndTests {
 
             try server.pause()
             let waiter = Task { try await locks.acquire("x", ttl: .seconds(60), wait: .upTo(.seconds(30))) }
-            let engine = locks.core.engine
+            let engine = locks.engine
             while await engine.attemptsUnderWay == 0 { await Task.yield() }
             waiter.cancel()
             await #expect(throws: LockError.self) { _ = try await waiter.value }
@@ -55,15 +55,15 @@ struct EndTests {
             let weak = WeakParts()
             do {
                 let locks = try RedisLocks(.node(server.url))
-                weak.core = locks.core
-                weak.engine = locks.core.engine
-                weak.reactor = locks.core.engine.runtime.reactor
+                weak.client = locks.client
+                weak.engine = locks.engine
+                weak.reactor = locks.engine.runtime.reactor
                 if state != "unused" {
-                    weak.state = try await locks.withLock("x", ttl: .seconds(30)) { $0.grant.state }
+                    weak.state = try await locks.withLock("x", ttl: .seconds(30)) { $0.state }
                 }
                 if state == "holding" {
                     let lease = try await locks.acquire("y", ttl: .seconds(30))
-                    weak.grant = lease.grant
+                    weak.handle = lease.handle
                 }
             }
             try await waitUntil("everything is freed") { weak.isEmpty }
@@ -77,34 +77,19 @@ struct EndTests {
         try await withLocks { server, locks in
             try await locks.connect()
             try server.kill()
+            let request = try locks.client.request(
+                ["x"], ttl: .seconds(3), wait: .upTo(.milliseconds(200)), hasBody: false)
             let weak = WeakParts()
-            do {
-                let core = locks.core
-                let terms = try core.configuration.terms(names: [LockName("x")], ttl: .seconds(3), nodes: 1)
-                let request = core.engine.request(terms, wait: .milliseconds(200), hasBody: false)
-                weak.request = request
-                guard case .failed = await core.engine.acquire(request) else {
-                    throw TestSupportError("No server has granted a lock.")
+            let result = await withCheckedContinuation { answered in
+                let witness = LeaseState(names: [], token: 0, deadline: .now)
+                weak.state = witness
+                locks.engine.acquire(request) { result in
+                    withExtendedLifetime(witness) { answered.resume(returning: result) }
                 }
             }
+            guard case .failed = result else { throw TestSupportError("No server has granted a lock.") }
             try await waitUntil("it is let go of") { weak.isEmpty }
             #expect(weak.isEmpty)
-        }
-    }
-
-    @Test("A task that works under its lock keeps nothing of those who waited with it")
-    func answered() async throws {
-        try await withLocks { server, locks in
-            let core = locks.core
-            let terms = try core.configuration.terms(names: [LockName("x")], ttl: .seconds(30), nodes: 1)
-            let request = core.engine.request(terms, wait: .seconds(60), hasBody: true)
-            #expect(try server.command("SET", "x", "somebody", "PX", "60000") == "OK")
-            async let lease = core.acquire(request)
-            try await waitUntil("it was refused") { await core.engine.hasBeenRefused(request) }
-            #expect(try server.command("DEL", "x") == "1")
-            let held = try await lease
-            #expect(await core.engine.hasForgotten(request))
-            try await held.release()
         }
     }
 
@@ -126,20 +111,17 @@ struct EndTests {
 }
 
 extension LockEngine {
-    fileprivate var attemptsUnderWay: Int { line.waiters.count { $0.attempt != nil } }
-    fileprivate func hasBeenRefused(_ request: Waiter) -> Bool { request.outlook != nil }
-    fileprivate func hasForgotten(_ waiter: Waiter) -> Bool { waiter.known == nil && waiter.attempt == nil }
+    fileprivate var attemptsUnderWay: Int { session?.waiters.machines.count { $0.state == .attempting } ?? 0 }
 }
 
 private final class WeakParts {
-    weak var core: LockCore?
+    weak var client: LockClient?
     weak var engine: LockEngine?
     weak var reactor: Reactor?
-    weak var grant: Grant?
+    weak var handle: LeaseHandle?
     weak var state: LeaseState?
-    weak var request: Waiter?
 
     var isEmpty: Bool {
-        core == nil && engine == nil && reactor == nil && grant == nil && state == nil && request == nil
+        client == nil && engine == nil && reactor == nil && handle == nil && state == nil
     }
 }

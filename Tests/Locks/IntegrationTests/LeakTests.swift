@@ -46,7 +46,7 @@ struct LeakTests {
             try await RedisTestServer.with { server in
                 try await RedisLocks.with(.node(server.url), configuration: .fourSecondsPerRequest, logger: logger) {
                     locks in
-                    let reactor = locks.core.engine.runtime.reactor
+                    let reactor = locks.engine.runtime.reactor
                     watch.watch(reactor)
                     // The control: the thread is known.
                     let isKnown = await withCheckedContinuation { continuation in

@@ -127,7 +127,7 @@ struct LoadTests {
     func idle() async throws {
         try await withLocks { _, locks in
             try await locks.withLock("x") { _ in }
-            let reactor = locks.core.engine.runtime.reactor
+            let reactor = locks.engine.runtime.reactor
             try await Task.sleep(for: .milliseconds(200))  // sleep: that nothing happens is the subject
             let before = reactor.wakeUpCount
             try await Task.sleep(for: .seconds(1))  // sleep: as above

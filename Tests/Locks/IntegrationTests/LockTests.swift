@@ -144,14 +144,16 @@ struct LockTests {
             try await locks.connect()
             let engine = locks.engine
             let reactor = engine.runtime.reactor
-            let answers = await withCheckedContinuation { answered in
+            let answer: NodeResponse? = await withCheckedContinuation { answered in
                 reactor.execute {
                     // While this keeps the client's thread busy, it cannot notice; and the question follows in the same turn.
                     _ = try? server.command("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes")
-                    Task(executorPreference: reactor) { answered.resume(returning: await engine.connect()) }
+                    Task(executorPreference: reactor) {
+                        answered.resume(returning: await engine.withNodes { $0.reach(0, completion: $1) })
+                    }
                 }
             }
-            #expect(answers == [.reply(.pong)])
+            #expect(answer == NodeResponse.reply(.pong))
         }
     }
 
@@ -327,7 +329,7 @@ private final class Chain: Sendable {
 
     private func step(_ left: Int) async {
         _ = try? await locks.withLock("chain:\(left)") { lease in
-            self.references.withLock { $0.append(Reference(state: lease.grant.state)) }
+            self.references.withLock { $0.append(Reference(state: lease.state)) }
             guard left > 0 else { return self.end.finish() }
             Task { await self.step(left - 1) }
         }

@@ -61,7 +61,7 @@ struct ObservabilityTests {
                 let first = try await locks.acquire("observed")
                 async let second: Void = locks.acquire("observed").release()
                 async let third: Void = locks.acquire("observed").release()
-                try await waitUntil("two wait") { locks.core.engine.waiterCount == 2 }
+                try await waitUntil("two wait") { locks.engine.waiterCount == 2 }
                 try await first.release()
                 _ = try await (second, third)
                 return Self.count(metrics, "redis_locks_hand_offs_total") > handOffs

@@ -31,7 +31,7 @@ struct PassingOnTests {
             #expect(visits.overlaps == 0)
             #expect(visits.tokens == visits.tokens.sorted() && Set(visits.tokens).count == visits.tokens.count)
             #expect(visits.tokens.count > tasks * turns / 2)
-            #expect(locks.core.engine.waiterCount == 0)
+            #expect(locks.engine.waiterCount == 0)
             // Nothing is left behind that would keep others out.
             #expect(try await locks.withLockIfAvailable("job") { _ in true } == true)
         }
@@ -43,10 +43,10 @@ struct PassingOnTests {
             for _ in 0..<50 {
                 let first = try await locks.acquire("job")
                 let second = Task { try await locks.acquire("job") }
-                try await waitUntil("the second waits") { locks.core.engine.waiterCount == 1 }
+                try await waitUntil("the second waits") { locks.engine.waiterCount == 1 }
                 let hasRun = Flag()
                 let victim = Task { try await locks.withLock("job") { _ in hasRun.set() } }
-                try await waitUntil("the third waits") { locks.core.engine.waiterCount == 2 }
+                try await waitUntil("the third waits") { locks.engine.waiterCount == 2 }
                 try await first.release()
                 let lease = try await second.value
                 victim.cancel()

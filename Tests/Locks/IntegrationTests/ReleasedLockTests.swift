@@ -34,7 +34,7 @@ struct ReleasedLockTests {
 
     @Test("What scripts/simulate passes on is still taken")
     func simulate() async throws {
-        let values = ["--regime": "inside", "--mutant": Mutant.allCases[0].rawValue, "--without": "crash"]
+        let values = ["--regime": "inside", "--mutant": "tokenOfMinority", "--without": "crash"]
         for line in try Released.lines("simulate/simulate", of: "scripts.txt") {
             let words = line.split(separator: " ").dropFirst(2).map(String.init)
             // It stops at the first word that it does not know.

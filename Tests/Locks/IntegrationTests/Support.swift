@@ -50,5 +50,9 @@ extension RedisLocks {
 
 extension LockEngine {
     /// How often the present connections handed bytes to their sockets.
-    var writeCount: Int { nodes.reduce(0) { $0 + (($1 as? RedisLockNode)?.connection.link?.writeCount ?? 0) } }
+    var writeCount: Int {
+        (session?.context.nodes.nodes ?? []).reduce(0) {
+            $0 + (($1 as? RedisLockNode)?.connection.link?.writeCount ?? 0)
+        }
+    }
 }

@@ -131,27 +131,6 @@ struct WaitingProcessTests {
         }
     }
 
-    @Test(
-        "Changes that are none are counted, also by a client that waits for more names than it can remember rivals of")
-    func inVainAmongMany() async throws {
-        try await withLocks(configuration: .patient) { server, locks in
-            try server.command("SET", "x", "foreign", "PX", "600000")
-            let expiry = try server.command("PEXPIRETIME", "x")
-            async let waiting = locks.acquire("x", wait: .upTo(.seconds(600)))
-            try await server.waitUntilRegistered()
-            _ = try await server.settledCount()
-            for _ in 0..<40 {
-                try await server.waitUntilRegistered()
-                await locks.engine.forgetRivals()
-                try server.command("PEXPIREAT", "x", expiry)
-            }
-            try await server.waitUntilRegistered()
-            #expect(await locks.engine.isToldInVain)
-            try server.command("DEL", "x")
-            try await waiting.release()
-        }
-    }
-
     @Test("A process whose tasks always want the lock still lets another one have its turn", arguments: [2, 5])
     func turns(_ count: Int) async throws {
         try await withLocks(configuration: .patient) { server, busy in
@@ -187,13 +166,6 @@ private func endless() async {
     let (stream, continuation) = AsyncStream.makeStream(of: Never.self)
     for await _ in stream {}
     continuation.finish()
-}
-
-extension LockEngine {
-    /// As when thousands of other names have been refused since.
-    fileprivate func forgetRivals() { contended = ContendedNames() }
-
-    fileprivate var isToldInVain: Bool { line.waiters.contains { $0.known?.idleLooks.age(at: now) != nil } }
 }
 
 extension RedisTestServer {

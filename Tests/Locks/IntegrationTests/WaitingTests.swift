@@ -65,11 +65,11 @@ struct WaitingTests {
             }
             try await server.waitUntilRegistered(60)
             _ = try await server.settledCount()
-            let before = await locks.core.engine.writeCount
+            let before = await locks.engine.writeCount
             try server.command("FLUSHALL")
             for task in tasks { _ = try await task.value }
             // A packet takes several requests.
-            #expect(await locks.core.engine.writeCount - before <= 30)
+            #expect(await locks.engine.writeCount - before <= 30)
             for task in tasks { try await task.value.release() }
         }
     }
@@ -192,7 +192,7 @@ struct WaitingTests {
                     }
                 }
             }
-            try await waitUntil("all stand in line") { locks.core.engine.waiterCount == 64 }
+            try await waitUntil("all stand in line") { locks.engine.waiterCount == 64 }
             let before = try server.commands()["evalsha", default: 0]
             try await first.release()
             for task in tasks { try await task.value }
@@ -299,7 +299,7 @@ struct WaitingTests {
         }
     }
 
-    @Test("Where the server tells already, waiting costs an acquire and a look, and the release one acquire")
+    @Test("Where the server tells already, waiting costs an acquire and a look, and the release a tracked acquire")
     func look() async throws {
         try await withLocks(configuration: .patient) { server, locks in
             try await whileWaiting(server, locks) {
@@ -310,7 +310,7 @@ struct WaitingTests {
                 try server.command("DEL", "other")
                 let lease = try await waiting
                 let after = try server.commands()
-                for (command, count) in ["evalsha": 2, "client|caching": 1] {
+                for (command, count) in ["evalsha": 2, "client|caching": 2] {
                     #expect(after[command, default: 0] - before[command, default: 0] == count, "\(command)")
                 }
                 try await lease.release()

@@ -6,20 +6,17 @@ import Testing
 /// Foreign locks and waits last longer than a test may take, so that no timer can hide a missing announcement.
 @Suite("What a waiter does when it is told, on real servers", .timeLimit(.minutes(5)))
 struct WakingTests {
-    private static let ttl = Duration.seconds(30_000)
-    /// Two thirds of the ttl, in milliseconds: for as long as a test may take, each change looks like a renewal.
-    private static let due = 20_000_000
+    /// Milliseconds.
+    private static let ttl = 20_000_000
 
-    /// Lets a task wait for a foreign lock whose renewal is due, runs `body`, and then deletes that lock: the task must get it.
-    private static func whileRenewalIsDue(_ body: @Sendable (RedisTestServer) async throws -> Void) async throws {
+    /// Lets a task wait for a foreign lock, runs `body`, and then deletes that lock: the task must get it.
+    private static func whileWaiting(_ body: @Sendable (RedisTestServer) async throws -> Void) async throws {
         var options = RedisTestServer.Options()
         options.users = ["locks on >secret ~* &* +@all"]
-        var configuration = RedisLocks.Configuration.patient
-        (configuration.ttl, configuration.maximumTTL, configuration.maximumHold) = (ttl, ttl, nil)
-        try await RedisTestServer.with(options) { [configuration] server in
+        try await RedisTestServer.with(options) { server in
             let url = server.url(user: "locks", password: "secret")
-            try await RedisLocks.with(.node(url), configuration: configuration) { locks in
-                try server.command("SET", "job", "foreign", "PX", "\(due)")
+            try await RedisLocks.with(.node(url), configuration: .patient) { locks in
+                try server.command("SET", "job", "foreign", "PX", "\(ttl)")
                 async let waiting = locks.acquire("job", wait: .upTo(.seconds(600)))
                 try await server.waitUntilRegistered()
                 try await body(server)
@@ -29,33 +26,32 @@ struct WakingTests {
         }
     }
 
-    @Test("A renewal that is due costs a read and no acquire, and the release behind it is heard of")
-    func dueRenewal() async throws {
-        try await Self.whileRenewalIsDue { server in
+    @Test("A renewal costs one acquire that is refused, and the release behind it is heard of")
+    func renewal() async throws {
+        try await Self.whileWaiting { server in
             let asked = try await server.settledCount()
             let before = try server.commands()
             for renewal in 1...3 {
-                try server.command("PEXPIRE", "job", "\(Self.due + 1_000 * renewal)")
+                try server.command("PEXPIRE", "job", "\(Self.ttl + 1_000 * renewal)")
                 try await server.waitUntilRegistered()
             }
-            #expect(try await server.settledCount() == asked)
+            #expect(try await server.settledCount() == asked + 3)
             #expect(try server.commands()["set"] == before["set"])
-            #expect(try server.commands()["pttl"] == before["pttl", default: 0] + 3)
         }
     }
 
-    @Test("A read that the server refuses to register leaves nobody asleep")
-    func refusedLook() async throws {
-        try await Self.whileRenewalIsDue { server in
+    @Test("A name that the server refuses to register leaves nobody asleep")
+    func refusedRegistration() async throws {
+        try await Self.whileWaiting { server in
             let asked = try await server.settledCount()
             try server.command("ACL", "SETUSER", "locks", "-client|caching")
-            try server.command("PEXPIRE", "job", "\(Self.due + 1_000)")
-            try await waitUntil("it asks by itself") { try server.commands()["evalsha", default: 0] > asked }
+            try server.command("PEXPIRE", "job", "\(Self.ttl + 1_000)")
+            try await waitUntil("it asks by itself") { try server.commands()["evalsha", default: 0] > asked + 1 }
             #expect(try server.registeredCount() == 0, "so it is not by an announcement that it gets the lock")
         }
     }
 
-    @Test("A task that has waited may give its lease back, or drop it, while that is still being booked")
+    @Test("A task that has waited may give its lease back, or drop it, at once")
     func quickHolder() async throws {
         try await withLocks(configuration: .patient) { server, locks in
             for round in 0..<100 {

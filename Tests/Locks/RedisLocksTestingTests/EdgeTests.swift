@@ -281,10 +281,9 @@ struct EdgeTests {
         try await LockTestBed.with(nodes: 3) { bed in
             try await bed.locks.connect()
             bed.nodes[2].inject(.hang)
-            let core = bed.locks.core
             for expected in [NodeReport.Outcome.notNeeded, .timedOut] {
-                let lease = try await core.acquire(core.request("job", ttl: nil, wait: .upTo(.zero), hasBody: false))
-                #expect(lease.grant.nodes[2].report.outcome == expected)
+                let lease = try await bed.locks.acquire("job", wait: .upTo(.zero))
+                #expect(lease.handle.grant.nodes[2].report.outcome == expected)
                 await bed.advance(by: .seconds(1))
                 try await lease.release()
             }

@@ -9,7 +9,7 @@ struct NodeOutcomeTests {
     /// Takes the lock, and lets the last node answer.
     private func lastOutcome(_ bed: LockTestBed) async throws -> NodeReport.Outcome? {
         let lease = try await bed.locks.acquire("job")
-        let outcome = lease.grant.nodes.last?.report.outcome
+        let outcome = lease.handle.grant.nodes.last?.report.outcome
         try await lease.release()
         await bed.settle()
         return outcome

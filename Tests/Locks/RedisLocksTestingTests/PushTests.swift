@@ -35,10 +35,8 @@ struct PushTests {
         }
     }
 
-    @Test(
-        "A renewal costs one request, however many wait in this process: a read when it was due, or else an acquire",
-        arguments: [(3_000, true), (3_650, true), (2_000, false), (5_000, false)])
-    func renewal(everyMilliseconds: Int, isDue: Bool) async throws {
+    @Test("A renewal costs one request, however many wait in this process", arguments: [2_000, 3_333, 5_000])
+    func renewal(everyMilliseconds: Int) async throws {
         try await LockTestBed.with { bed in
             bed.hold("job", for: .seconds(10))
             let tasks = (0..<10).map { _ in
@@ -50,15 +48,15 @@ struct PushTests {
             for renewal in 1...4 {
                 bed.hold("job", for: .seconds(10))
                 await bed.advance(by: .milliseconds(everyMilliseconds))
-                #expect(node.requestCount(.acquire) - before.acquires == (isDue ? 0 : renewal))
-                if isDue { #expect(node.requestCount(.inspect) - before.reads == renewal) }
+                #expect(node.requestCount(.acquire) - before.acquires == renewal)
+                #expect(node.requestCount(.inspect) == before.reads)
             }
             node.expire("job")
             for task in tasks { try await task.value }
         }
     }
 
-    @Test("A release that comes when a renewal was due is followed at once, by a read and one acquire")
+    @Test("A release that comes when a renewal was due is followed at once, by one acquire")
     func releaseInsteadOfRenewal() async throws {
         try await LockTestBed.with { bed in
             bed.hold("job", for: .seconds(10))
@@ -69,7 +67,7 @@ struct PushTests {
             node.expire("job")
             let lease = try await waiting
             #expect(bed.now == released)
-            #expect(node.requestCount(.inspect) == reads + 1 && node.requestCount(.acquire) == acquires + 1)
+            #expect(node.requestCount(.inspect) == reads && node.requestCount(.acquire) == acquires + 1)
             try await lease.release()
         }
     }
@@ -80,8 +78,9 @@ struct PushTests {
             bed.hold("job", for: .seconds(10))
             async let waiting = bed.locks.acquire("job")
             await bed.advance(by: .milliseconds(3_333))
-            let acquires = bed.nodes[0].requestCount(.acquire)
             bed.hold("job", for: .seconds(10))
+            await bed.settle()
+            let acquires = bed.nodes[0].requestCount(.acquire)
             await bed.advance(by: .milliseconds(9_999))
             #expect(bed.nodes[0].requestCount(.acquire) == acquires)
             await bed.advance(by: .milliseconds(3))
@@ -221,9 +220,9 @@ struct PushTests {
             await bed.advance(by: .milliseconds(100))
             #expect(node.requestCount(.inspect) == looked + 1)
             node.hold("job", for: .seconds(60))
-            // It is told of what came after the look, asks, looks again, and has nothing to do then.
+            // It is told of what came after the look, asks, and has nothing to do then.
             await bed.advance(by: .seconds(20))
-            #expect(node.requestCount(.acquire) == asked + 2 && node.requestCount(.inspect) == looked + 2)
+            #expect(node.requestCount(.acquire) == asked + 2 && node.requestCount(.inspect) == looked + 1)
             let released = bed.now
             node.expire("job")
             try await waiting.release()

@@ -188,7 +188,7 @@ struct QuorumContentionTests {
         arguments: [Duration.zero, .microseconds(500)], [1, 2, 3, 4, 5])
     func simultaneousStart(delay: Duration, seed: Int) async throws {
         try await LockTestBed.with(nodes: 3) { bed in
-            let configuration = bed.locks.core.configuration
+            let configuration = bed.locks.client.configuration
             let engines = (0..<3).map { client in
                 let runtime = LockRuntime(
                     reactor: bed.time.reactor, timers: bed.time,
@@ -201,7 +201,7 @@ struct QuorumContentionTests {
                             back: isNext ? delay : .zero)
                     }
                 }
-                return LockEngine(runtime: runtime, settings: EngineSettings(configuration)) { _ in }
+                return LockEngine(runtime: runtime, configuration: configuration) { _ in }
             }
             let terms = try configuration.terms(names: [LockName("job")], ttl: nil, nodes: 3)
             let granted = try await bed.advanceUntilDone {
@@ -209,7 +209,10 @@ struct QuorumContentionTests {
                     for engine in engines {
                         group.addTask {
                             let request = engine.request(terms, wait: .zero, hasBody: false)
-                            guard case .granted = await engine.acquire(request) else { return false }
+                            let result = await withCheckedContinuation { answer in
+                                engine.acquire(request) { answer.resume(returning: $0) }
+                            }
+                            guard case .granted = result else { return false }
                             return true
                         }
                     }

@@ -197,7 +197,7 @@ struct WaitingTests {
         }
     }
 
-    /// - Parameter isPassedOn: whether the holder got its lock from another task. Then those behind it wait in a relay.
+    /// - Parameter isPassedOn: whether the holder got its lock from another task.
     @Test("The same, where that task waits for another one that waits for the holder", arguments: [false, true])
     func holderAsksForMoreThroughTasks(isPassedOn: Bool) async throws {
         try await LockTestBed.with { bed in
@@ -233,9 +233,9 @@ struct WaitingTests {
     }
 
     /// The holder of "a" asks for "b". Behind those who wait for "b" stands one that waits for "f", too, whose holder waits for
-    /// "a", in a relay. So the place behind all who wait for "b" would be a circle.
-    @Test("The same, where others wait for the second name in a relay")
-    func holderAsksForMoreBehindRelay() async throws {
+    /// "a". So the place behind all who wait for "b" would be a circle.
+    @Test("The same, where others wait for the second name behind a lease that is passed on")
+    func holderAsksForMoreBehindHandOff() async throws {
         try await LockTestBed.with { bed in
             let order = Recorder<String>()
             let (bodyA, endA) = AsyncStream.makeStream(of: Void.self)
@@ -255,7 +255,7 @@ struct WaitingTests {
             await bed.settle()
             async let both: Void = bed.locks.withLock(["f", "b"]) { _ in order.record("both") }
             await bed.settle()
-            // Now `holder` has "b", `heir` waits in its relay, and `both` behind that.
+            // Now `holder` has "b", `heir` waits behind it, and `both` behind that.
             endB.finish()
             await bed.settle()
             async let handOver: Void = {

@@ -6,14 +6,14 @@ import TestSupport
 struct OrderedNesting {
     private struct Member {
         /// What it has, or waits for, from the outermost lock to the innermost.
-        var places: [(id: WaitLine.ID, names: ClosedRange<Int>, wanted: [LockName])] = []
+        var places: [(id: WaitQueue.ID, names: ClosedRange<Int>, wanted: [LockName])] = []
         var isWaiting = false
     }
 
     private let names: [LockName]
-    private var line = WaitLine()
+    private var line = WaitQueue()
     private var members: [Member]
-    private var lastID: WaitLine.ID = 0
+    private var lastID: WaitQueue.ID = 0
 
     init(names: [LockName], tasks: Int) {
         self.names = names
@@ -46,7 +46,7 @@ struct OrderedNesting {
         if line.join(lastID, names: wanted, holding: held) { wake([lastID]) }
     }
 
-    private mutating func wake(_ ids: [WaitLine.ID]) {
+    private mutating func wake(_ ids: [WaitQueue.ID]) {
         for index in members.indices {
             if let last = members[index].places.last, ids.contains(last.id) { members[index].isWaiting = false }
         }

@@ -13,7 +13,7 @@ extension Mutant {
             .clockStepIgnored,
             .suspendingClock:
             [.overlappingLeases]
-        case .driftSign, .handOffAfterLoss, .handOffAfterRecall: [.outlivesKeys]
+        case .driftSign, .handOffAfterLoss: [.outlivesKeys]
         case .replantsCountInExtend: [.renewedWithoutMajority]
         case .lateExtendAccepted, .lostLeaseResurrected: [.lostLeaseHeld]
         case .toldWithoutTimer, .wakeUpEndsWithItsTask, .registrationForgotten, .silentMajority, .answerHidesChange:

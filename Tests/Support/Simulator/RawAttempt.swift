@@ -9,7 +9,7 @@ final class RawAttempt: @unchecked Sendable {
     private let terms: LockTerms
     let owner: OwnerID
     private let block: Int64
-    private var machine: AcquireMachine
+    private var machine: AcquireRound
     private var isOver = false
     /// Tokens of the block besides the first: those at its ends.
     private(set) var others: [Int64] = []
@@ -20,14 +20,14 @@ final class RawAttempt: @unchecked Sendable {
         self.terms = terms
         owner = OwnerID(using: &task.client.random)
         block = 1 + Int64(task.client.random.below(32))
-        machine = AcquireMachine(nodes: task.client.links.count, terms: terms, start: task.client.now)
+        machine = AcquireRound(Quorum(of: task.client.links.count), times: terms.times, start: task.client.now)
     }
 
     func start() { ask() }
 
     private func ask() {
         let deadline = task.client.now + terms.times.nodeTimeout
-        let round = machine.rounds
+        let round = machine.number
         let top = links.count > 1 ? task.client.proposals.next(block, for: terms.names, at: roughTime) : 0
         for (index, link) in links.enumerated() {
             var request = AcquireRequest(terms, owner: owner, isDurable: link.isDurable)
@@ -35,8 +35,8 @@ final class RawAttempt: @unchecked Sendable {
             request.top = top
             link.send(.acquire(request), deadline: deadline) { [self] response in
                 if case .reply(.passed(let top)) = response { task.client.proposals.passed(top, terms.names) }
-                guard machine.rounds == round else { return }
-                perform(machine.acquireAnswered(by: index, with: response, at: task.client.now))
+                guard machine.number == round else { return }
+                perform(machine.answered(by: index, with: response, at: task.client.now))
             }
         }
     }
@@ -49,11 +49,11 @@ final class RawAttempt: @unchecked Sendable {
         return times.max().map { $0 / 1000 * 1000 }
     }
 
-    private func perform(_ action: AcquireMachine.Action) {
+    private func perform(_ action: AcquireRound.Action) {
         guard !isOver else { return }
         switch action {
-        case .wait: break
-        case .askAgain:
+        case .wait, .tellLease, .release: break
+        case .askAgain, .askLater:
             machine.restart(at: task.client.now)
             ask()
         case .granted(let top, let deadline):

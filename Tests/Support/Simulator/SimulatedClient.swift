@@ -5,7 +5,7 @@ import RedisLocks
 /// A process of a simulation: its clock, its timers, its engine, and the tasks that take locks.
 ///
 /// Guard: a simulation and all of its parts are used on one reactor, in one job.
-final class SimulatedClient: TimerScheduler, @unchecked Sendable {
+final class SimulatedClient: TimerScheduler, TurnScheduler, @unchecked Sendable {
     private struct Timer {
         var action: (() -> Void)?
         var generation: UInt32 = 0
@@ -28,7 +28,7 @@ final class SimulatedClient: TimerScheduler, @unchecked Sendable {
     private(set) var links: [SimulatedLink] = []
     private(set) var engine: LockEngine?
     /// Of attempts without an engine.
-    var proposals = Proposals()
+    var proposals = TokenProposer()
     var tasks: [SimulatedTask] = []
 
     /// How many requests for a name, or looks at one, have gone to servers.
@@ -65,13 +65,14 @@ final class SimulatedClient: TimerScheduler, @unchecked Sendable {
         if plan.isRaw {
             links = makeLinks()
         } else {
-            let runtime = LockRuntime(
+            var runtime = LockRuntime(
                 reactor: world.reactor, timers: self, makeGenerator: { SimulationRandom(seed: fresh) },
                 makeNodes: { [self] in
                     links = makeLinks()
                     return links
                 })
-            engine = LockEngine(runtime: runtime, settings: world.plan.catalogue.settings) { [world] in
+            runtime.turns = self
+            engine = LockEngine(runtime: runtime, configuration: world.plan.catalogue.configuration) { [world] in
                 world.engineReported($0)
             }
         }
@@ -99,15 +100,31 @@ final class SimulatedClient: TimerScheduler, @unchecked Sendable {
         origins[grant.id] = origin
         world.handedOff(operation, leaseInvoked: origin.invoked)
         let age = reading - origin.granted
-        if age > world.plan.catalogue.settings.handOff.maximumTime.nanoseconds {
+        if age > world.plan.catalogue.configuration.handOff.maximumTime.nanoseconds {
             let sentence = "\(label) passes a lease on at \(world.now), \(age) ns after it was granted."
             world.violations.append(Violation(.handedOffTooLate, sentence, operations: [operation]))
         }
     }
 
-    /// Runs `body` on the engine.
-    func onEngine(_ body: (isolated LockEngine) -> Void) {
-        engine?.assumeIsolated(body)
+    /// Asks the engine as a task does. Returns what cancels the request.
+    func acquire(
+        _ terms: LockTerms, wait: Duration, hasBody: Bool = false,
+        completion: @escaping @Sendable (AcquireResult) -> Void
+    ) -> LockRequest.ID {
+        guard let engine else { preconditionFailure("\(label) has no engine.") }
+        let request = engine.request(terms, wait: wait, hasBody: hasBody)
+        engine.acquire(request, completion: completion)
+        return request.id
+    }
+
+    // MARK: TurnScheduler
+
+    func execute(_ work: @escaping @Sendable () -> Void) { afterTurn(work) }
+
+    func afterTurn(_ action: @escaping () -> Void) {
+        world.enqueue { [self, incarnation] in
+            if !isDead, incarnation == self.incarnation { action() }
+        }
     }
 
     // MARK: TimerScheduler
@@ -188,7 +205,6 @@ final class SimulatedClient: TimerScheduler, @unchecked Sendable {
         for link in links { link.abandon() }
         for slot in timers.indices where timers[slot].action != nil { _ = take(Int32(slot)) }
         links = []
-        onEngine { $0.vanish() }
         engine = nil
         for task in tasks { task.processDied() }
     }

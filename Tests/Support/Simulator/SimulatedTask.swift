@@ -27,7 +27,7 @@ final class SimulatedTask: @unchecked Sendable {
     private(set) var token: Int64 = 0
     private var waiter: UInt64 = 0
     private var lease: LeaseState?
-    private var relay: Relay?
+    private var grant: Grant?
     private var owner: OwnerID?
     private var holdUntil: Int64 = 0
     private var renewals = 0
@@ -115,10 +115,7 @@ final class SimulatedTask: @unchecked Sendable {
         let id = operation
         let hasBody = client.random.chance(500)
         let completion: @Sendable (AcquireResult) -> Void = { [self] in answered($0, id) }
-        client.onEngine { engine in
-            waiter = engine.nextID()
-            engine.request(waiter, terms, wait: .nanoseconds(wait), hasBody: hasBody, completion: completion)
-        }
+        waiter = client.acquire(terms, wait: .nanoseconds(wait), hasBody: hasBody, completion: completion)
         if phase == .asking, !isLast, world.plan.faults.has(.cancellation), client.random.chance(200) {
             let moment = world.now + client.random.between(0, 20 * world.plan.latency)
             world.push(.cancel, at: moment, client.index, Int32(index), 0, UInt32(id))
@@ -127,7 +124,7 @@ final class SimulatedTask: @unchecked Sendable {
 
     func cancel(_ operation: Int) {
         guard phase == .asking, operation == self.operation else { return }
-        client.onEngine { $0.cancelWaiter(waiter, of: names) }
+        client.engine?.cancel(waiter)
     }
 
     // MARK: Granted or not
@@ -141,7 +138,7 @@ final class SimulatedTask: @unchecked Sendable {
         case .granted(let grant):
             world.granted(grant)
             client.noteLease(grant, of: id)
-            relay = grant.relay
+            self.grant = grant
             hold(grant.state)
         }
     }
@@ -263,11 +260,11 @@ final class SimulatedTask: @unchecked Sendable {
             raw.release()
             return rest()
         }
-        let completion: @Sendable (ReleaseResult) -> Void = { [self] result in
+        guard let grant else { return }
+        client.engine?.release(grant) { [self] result in
             if result == .released { world.released(id) }
             if id == operation { rest() }
         }
-        client.onEngine { $0.finish(waiter, relay, completion: completion) }
     }
 
     // MARK: Without an engine
@@ -290,7 +287,7 @@ final class SimulatedTask: @unchecked Sendable {
 
     func processDied() {
         if phase != .done, operation >= 0 { world.processDied(operation) }
-        (lease, raw, owner) = (nil, nil, nil)
+        (lease, grant, raw, owner) = (nil, nil, nil, nil)
         step &+= 1
         phase = .idle
         operation = -1

@@ -47,7 +47,6 @@ extension Simulation {
 
     func granted(_ grant: Grant) {
         if grant.tokenRounds > 0 { sometimes.note(.secondRound) }
-        if grant.predecessor == nil, let relay = grant.relay, relay.rows > 1 { sometimes.note(.rowAfterRow) }
         for node in grant.nodes { noteSkew(node.report) }
     }
 

@@ -13,6 +13,8 @@ package final class Simulation: @unchecked Sendable {
     let plan: SimulationPlan
     private(set) var now: Int64 = 0
     private var queue = SimulationQueue()
+    /// What the clients' reactors have to do at this instant, in order.
+    private var jobs: [() -> Void] = []
     private var ties: SimulationRandom
     var network: SimulationRandom
     var chaos: SimulationRandom
@@ -63,6 +65,12 @@ package final class Simulation: @unchecked Sendable {
 
     func push(_ kind: SimulationEvent.Kind, at time: Int64, _ message: Int32) {
         push(kind, at: time, Int(message))
+    }
+
+    func enqueue(_ job: @escaping () -> Void) { jobs.append(job) }
+
+    private func runJobs() {
+        while !jobs.isEmpty { jobs.removeFirst()() }
     }
 
     func store(_ message: SimulatedMessage) -> Int32 {
@@ -118,7 +126,7 @@ package final class Simulation: @unchecked Sendable {
         // Names that are still registered refer to their clients.
         for server in servers { server.reads = [] }
         queue.removeAll()
-        messages = []
+        (messages, jobs) = ([], [])
     }
 
     /// Beyond any schedule that ends.
@@ -126,6 +134,7 @@ package final class Simulation: @unchecked Sendable {
 
     /// Until nothing is left to happen, or nothing before that instant.
     func drain(until limit: Int64 = .max) {
+        runJobs()
         while let event = queue.pop() {
             guard event.time <= limit else {
                 queue.push(event)
@@ -136,6 +145,7 @@ package final class Simulation: @unchecked Sendable {
                 eventCount += 1
                 note(event)
             }
+            runJobs()
             if eventCount > Self.mostEvents {
                 return violations.append(Violation(.undecided, "The schedule does not end."))
             }

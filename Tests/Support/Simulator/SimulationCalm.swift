@@ -223,11 +223,7 @@ final class SimulationCalm: @unchecked Sendable {
     private func take(_ client: SimulatedClient, wait: Int64 = 1_000_000_000) -> Hold {
         let hold = Hold(client, world.begin(client: client, names: terms.names))
         holds.append(hold)
-        client.onEngine { engine in
-            hold.id = engine.nextID()
-            let completion: @Sendable (AcquireResult) -> Void = { [self] in answered(hold, $0) }
-            engine.request(hold.id, terms, wait: .nanoseconds(wait), hasBody: false, completion: completion)
-        }
+        hold.id = client.acquire(terms, wait: .nanoseconds(wait)) { [self] in answered(hold, $0) }
         world.drain(until: world.now + moment)
         return hold
     }
@@ -246,10 +242,12 @@ final class SimulationCalm: @unchecked Sendable {
 
     private func releaseAll() {
         for hold in holds {
-            if hold.grant == nil { hold.client.onEngine { $0.cancelWaiter(hold.id, of: terms.names) } }
             world.releasing(hold.operation)
-            let completion: @Sendable (ReleaseResult) -> Void = { hold.isConfirmed = $0 == .released }
-            hold.client.onEngine { $0.finish(hold.id, hold.grant?.relay, completion: completion) }
+            if let grant = hold.grant {
+                hold.client.engine?.release(grant) { hold.isConfirmed = $0 == .released }
+            } else {
+                hold.client.engine?.cancel(hold.id)
+            }
         }
         holds = []
         // Whoever asks again at once may have to let other processes go first.

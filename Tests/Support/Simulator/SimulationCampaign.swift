@@ -80,7 +80,7 @@ package struct SimulationCampaign: Sendable {
             defer { Mutant.current = nil }
             return await campaign.run(seeds: seeds, on: reactor)
         #else
-            preconditionFailure("This build has no mutants: set REDIS_LOCKS_MUTANTS when building.")
+            preconditionFailure("This build has no mutants: run scripts/simulate.")
         #endif
     }
 

@@ -7,7 +7,7 @@ struct SimulationCatalogue: Sendable {
         let maximumTTL: Int64
         let guardTime: Int64?
         let maximumSkew: Int64
-        let settings: EngineSettings
+        let configuration: RedisLocks.Configuration
         /// Of every ttl that is used.
         let terms: [LockTerms]
     }
@@ -71,7 +71,7 @@ struct SimulationCatalogue: Sendable {
                 driftFactor: configuration.driftFactor, maximumTTL: row[row.count - 1] * 1_000_000,
                 guardTime: configuration.guardTime(nodes: nodes).map { $0.milliseconds * 1_000_000 },
                 maximumSkew: choice.isStrict ? 50_000_000 : 1_000_000_000,
-                settings: EngineSettings(configuration), terms: terms)
+                configuration: configuration, terms: terms)
         } catch {
             preconditionFailure("A lock of the simulation cannot be configured: \(error)")
         }

@@ -128,8 +128,6 @@ package enum Sometimes: Int, CaseIterable, Sendable {
     case renewedEarly
     /// A token that was handed on as one of a block.
     case handedOff
-    /// A full row was over, and those who waited behind it stayed where they were until one of them had the next lease.
-    case rowAfterRow
     /// A client was told of a change.
     case told
     /// Tasks waited for a name of somebody else's in a world without other faults.

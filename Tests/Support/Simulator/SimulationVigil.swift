@@ -17,7 +17,6 @@ final class SimulationVigil: @unchecked Sendable {
         let operation: Int
         var isAnswered = false
         var isCancelled = false
-        var relay: Relay?
     }
 
     private let world: Simulation
@@ -90,21 +89,15 @@ final class SimulationVigil: @unchecked Sendable {
     private func join(_ client: SimulatedClient) {
         var terms = world.plan.catalogue.terms[0]
         terms.names = [name]
-        let asked = terms
         let operation = world.begin(client: client, names: [name])
         let place = waiters.count
-        client.onEngine { engine in
-            let id = engine.nextID()
-            waiters.append(Waiter(client: client, id: id, operation: operation))
-            let completion: @Sendable (AcquireResult) -> Void = { [self] in answered($0, place) }
-            engine.request(id, asked, wait: .seconds(600), hasBody: false, completion: completion)
-        }
+        let id = client.acquire(terms, wait: .seconds(600)) { [self] in answered($0, place) }
+        waiters.append(Waiter(client: client, id: id, operation: operation))
     }
 
     private func answered(_ result: AcquireResult, _ place: Int) {
         waiters[place].isAnswered = true
         guard case .granted(let grant) = result else { return world.refused(waiters[place].operation) }
-        waiters[place].relay = grant.relay
         let waiter = waiters[place]
         checkOrder(of: waiter, at: place)
         world.granted(grant)
@@ -113,7 +106,7 @@ final class SimulationVigil: @unchecked Sendable {
         world.grant(
             waiter.operation, token: grant.state.token, deadline: waiter.client.clock.instant(of: deadline))
         // A turn later, as whoever held it would.
-        _ = waiter.client.schedule(at: waiter.client.now) { [self] in release(waiter) }
+        _ = waiter.client.schedule(at: waiter.client.now) { [self] in release(grant, of: waiter) }
     }
 
     private func checkOrder(of waiter: Waiter, at place: Int) {
@@ -127,17 +120,16 @@ final class SimulationVigil: @unchecked Sendable {
                 operations: [passedOver.operation, waiter.operation]))
     }
 
-    private func release(_ waiter: Waiter) {
+    private func release(_ grant: Grant, of waiter: Waiter) {
         world.releasing(waiter.operation)
-        let completion: @Sendable (ReleaseResult) -> Void = { [world] result in
+        waiter.client.engine?.release(grant) { [world] result in
             if result == .released { world.released(waiter.operation) }
         }
-        waiter.client.onEngine { $0.finish(waiter.id, waiter.relay, completion: completion) }
     }
 
     private func cancel(_ place: Int) {
         waiters[place].isCancelled = true
-        waiters[place].client.onEngine { $0.cancelWaiter(waiters[place].id, of: [name]) }
+        waiters[place].client.engine?.cancel(waiters[place].id)
     }
 
     /// Cancels the task that asks for all others of its process.

@@ -1,0 +1,237 @@
+import Logging
+import Reactor
+
+/// What is asked of all nodes that is no part of taking a lock: for set-up, for operators, and for tokens that are behind.
+struct Administrator {
+    let client: LockClient
+
+    private var quorum: Quorum { client.quorum }
+    private var connectTimeout: Duration { client.configuration.connectTimeout }
+    private var guardTime: Duration? { client.configuration.guardTime(nodes: quorum.size) }
+
+    private struct Answers {
+        let labels: [String]
+        let responses: [NodeResponse]
+    }
+
+    func connect() async throws(LockError) {
+        let answers = try await ask(of: Array(quorum.nodes)) { nodes, node, answer in
+            nodes.reach(node, completion: answer)
+        }
+        await client.engine.withNodes { nodes, done in done(nodes.becomeReady()) }
+        if guardTime != nil {
+            let answering = quorum.nodes.filter { answers.responses[$0].failure == nil }
+            let boot = NodeRequest.inspect(LockName(key: Array(LockName.bootKey.utf8)), tokens: nil)
+            let records = try await ask(boot, of: answering, within: connectTimeout).responses
+            await beginQuarantine(at: zip(answering, records).filter { $1.needsNewBootRecord }.map(\.0))
+        }
+        // What a minority lacks is told to the log by the nodes themselves.
+        guard let reports = tooFew(answers) else { return }
+        if areRefusals(answers) { throw .refusedByNodes(reports) }
+        throw LockError(.quorumUnreachable, "Too few lock nodes can be reached; check that they run.", nodes: reports)
+    }
+
+    func status(of name: String) async throws(LockError) -> LockStatus {
+        let tokens = quorum.size == 1 ? TokenStore.sequence : .lanes(isGuarded: guardTime != nil)
+        let answers = try await askReachable(
+            .inspect(LockName(name), tokens: tokens), within: connectTimeout, for: [name])
+        await beginQuarantine(at: quorum.nodes.filter { answers.responses[$0].needsNewBootRecord })
+        return LockStatus(
+            name: name,
+            nodes: zip(answers.labels, answers.responses).map {
+                LockStatus.Node(label: $0, response: $1, guardTime: guardTime)
+            })
+    }
+
+    func breakLock(_ name: String) async throws(LockError) -> Bool {
+        let answers = try await askReachable(.breakLock(LockName(name)), within: connectTimeout, for: [name])
+        if let reports = tooFew(answers) {
+            if areRefusals(answers) { throw .refusedByNodes(reports, names: [name]) }
+            throw LockError(
+                .quorumUnreachable, "Too few nodes answered to break the lock \([name].quoted).", names: [name],
+                nodes: reports)
+        }
+        return answers.responses.contains { if case .reply(.released(1...)) = $0 { true } else { false } }
+    }
+
+    func initializeNodes(force: Bool) async throws(LockError) -> [NodeInitialization] {
+        if !force {
+            let found = try await askReachable(.findTokens, within: Self.initializationTimeout)
+            if let objection = Self.objection(to: found.responses) {
+                return zip(found.labels, found.responses).map(objection)
+            }
+        }
+        let answers = try await askReachable(.initialize(isForced: force), within: Self.initializationTimeout)
+        return zip(answers.labels, answers.responses).map {
+            NodeInitialization(node: $0, outcome: NodeInitialization.Outcome($1))
+        }
+    }
+
+    /// Raises the tokens of the lease's names above one that was seen, so that the next holder gets a greater one than
+    /// anybody had. Never down. The lease itself keeps its token, and is not passed on any more.
+    func raiseTokens(of grant: Grant, above seen: Int64) async {
+        guard seen > grant.state.token, let terms = await client.engine.discardTokens(of: grant.id) else { return }
+        let plan: (raise: TokenRaise, timeout: Duration)? = await client.engine.withNodes { [client] nodes, done in
+            // New tokens are never behind the clock; of several nodes, behind the median of their clocks.
+            let (clock, median) = (nodes.clocks.latestTime(at: client.now) ?? 0, nodes.clocks.time(at: client.now) ?? 0)
+            let raise = TokenRaise(
+                seen: seen, next: client.quorum.size == 1 ? clock : median, clock: clock,
+                limit: client.configuration.maximumTokenLead)
+            done((raise, nodes.longestTimeout(terms.times)))
+        }
+        var metadata: Logger.Metadata = ["names": .array(terms.nameStrings.map { .string($0) }), "seen": "\(seen)"]
+        switch plan {
+        case nil, (.needless, _)?: break
+        case (.refused, _)?:
+            client.observer.log(
+                .error,
+                "A store has seen a fencing token far ahead of the clocks: correct its fence, or raise `maximumTokenLead`",
+                metadata)
+        case (.to(let top), let timeout)?:
+            // It takes no name: one that is free again may have been somebody else's meanwhile.
+            let request: NodeRequest =
+                quorum.size == 1
+                ? .raise(terms.names[0], top: top) : .propose(namelessAcquire(top: top), for: terms.names)
+            let responses = (try? await ask(request, of: Array(quorum.nodes), within: timeout))?.responses ?? []
+            metadata["confirmations"] = "\(responses.count { $0.failure == nil })"
+            metadata["fencing_token"] = "\(top)"
+            client.observer.log(.warning, "Fencing tokens raised", metadata)
+        }
+    }
+
+    /// Otherwise the quarantine would begin with the next request for a lock, and that request would have to wait.
+    private func beginQuarantine(at nodes: [Int]) async {
+        guard guardTime != nil else { return }
+        _ = try? await ask(.acquire(namelessAcquire(top: 1)), of: nodes, within: connectTimeout)
+    }
+
+    /// Takes no lock: it only renews a node's boot record, and begins or raises its lanes.
+    private func namelessAcquire(top: Int64) -> AcquireRequest {
+        var generator = SystemRandomNumberGenerator()
+        return AcquireRequest(
+            names: [], owner: OwnerID(using: &generator), ttl: 1, top: top, guardTime: guardTime?.milliseconds ?? 0)
+    }
+
+    // MARK: Asking
+
+    /// Asks every node that can be reached; the others answer with why they cannot. To connect is not part of `limit`.
+    private func askReachable(
+        _ request: NodeRequest, within limit: Duration, for names: [String] = []
+    ) async throws(LockError) -> Answers {
+        try await ask(of: Array(quorum.nodes), for: names) { [client] nodes, node, answer in
+            nodes.reach(node) { pong in
+                guard case .reply = pong else { return answer(pong) }
+                nodes.send(request, to: node, deadline: client.now + limit, completion: answer)
+            }
+        }
+    }
+
+    private func ask(_ request: NodeRequest, of asked: [Int], within limit: Duration) async throws(LockError) -> Answers
+    {
+        try await ask(of: asked) { [client] nodes, node, answer in
+            nodes.send(request, to: node, deadline: client.now + limit, completion: answer)
+        }
+    }
+
+    private func ask(
+        of asked: [Int], for names: [String] = [],
+        _ question: @escaping @Sendable (NodeGroup, Int, @escaping (NodeResponse) -> Void) -> Void
+    ) async throws(LockError) -> Answers {
+        let answers: Answers? = await client.engine.withNodes { nodes, done in
+            nodes.gather(from: asked, { question(nodes, $0, $1) }) {
+                done(Answers(labels: nodes.labels, responses: $0))
+            }
+        }
+        guard let answers else { throw .closedClient(names) }
+        return answers
+    }
+
+    /// Why nothing may be initialized, given what the nodes know; `nil` when all of them are new.
+    ///
+    /// Decided for all nodes together: if any of them has tokens, one without them has lost its data. And a node that
+    /// cannot be asked may be the one that has them.
+    private static func objection(to found: [NodeResponse]) -> ((String, NodeResponse) -> NodeInitialization)? {
+        let key = found.lazy.compactMap { response -> String? in
+            if case .reply(.holdsTokens(let key)) = response { key } else { nil }
+        }.first
+        guard key != nil || found.contains(where: { $0.failure != nil }) else { return nil }
+        return { label, response in
+            if response.failure != nil {
+                return NodeInitialization(node: label, outcome: NodeInitialization.Outcome(response))
+            }
+            return NodeInitialization(node: label, outcome: key.map { .refused(key: $0) } ?? .skipped)
+        }
+    }
+
+    /// All keys of a server may have to be looked at.
+    private static let initializationTimeout: Duration = .seconds(60)
+
+    /// What the nodes did, when so many failed that a majority has not answered.
+    private func tooFew(_ answers: Answers) -> [NodeReport]? {
+        guard quorum.isPrevented(by: answers.responses.count { $0.failure != nil }) else { return nil }
+        return zip(answers.labels, answers.responses).map { NodeReport(node: $0, outcome: $1.failure?.outcome ?? .won) }
+    }
+
+    /// Whether there will be no majority until somebody changes a setting. If only some of the missing nodes refuse, the
+    /// others may come back, and are enough.
+    private func areRefusals(_ answers: Answers) -> Bool {
+        quorum.isPrevented(by: answers.responses.count { $0.failure?.effect == .permanent })
+    }
+}
+
+extension NodeResponse {
+    fileprivate var needsNewBootRecord: Bool {
+        if case .reply(.inspected(let inspection)) = self { inspection.needsNewRecord } else { false }
+    }
+}
+
+extension NodeReport.Outcome {
+    /// The outcome without the node's name.
+    var phrase: String {
+        String(NodeReport(node: "", outcome: self).description.dropFirst(2))
+    }
+}
+
+extension NodeInitialization.Outcome {
+    fileprivate init(_ response: NodeResponse) {
+        switch response {
+        case .reply(.initialized): self = .initialized
+        case .reply(.holdsTokens(let key)): self = .refused(key: key)
+        case .reply: self = .failed("answered something else than was asked")
+        case .failure(let failure):
+            switch failure.outcome {
+            case .unreachable, .timedOut: self = .unreachable(failure.outcome.phrase)
+            default: self = .failed(failure.outcome.phrase)
+            }
+        }
+    }
+}
+
+extension LockStatus.Node {
+    fileprivate init(label: String, response: NodeResponse, guardTime: Duration?) {
+        switch response {
+        case .reply(.inspected(let inspection)):
+            self.init(
+                node: label,
+                state: inspection.isHeld ? .held(remaining: inspection.remaining.map { .milliseconds($0) }) : .free,
+                fence: inspection.fence, quarantine: guardTime.flatMap { inspection.quarantine(guardTime: $0) })
+        case .reply:
+            self.init(node: label, state: .unknown("answered something else than was asked"), fence: nil)
+        case .failure(let failure):
+            self.init(node: label, state: .unknown(failure.outcome.phrase), fence: nil)
+        }
+    }
+}
+
+extension Inspection {
+    /// Whether the next ACQUIRE starts a quarantine: the node has no boot record of this server process, or the record
+    /// is newer than the node's clock.
+    fileprivate var needsNewRecord: Bool { since.map { $0 > now } ?? true }
+
+    /// What the node would say to an ACQUIRE now.
+    fileprivate func quarantine(guardTime: Duration) -> Duration? {
+        guard let since, !needsNewRecord else { return guardTime }
+        let left = guardTime - .milliseconds(now - since)
+        return left > .zero ? left : nil
+    }
+}

@@ -1,0 +1,39 @@
+/// Which locks the current task holds through `withLock`: asking for one of them again would wait for itself.
+enum HeldLocks {
+    private struct Held: Sendable {
+        let client: ObjectIdentifier
+        let state: LeaseState
+    }
+
+    @TaskLocal private static var held: [Held] = []
+
+    static func run(under lease: Lease, in client: LockClient, _ body: () async throws -> Void) async throws {
+        var all = held
+        // Drops ended leases: otherwise a chain of tasks, each started in the body of the last, would collect them all.
+        if !all.isEmpty {
+            let (own, now) = (ObjectIdentifier(client), client.now)
+            // Other clients may have another clock, in tests: by ours, their leases would seem over, and so be lost.
+            all.removeAll { $0.client == own ? $0.state.status(at: now) != .held : $0.state.hasEnded }
+        }
+        all.append(Held(client: ObjectIdentifier(client), state: lease.state))
+        try await $held.withValue(all) { try await body() }
+    }
+
+    /// The names that the current task holds. Throws if one of `names` is among them.
+    ///
+    /// A task that outlives the body inherits the value, but not the lease: only a lease that still lives counts.
+    static func names(in client: LockClient, besides names: [LockName]) throws(LockError) -> [LockName] {
+        var all: [LockName] = []
+        for entry in held where entry.client == ObjectIdentifier(client) {
+            guard entry.state.status(at: client.now) == .held else { continue }
+            all += entry.state.names
+            guard let name = entry.state.names.first(where: names.contains) else { continue }
+            throw LockError(
+                .reentrant,
+                "The lock \([name.string].quoted) was asked for inside its own body, where it would wait for itself; pass the "
+                    + "lease on, or ask in a detached task for which the body does not wait.",
+                names: names.map(\.string))
+        }
+        return all
+    }
+}

@@ -1,0 +1,70 @@
+/// Runs a body under a lock: acquires, cancels the body if the lease is lost, and releases.
+///
+/// Not isolated: the caller's actor is needed for the body alone, so a busy one does not delay the release.
+struct LeaseScope {
+    let client: LockClient
+    let request: LockRequest
+    let mode: ReleaseMode
+    /// Whether a lock that somebody else holds is no error: then the body does not run.
+    var mayBeHeld = false
+
+    func run(_ body: LockBody<some Any>) async throws {
+        let lease: Lease
+        do {
+            lease = try await client.acquire(request)
+        } catch {
+            if mayBeHeld, error.code == .waitTimedOut { return }
+            throw error.asUntyped
+        }
+        do {
+            try await run(under: lease) { try await body.run(under: lease) }
+        } catch {
+            try await end(lease, bodyError: error)
+            throw error
+        }
+        try await end(lease, bodyError: nil)
+    }
+
+    /// Runs `body` in a child task that is cancelled when the lease is lost.
+    private func run(under lease: Lease, _ body: @escaping @Sendable () async throws -> Void) async throws {
+        try await withThrowingDiscardingTaskGroup { [client] group in
+            group.addTaskOnThisThread {
+                try await HeldLocks.run(under: lease, in: client) {
+                    try await TaskCanceller.run(
+                        cancelledBy: lease.state, on: client.engine.runtime.cancellationExecutor, body)
+                }
+            }
+        }
+    }
+
+    /// Throws if the lease was lost. A body may have released it itself; there is nothing left to do then.
+    private func end(_ lease: Lease, bodyError: (any Error)?) async throws {
+        guard case .lost(let reason) = await lease.handle.release(mode) else { return }
+        throw LockError.lostLease(lease.names, reason, bodyError: bodyError.flatMap { besidesLoss($0, of: lease) })
+    }
+
+    /// Cancellation is what the loss does to a body, and the body may have noticed the loss itself: neither is an error of its own.
+    private func besidesLoss(_ error: any Error, of lease: Lease) -> (any Error)? {
+        if error is CancellationError { return nil }
+        guard let told = error as? LockError else { return error }
+        let isLoss = told.code.leaseLossReason != nil && told.names == lease.names
+        return isLoss || told.code == .cancelled ? nil : error
+    }
+}
+
+extension ThrowingDiscardingTaskGroup {
+    /// Begins at once on the thread of the parent, where the runtime can do that: no other thread wakes up for it.
+    fileprivate mutating func addTaskOnThisThread(_ body: sending @escaping @isolated(any) () async throws -> Void) {
+        #if compiler(>=6.2)
+            if #available(macOS 26, iOS 26, watchOS 26, tvOS 26, visionOS 26, *) {
+                return addImmediateTask(operation: body)
+            }
+        #endif
+        addTask(operation: body)
+    }
+}
+
+extension LockError {
+    /// Untyped throws say "cancelled" the way the rest of the language does.
+    var asUntyped: any Error { code == .cancelled ? CancellationError() : self }
+}

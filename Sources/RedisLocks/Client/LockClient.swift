@@ -1,0 +1,117 @@
+import Logging
+import Reactor
+import Synchronization
+
+/// The tasks' side of the engine: it suspends them, and tells the observer. ``RedisLocks`` and its leases share it, and
+/// the last of them to go closes the connections and stops the thread.
+final class LockClient: Sendable {
+    let engine: LockEngine
+    let configuration: RedisLocks.Configuration
+    let quorum: Quorum
+    let observer: LockObserver
+    /// Those of a request that names no ttl.
+    private let defaultTimes: LockTimes
+    private let isShutDown = Atomic(false)
+    /// For the thread sanitizer. The runtime orders the engine's writes before the reads of a task that is resumed, but
+    /// where the answer comes before the task has suspended, the sanitizer does not see how.
+    private let hasAnswered = Atomic(false)
+
+    init(configuration: RedisLocks.Configuration, nodes: Int, logger: Logger, runtime: LockRuntime) throws(LockError) {
+        self.configuration = configuration
+        quorum = Quorum(of: nodes)
+        defaultTimes = try configuration.terms(names: [], ttl: nil, nodes: nodes).times
+        let observer = LockObserver(logger: logger)
+        self.observer = observer
+        engine = LockEngine(runtime: runtime, configuration: configuration) { observer.post($0) }
+    }
+
+    deinit {
+        guard !isShutDown.load(ordering: .relaxed) else { return }
+        let (engine, observer) = (engine, observer)
+        engine.runtime.reactor.execute {
+            engine.assumeIsolated { $0.closeNow() }
+            // Behind the report on a lease that was thrown away together with the client.
+            observer.finish()
+        }
+        if engine.runtime.endsReactor { engine.runtime.reactor.stop() }
+    }
+
+    var now: Instant { engine.runtime.timers.now }
+
+    func shutdown() async {
+        await engine.close()
+        isShutDown.store(true, ordering: .relaxed)
+        if engine.runtime.endsReactor { await engine.runtime.reactor.stopAndWait() }
+        observer.finish()
+    }
+
+    /// What the current task asks for.
+    @inline(never)  // See `TaskCanceller.run`.
+    func request(_ strings: [String], ttl: Duration?, wait: Wait?, hasBody: Bool) throws(LockError) -> LockRequest {
+        let names = try configuration.names(strings)
+        var terms = LockTerms(names: names, times: defaultTimes)
+        if ttl != nil { terms = try configuration.terms(names: names, ttl: ttl, nodes: quorum.size) }
+        let held = try HeldLocks.names(in: self, besides: names)
+        return engine.request(terms, wait: (wait ?? configuration.wait).budget, hasBody: hasBody, holding: held)
+    }
+
+    func acquire(_ request: LockRequest) async throws(LockError) -> Lease {
+        switch await observer.observe(request, on: engine.runtime.timers, { await wait(for: request) }) {
+        case .failed(let error): throw error
+        case .granted(let grant):
+            guard Task.isCancelled else { return Lease(handle: LeaseHandle(grant, of: self)) }
+            // The lease was on its way when the task was cancelled.
+            _ = await release(grant, .pipelined)
+            throw .cancelledWait(request.terms.nameStrings)
+        }
+    }
+
+    /// `nil` when somebody else holds it.
+    func acquireIfAvailable(_ names: [String], ttl: Duration?) async throws(LockError) -> Lease? {
+        do {
+            return try await acquire(request(names, ttl: ttl, wait: .zero, hasBody: false))
+        } catch  where error.code == .waitTimedOut {
+            return nil
+        }
+    }
+
+    private func wait(for request: LockRequest) async -> AcquireResult {
+        if Task.isCancelled { return .failed(.cancelledWait(request.terms.nameStrings)) }
+        return await withTaskCancellationHandler {
+            await suspend { answer in
+                engine.acquire(request, completion: answer)
+                // The handler may have run before there was a waiter to be cancelled.
+                if Task.isCancelled { engine.cancel(request.id) }
+            }
+        } onCancel: {
+            engine.cancel(request.id)
+        }
+    }
+
+    /// Not cancellable, and bounded in time.
+    func release(_ grant: Grant, _ mode: ReleaseMode) async -> ReleaseResult {
+        // An answer that is not waited for is reported by the engine.
+        guard let answer = await suspend({ engine.release(grant, mode, completion: $0) }) else { return .released }
+        return observe(answer, of: grant)
+    }
+
+    @inline(never)  // See `TaskCanceller.run`.
+    private func observe(_ answer: ReleaseResult, of grant: Grant) -> ReleaseResult {
+        var result = answer
+        // The engine has forgotten a lease that it ended itself, at its shutdown.
+        if result == .notHeld, case .lost(let reason) = grant.state.status(at: now) { result = .lost(reason) }
+        observer.released(grant.state.names, result, held: now - grant.began)
+        return result
+    }
+
+    private func suspend<Answer: Sendable>(_ ask: (@escaping @Sendable (Answer) -> Void) -> Void) async -> Answer {
+        defer { _ = hasAnswered.load(ordering: .acquiring) }
+        return await withUnsafeContinuation { continuation in
+            ask { answer in
+                // An exchange, not a store, which would break the ordering with answers from other threads.
+                _ = self.hasAnswered.exchange(true, ordering: .acquiringAndReleasing)
+                continuation.resume(returning: answer)
+            }
+        }
+    }
+}

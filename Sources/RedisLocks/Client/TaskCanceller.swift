@@ -1,0 +1,102 @@
+import DequeModule
+import Reactor
+import Synchronization
+
+/// Cancels a lock's body from outside when the lease is lost.
+final class TaskCanceller: Sendable {
+    /// A task that can be cancelled from another thread while it is known to live.
+    ///
+    /// Guard: used only inside `task`'s mutex, and only until ``disarm()``, which comes before the end of the scope in which
+    /// the reference is valid.
+    private struct Target: @unchecked Sendable {
+        let task: UnsafeCurrentTask
+    }
+
+    private let target: Mutex<Target?>
+    private let isCancelled = Atomic(false)
+    /// Where the user's handlers run that a cancellation calls; `nil` for the pool.
+    private let executor: (any TaskExecutor)?
+
+    private init(_ task: UnsafeCurrentTask, on executor: (any TaskExecutor)?) {
+        target = Mutex(Target(task: task))
+        self.executor = executor
+    }
+
+    /// Runs `body` and cancels the current task, a child made for it, when the lease is lost.
+    ///
+    /// No mutex may be locked inline here. On Linux a `Mutex` knows its owner by a thread-local variable, whose address
+    /// the optimizer looks up only once for the whole function. Behind the body, which may end on another thread, that
+    /// address is wrong, and unlocking a contended mutex would end the process. `scripts/check-thread-ids` looks for
+    /// such places.
+    static func run(
+        cancelledBy state: LeaseState, on executor: (any TaskExecutor)?, _ body: @Sendable () async throws -> Void
+    ) async throws {
+        try await withUnsafeCurrentTask { task in
+            guard let task else { return try await body() }
+            let canceller = TaskCanceller(task, on: executor)
+            state.setCanceller(canceller)
+            defer {
+                state.setCanceller(nil)
+                canceller.disarm()
+            }
+            return try await body()
+        }
+    }
+
+    /// The lease was lost. Cancelling runs the handlers of the user's code, which must not happen on the Reactor.
+    func leaseWasLost() {
+        if let executor {
+            Task(executorPreference: executor) { self.cancel() }
+        } else {
+            // Both, and the first one wins: bodies that compute may keep all threads of the pool busy until they are
+            // cancelled, and another body's cancellation handler may keep our thread busy.
+            Task.detached { self.cancel() }
+            CancellationThread.shared.run { self.cancel() }
+        }
+    }
+
+    private func cancel() {
+        guard !isCancelled.exchange(true, ordering: .relaxed) else { return }
+        target.withLock { $0?.task.cancel() }
+    }
+
+    @inline(never)
+    private func disarm() {
+        target.withLock { $0 = nil }
+    }
+}
+
+/// One thread that is there while there are bodies to be cancelled.
+private final class CancellationThread: Sendable {
+    static let shared = CancellationThread()
+
+    private struct Fields {
+        var work: Deque<@Sendable () -> Void> = []
+        var isRunning = false
+    }
+
+    private let fields = Mutex(Fields())
+
+    func run(_ work: @escaping @Sendable () -> Void) {
+        let mustStart = fields.withLock { fields in
+            fields.work.append(work)
+            defer { fields.isRunning = true }
+            return !fields.isRunning
+        }
+        // Without a thread it is left to the pool.
+        guard mustStart, Platform.startThread(toBlockIn: { self.drain() }) != 0 else { return }
+        fields.withLock { $0 = Fields() }
+    }
+
+    private func drain() {
+        while let work = next() { work() }
+    }
+
+    private func next() -> (@Sendable () -> Void)? {
+        fields.withLock { fields in
+            let next = fields.work.popFirst()
+            if next == nil { fields.isRunning = false }
+            return next
+        }
+    }
+}

@@ -1,0 +1,94 @@
+import Reactor
+
+/// Performs what one ``AcquireRound`` decides, until the last node has answered.
+final class AttemptDriver {
+    enum Event {
+        /// An answer as it counts, in time or late.
+        case vote(NodeResponse, node: Int)
+        case askedAgain
+        case granted(tokens: ClosedRange<Int64>, deadline: Instant)
+        case refused(AcquireRound.Refusal)
+    }
+
+    private(set) var round: AcquireRound
+    /// What the nodes were asked last.
+    private(set) var request: AcquireRequest
+    /// How long each node took to answer that, where anybody wants to know.
+    private(set) var latencies: [Int: Duration] = [:]
+    /// Gets the answers that come after the grant.
+    var onLateAnswer: (NodeResponse, Int) -> Void = { _, _ in }
+
+    private let terms: LockTerms
+    private let context: EngineContext
+    private let tell: (Event) -> Void
+    private var timer: TimerID?
+
+    /// Sends the first requests. `tell` is not called before this returns.
+    init(
+        _ waiter: LockRequest, block: Int64, isTracked: Bool, _ context: EngineContext, tell: @escaping (Event) -> Void
+    ) {
+        self.context = context
+        self.tell = tell
+        terms = waiter.terms
+        round = AcquireRound(context.nodes.quorum, times: terms.times, start: context.now, budgetEnd: waiter.budgetEnd)
+        request = AcquireRequest(terms, owner: OwnerID(using: &context.generator))
+        (request.block, request.isTracked) = (block, isTracked)
+        send(took: .zero)
+    }
+
+    /// Another waiter goes on with it.
+    func continues(until budgetEnd: Instant) { round.budgetEnd = budgetEnd }
+
+    /// The release goes behind the acquire on the same connection, so nothing of the attempt stays.
+    func abandon(isClosing: Bool = false) {
+        context.reset(&timer)
+        round.abandon(absences: context.nodes.health.absences, isClosing: isClosing).forEach(release)
+    }
+
+    private func send(took: Duration) {
+        let nodes = context.nodes
+        request.top = context.tokens.propose(
+            request.block, for: terms, in: round, took: took, at: nodes.clocks.time(at: round.sent))
+        for node in nodes.quorum.nodes {
+            let deadline = round.sent + nodes.timeout(at: node, terms.times)
+            nodes.send(.acquire(request), to: node, deadline: deadline) { [number = round.number] response in
+                if number == self.round.number { self.answered(by: node, with: response) }
+            }
+        }
+    }
+
+    private func sendAgain() {
+        let before = round.sent
+        round.restart(at: context.now)
+        latencies = [:]
+        tell(.askedAgain)
+        send(took: round.sent - before)
+    }
+
+    private func answered(by node: Int, with response: NodeResponse) {
+        let now = context.now
+        let vote = context.nodes.vote(in: response, of: node, times: terms.times)
+        if context.runtime.timesNodes { latencies[node] = now - round.sent }
+        tell(.vote(vote, node: node))
+        switch round.answered(by: node, with: vote, absences: context.nodes.health.absences, at: now) {
+        case .wait: break
+        case .askAgain: sendAgain()
+        case .askLater(let failures, let limit):
+            let delay = BackOff.delay(failures: failures, hint: nil, using: &context.generator)
+            context.reset(&timer, to: min(now + delay, limit), sendAgain)
+        case .granted(let top, let deadline):
+            context.tokens.granted(after: now - round.sent)
+            // Tokens are positive.
+            tell(.granted(tokens: max(top - request.block + 1, 1)...top, deadline: deadline))
+        case .refused(let refusal):
+            abandon()
+            tell(.refused(refusal))
+        case .tellLease: onLateAnswer(response, node)
+        case .release(let late): release(late)
+        }
+    }
+
+    private func release(_ release: AcquireRound.Release) {
+        context.releases.release(terms, owner: request.owner, at: release.node, mayGrantLater: release.mayGrantLater)
+    }
+}

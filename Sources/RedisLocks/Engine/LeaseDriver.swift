@@ -1,0 +1,197 @@
+import Reactor
+
+/// Routes events to the ``LeaseStateMachine`` of each lease, performs what it decides, and tells the holder.
+final class LeaseDriver {
+    private final class Lease {
+        var machine: LeaseStateMachine
+        /// What won it. A repair asks the same.
+        let request: AcquireRequest
+        /// The present holder, and what that one sees.
+        var holder: LockRequest
+        var shared: LeaseState
+        var timer: TimerID?
+        var onReleased: (ReleaseResult) -> Void = { _ in }
+
+        init(_ machine: LeaseStateMachine, request: AcquireRequest, holder: LockRequest) {
+            self.machine = machine
+            self.request = request
+            self.holder = holder
+            shared = machine.stateForHolder()
+        }
+    }
+
+    /// Told who has lost the names.
+    var onLoss: (LockRequest.ID) -> Void = { _ in }
+
+    private let context: EngineContext
+    private let origin: Instant
+    /// By their holders, until these let go.
+    private var leases: [LockRequest.ID: Lease] = [:]
+    private var onEmpty: (() -> Void)?
+    private var nodes: NodeGroup { context.nodes }
+
+    init(_ context: EngineContext) {
+        self.context = context
+        origin = context.now
+    }
+
+    var isEmpty: Bool { leases.isEmpty }
+    func terms(of id: LockRequest.ID) -> LockTerms? { leases[id]?.holder.terms }
+
+    func held(by id: LockRequest.ID) -> (state: LeaseState, owner: OwnerID)? {
+        leases[id].flatMap { $0.machine.isLive(at: context.now) ? ($0.shared, $0.request.owner) : nil }
+    }
+
+    // MARK: Holders
+
+    func add(for holder: LockRequest, wonBy attempt: AttemptDriver, tokens: ClosedRange<Int64>, deadline: Instant)
+        -> Grant
+    {
+        let (now, round) = (context.now, attempt.round)
+        let machine = LeaseStateMachine(
+            holder.terms, wonIn: round, tokens: tokens, deadline: deadline, origin: origin, at: now,
+            using: &context.generator)
+        let lease = Lease(machine, request: attempt.request, holder: holder)
+        leases[holder.id] = lease
+        attempt.onLateAnswer = { response, node in
+            self.drive(lease) {
+                $0.acquireAnswered(
+                    by: node, with: response, wasRepeated: round.number > 0, at: $1, using: &self.context.generator)
+            }
+        }
+        arm(lease)
+        var grant = Grant(id: holder.id, state: lease.shared, began: now, waited: now - holder.started)
+        grant.tokenRounds = round.tokenRounds
+        if context.runtime.timesNodes { grant.nodes = nodes.timings(round.outcomes, latencies: attempt.latencies) }
+        return grant
+    }
+
+    func mayHandOff(_ id: LockRequest.ID) -> Bool { leases[id]?.machine.mayHandOff(at: context.now) ?? false }
+
+    /// The next holder gets a state of its own: earlier holders do not affect its events, maximum hold or loss.
+    func handOff(from id: LockRequest.ID, to next: LockRequest) -> Grant {
+        let (lease, now) = (take(id), context.now)
+        lease.machine.handOff(at: now)
+        lease.shared.end(.released)
+        (lease.holder, lease.shared) = (next, lease.machine.stateForHolder())
+        leases[next.id] = lease
+        arm(lease)
+        return Grant(id: next.id, state: lease.shared, began: now, waited: now - next.started, predecessor: id)
+    }
+
+    func discardTokens(of id: LockRequest.ID) -> LockTerms? {
+        leases[id]?.machine.discardTokens()
+        return held(by: id) == nil ? nil : terms(of: id)
+    }
+
+    /// Returns the result if the lease was lost; otherwise `later` gets what the nodes say.
+    func release(_ id: LockRequest.ID, later: @escaping (ReleaseResult) -> Void) -> ReleaseResult? {
+        let lease = take(id)
+        lease.onReleased = later
+        drive(lease) { $0.release(absences: nodes.health.absences, at: $1) }
+        if leases.isEmpty { onEmpty?() }
+        guard case .lost(let reason) = lease.shared.status(at: context.now) else { return nil }
+        return .lost(reason)
+    }
+
+    private func take(_ id: LockRequest.ID) -> Lease {
+        guard let lease = leases.removeValue(forKey: id) else { preconditionFailure("Request \(id) has no lease.") }
+        return lease
+    }
+
+    /// All leases are lost. Those with a body keep their keys until it ends.
+    func close() {
+        for (id, lease) in leases.sorted(by: { $0.key < $1.key }) {
+            lose(lease, .shutdown)
+            if !lease.holder.hasBody { _ = release(id) { _ in } }
+        }
+    }
+
+    func whenEmpty(within limit: Duration, _ completion: @escaping () -> Void) {
+        guard !leases.isEmpty else { return completion() }
+        let timer = context.runtime.timers.schedule(at: context.now + limit) { self.onEmpty?() }
+        onEmpty = {
+            self.onEmpty = nil
+            self.context.runtime.timers.cancel(timer)
+            completion()
+        }
+    }
+
+    // MARK: Actions
+
+    private func drive(_ lease: Lease, _ event: (inout LeaseStateMachine, Instant) -> [LeaseStateMachine.Action]) {
+        let wakeUp = lease.machine.nextWakeUp
+        for action in event(&lease.machine, context.now) { perform(action, for: lease) }
+        if lease.timer == nil || lease.machine.nextWakeUp != wakeUp { arm(lease) }
+    }
+
+    private func lose(_ lease: Lease, _ reason: LeaseLossReason) { drive(lease) { machine, _ in machine.lose(reason) } }
+
+    private func arm(_ lease: Lease) {
+        context.reset(&lease.timer, to: lease.machine.nextWakeUp) {
+            lease.timer = nil
+            self.drive(lease) { $0.timerFired(at: $1) }
+        }
+    }
+
+    private func perform(_ action: LeaseStateMachine.Action, for lease: Lease) {
+        let (terms, owner) = (lease.holder.terms, lease.request.owner)
+        switch action {
+        case .warn(let remaining): lease.shared.warn(remaining: remaining)
+        case .renew(let renewal, let deadline): renew(lease, as: renewal, by: deadline)
+        case .extended(let deadline, let lag, let took):
+            // Its holder, on another thread, may just have seen it expire.
+            guard lease.shared.extend(to: deadline) else { return lose(lease, .expired) }
+            guard context.runtime.tellsOfSuccess else { return }
+            context.report(.renewed(names: terms.nameStrings, lag: lag, took: took))
+        case .renewalFailed(let outcomes, let times):
+            context.report(.renewalFailed(names: terms.nameStrings, nodes: nodes.reports(outcomes), times: times))
+        case .repair(let node):
+            var request = lease.request
+            request.isTracked = false
+            send(.acquire(request), to: node, for: lease) {
+                $0.repairAnswered(by: node, with: $1, at: $2, using: &self.context.generator)
+            }
+        case .repaired(let node): context.report(.replanted(names: terms.nameStrings, node: nodes.labels[node]))
+        case .lost(let reason):
+            lease.shared.end(.lost(reason))
+            context.report(.leaseLost(names: terms.nameStrings, reason: reason))
+            onLoss(lease.holder.id)
+        case .invalidate: lease.shared.end(.released)
+        case .release(let node):
+            let request = NodeRequest.release(names: terms.names, owner: owner, kind: terms.kind)
+            send(request, to: node, for: lease) { machine, reply, _ in machine.releaseAnswered(by: node, with: reply) }
+        case .releaseInBackground(let node, let mayGrantLater):
+            context.releases.release(terms, owner: owner, at: node, mayGrantLater: mayGrantLater)
+        case .released(.released): lease.onReleased(.released)
+        case .released(.unknown(let outcomes)): lease.onReleased(.unknown(nodes.reports(outcomes)))
+        case .released(.taken):
+            context.report(.leaseLost(names: terms.nameStrings, reason: .taken))
+            lease.onReleased(.lost(.taken))
+        }
+    }
+
+    private func renew(_ lease: Lease, as renewal: Int, by deadline: Instant) {
+        let (terms, request) = (lease.holder.terms, lease.request)
+        let extend = NodeRequest.extend(names: terms.names, owner: request.owner, ttl: request.ttl, kind: terms.kind)
+        for node in nodes.quorum.nodes {
+            send(extend, to: node, for: lease, by: deadline) { [context] machine, response, now in
+                // Where the clocks came apart by more than the lease allows for, its deadline has nothing to rest on.
+                let step = context.nodes.clocks.step(of: node, beyond: terms.times.drift, since: machine.lastConfirmed)
+                return machine.extendAnswered(
+                    renewal: renewal, by: node, with: response, isSteady: step == nil, at: now,
+                    using: &context.generator)
+            }
+        }
+    }
+
+    private func send(
+        _ request: NodeRequest, to node: Int, for lease: Lease, by limit: Instant? = nil,
+        answered: @escaping (inout LeaseStateMachine, NodeResponse, Instant) -> [LeaseStateMachine.Action]
+    ) {
+        let deadline = context.now + nodes.timeout(at: node, lease.holder.terms.times)
+        nodes.send(request, to: node, deadline: min(deadline, limit ?? deadline)) { response in
+            self.drive(lease) { answered(&$0, response, $1) }
+        }
+    }
+}

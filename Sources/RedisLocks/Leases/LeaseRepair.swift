@@ -1,0 +1,74 @@
+import Reactor
+
+/// Which nodes lack a lease, and when it is written to them.
+///
+/// A bare majority does not survive the loss of a node. Some nodes did not grant the lease because they were late,
+/// failed, or had the key of another client's failed attempt; others restart while it is held. A repair always follows
+/// a renewal: only a majority that still says yes shows that nobody else has had the names since.
+struct LeaseRepair {
+    /// Not at once: a lease that is given back soon shall cost nothing more.
+    private static let delay: Duration = .milliseconds(100)
+    private static let mostEarlyRenewals = 3
+
+    /// When to renew early, for the nodes that have never had the lease.
+    private(set) var nextRenewal: Instant?
+    private var earlyRenewals = 0
+    /// The nodes that did not grant the names when the majority did, until they have.
+    private var missing: NodeSet = []
+    private var underWay: NodeSet = []
+    /// For each node that did not answer an acquire: whether it may have carried it out.
+    private var unanswered: [Int: NodeFailure.Effect] = [:]
+
+    var isUnderWay: Bool { !underWay.isEmpty }
+
+    /// The nodes that no acquire has reached, so that there is nothing to release.
+    var unreached: NodeSet { NodeSet(unanswered.compactMap { $0.value == .notApplied ? $0.key : nil }) }
+
+    /// Whether an acquire may lie unread at the node.
+    func mayGrantLater(_ node: Int) -> Bool { unanswered[node] == .ambiguous }
+
+    /// The node has not voted for the lease.
+    mutating func missed(_ node: Int, _ outcome: NodeReport.Outcome, effect: NodeFailure.Effect?) {
+        if let effect { unanswered[node] = effect }
+        switch outcome {
+        // It may well grant the same a moment later.
+        case .heldByOther, .timedOut, .unreachable: missing.insert(node)
+        case .won, .refused, .quarantined, .clockSkewed, .notNeeded: break
+        }
+    }
+
+    mutating func plan(_ times: LockTimes, at now: Instant, using generator: inout some RandomNumberGenerator) {
+        guard nextRenewal == nil, !missing.isEmpty, earlyRenewals < Self.mostEarlyRenewals else { return }
+        let base = min(Self.delay, times.renewalInterval / 4) * (1 << earlyRenewals)
+        nextRenewal = now + base * Double.random(in: 0.5...1.5, using: &generator)
+    }
+
+    /// Whether a renewal is due for the missing nodes. Counts as making it.
+    mutating func takeRenewal(at now: Instant) -> Bool {
+        guard let due = nextRenewal, now >= due else { return false }
+        nextRenewal = nil
+        guard !missing.isEmpty else { return false }
+        earlyRenewals += 1
+        return true
+    }
+
+    /// Any renewal finds the nodes that lack the lease.
+    mutating func renewalBegan() { nextRenewal = nil }
+
+    /// Returns whether to send the acquire: not while another is under way.
+    mutating func begin(at node: Int) -> Bool {
+        guard !underWay.contains(node) else { return false }
+        underWay.insert(node)
+        unanswered[node] = nil
+        return true
+    }
+
+    /// Returns whether the node has the lease again after it had lost it.
+    mutating func answered(by node: Int, with response: NodeResponse) -> Bool {
+        underWay.remove(node)
+        if response.failure?.effect == .ambiguous { unanswered[node] = .ambiguous }
+        guard response.acquireOutcome == .won else { return false }
+        defer { missing.remove(node) }
+        return !missing.contains(node)
+    }
+}

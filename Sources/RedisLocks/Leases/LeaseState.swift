@@ -1,0 +1,128 @@
+import Reactor
+import Synchronization
+
+/// The part of a lease that its holder may look at from any thread. The engine writes it.
+package final class LeaseState: Sendable {
+    package enum Status: Sendable, Equatable {
+        case held
+        case lost(LeaseLossReason)
+        case released
+    }
+
+    private typealias Observer = (id: UInt64, tell: @Sendable (LeaseEvent?) -> Void)
+
+    private struct Fields {
+        var status = Status.held
+        var deadline: Instant
+        /// Somebody was told that the deadline has passed: no renewal may take that back.
+        var wasSeenExpired = false
+        var nextObserver: UInt64 = 0
+        var observers: [Observer] = []
+        /// Of the holder's body.
+        var canceller: TaskCanceller?
+    }
+
+    package let names: [LockName]
+    package let token: Int64
+    /// The latest deadline that the maximum hold allows.
+    package let latestDeadline: Instant?
+    private let fields: Mutex<Fields>
+
+    package init(
+        names: [LockName], token: Int64, deadline: Instant,
+        latestDeadline: Instant? = nil
+    ) {
+        self.names = names
+        self.token = token
+        self.latestDeadline = latestDeadline
+        fields = Mutex(Fields(deadline: deadline))
+    }
+
+    package var deadline: Instant { fields.withLock { $0.deadline } }
+
+    /// The status as far as it is known at `now`: a lease past its deadline is lost, whether or not anybody has noticed.
+    package func status(at now: Instant) -> Status {
+        fields.withLock { fields in
+            guard fields.status == .held, now >= fields.deadline else { return fields.status }
+            fields.wasSeenExpired = true
+            return .lost(fields.deadline == latestDeadline ? .maximumHold : .expired)
+        }
+    }
+
+    /// Whether its end was noted. Asks no clock.
+    var hasEnded: Bool { fields.withLock { $0.status != .held } }
+
+    // MARK: For the engine
+
+    /// Returns whether it counts: an answer that came in time may be booked too late, when the holder has been told of the
+    /// loss already.
+    package func extend(to deadline: Instant) -> Bool {
+        let observers = fields.withLock { fields -> [Observer]? in
+            guard fields.status == .held, !fields.wasSeenExpired else { return nil }
+            fields.deadline = deadline
+            return fields.observers
+        }
+        guard let observers else { return false }
+        for observer in observers { observer.tell(.renewed(deadline: deadline.onContinuousClock)) }
+        return true
+    }
+
+    package func warn(remaining: Duration) {
+        for observer in fields.withLock({ $0.observers }) { observer.tell(.atRisk(remaining: remaining)) }
+    }
+
+    /// Ends the lease, once: a lost lease stays lost. Observers hear of it and are forgotten.
+    package func end(_ status: Status) {
+        let (observers, canceller) = fields.withLock { fields -> ([Observer], TaskCanceller?) in
+            guard fields.status == .held else { return ([], nil) }
+            fields.status = status
+            defer { (fields.observers, fields.canceller) = ([], nil) }
+            return (fields.observers, fields.canceller)
+        }
+        if case .lost = status { canceller?.leaseWasLost() }
+        for observer in observers {
+            if case .lost(let reason) = status { observer.tell(.lost(reason)) }
+            observer.tell(nil)
+        }
+    }
+
+    // MARK: For holders
+
+    /// Calls `observer` for every event and with `nil` at the end, on whatever thread it happens; it must be quick.
+    ///
+    /// A lease that has ended is told at once, in the same way. Returns what ``removeObserver(_:)`` needs.
+    @inline(never)  // See `TaskCanceller.run`.
+    package func addObserver(_ observer: @escaping @Sendable (LeaseEvent?) -> Void) -> UInt64 {
+        let (id, status) = fields.withLock { fields in
+            fields.nextObserver += 1
+            if fields.status == .held { fields.observers.append((fields.nextObserver, observer)) }
+            return (fields.nextObserver, fields.status)
+        }
+        switch status {
+        case .held: break
+        case .lost(let reason):
+            observer(.lost(reason))
+            observer(nil)
+        case .released: observer(nil)
+        }
+        return id
+    }
+
+    /// Who cancels the holder's body when the lease is lost: at once if it is.
+    @inline(never)
+    func setCanceller(_ canceller: TaskCanceller?) {
+        let status = fields.withLock { fields in
+            if fields.status == .held { fields.canceller = canceller }
+            return fields.status
+        }
+        if case .lost = status { canceller?.leaseWasLost() }
+    }
+
+    @inline(never)
+    package func removeObserver(_ id: UInt64) {
+        fields.withLock { fields in
+            guard let place = fields.observers.firstIndex(where: { $0.id == id }) else { return }
+            fields.observers.remove(at: place)
+        }
+    }
+}

@@ -1,0 +1,285 @@
+import Reactor
+
+/// One lease, from its grant until its release: renewal, repair, hand-off and loss.
+struct LeaseStateMachine {
+    enum State: Equatable {
+        case held
+        case renewing(ExtendRound)
+        /// For good. Its keys stay until the holder, which may still be winding down, lets go.
+        case lost(LeaseLossReason)
+        case releasing(ReleaseRound)
+        /// It was lost, and its holder has let go.
+        case abandoned
+    }
+
+    enum Action: Equatable {
+        case warn(remaining: Duration)
+        /// Ask all nodes to extend it. Their answers name `renewal`, and are of no use after `deadline`.
+        case renew(renewal: Int, deadline: Instant)
+        /// `lag`: how late the renewal was sent, compared with its plan.
+        case extended(to: Instant, lag: Duration, took: Duration)
+        case renewalFailed([NodeReport.Outcome?], times: Int)
+        /// Acquire it again at this node, under the same owner value: later requests follow on the same connection.
+        case repair(Int)
+        /// The node had forgotten it, and has it again.
+        case repaired(Int)
+        case lost(LeaseLossReason)
+        /// It is not valid any more. That comes before any node can grant the names to others.
+        case invalidate
+        case release(Int)
+        case releaseInBackground(Int, mayGrantLater: Bool)
+        case released(ReleaseRound.Verdict)
+    }
+
+    private(set) var state = State.held
+    private(set) var deadline: Instant
+    /// The latest deadline that the present holder's maximum hold allows.
+    private(set) var latestDeadline: Instant?
+    /// The present holder's. The block has more, up to `lastToken`.
+    private(set) var token: Int64
+    /// When the present deadline was decided upon.
+    private(set) var lastConfirmed: Instant
+
+    private let terms: LockTerms
+    private let quorum: Quorum
+    /// The zero point of the grid on which all leases of the client renew.
+    private let origin: Instant
+    private var lastToken: Int64
+    private var nextRenewal: Instant
+    /// The number of the last renewal, and how many have failed in a row.
+    private var renewal = 0
+    private var failures = 0
+    private var hasWarned = false
+    private var repair = LeaseRepair()
+
+    /// A lease that `round` has just won, with a block of tokens.
+    init(
+        _ terms: LockTerms, wonIn round: AcquireRound, tokens: ClosedRange<Int64>, deadline: Instant, origin: Instant,
+        at now: Instant, using generator: inout some RandomNumberGenerator
+    ) {
+        let outcomes = round.outcomes
+        self.terms = terms
+        self.origin = origin
+        self.deadline = deadline
+        quorum = Quorum(of: outcomes.count)
+        (token, lastToken) = (tokens.lowerBound, tokens.upperBound)
+        latestDeadline = terms.times.maximumHold.map { round.sent + $0 }
+        (lastConfirmed, nextRenewal) = (now, now)
+        planRenewal(after: round.sent, using: &generator)
+        for case (let node, let outcome?) in outcomes.enumerated() where outcome != .won {
+            repair.missed(node, outcome, effect: round.effect(at: node))
+            renewAfterQuarantine(outcome, at: now, using: &generator)
+        }
+        repair.plan(terms.times, at: now, using: &generator)
+    }
+
+    /// What the present holder looks at, from any thread.
+    func stateForHolder() -> LeaseState {
+        LeaseState(names: terms.names, token: token, deadline: deadline, latestDeadline: latestDeadline)
+    }
+
+    /// A lease past its deadline is lost, whether or not its timer has fired.
+    func isLive(at now: Instant) -> Bool { !hasEnded && now < deadline }
+
+    private var hasEnded: Bool {
+        switch state {
+        case .held, .renewing: false
+        case .lost, .releasing, .abandoned: true
+        }
+    }
+
+    // MARK: Time
+
+    /// When ``timerFired(at:)`` is due; `nil` once the lease has ended.
+    var nextWakeUp: Instant? {
+        guard !hasEnded else { return nil }
+        var next = hasWarned ? deadline : deadline - terms.times.earlyWarning
+        if mayRenew { next = min(next, nextRenewal, repair.nextRenewal ?? next) }
+        return next
+    }
+
+    private var mayRenew: Bool { state == .held && latestDeadline.map { deadline < $0 } ?? true }
+
+    mutating func timerFired(at now: Instant) -> [Action] {
+        guard !hasEnded else { impossible("has a timer") }
+        guard now < deadline else { return lose(expiry) }
+        var actions: [Action] = []
+        if !hasWarned, now >= deadline - terms.times.earlyWarning {
+            hasWarned = true
+            actions.append(.warn(remaining: deadline - now))
+        }
+        if mayRenew, now >= nextRenewal || repair.takeRenewal(at: now) {
+            repair.renewalBegan()
+            renewal += 1
+            state = .renewing(
+                ExtendRound(
+                    quorum, times: terms.times, start: now, oldDeadline: deadline, latestDeadline: latestDeadline))
+            actions.append(.renew(renewal: renewal, deadline: deadline))
+        }
+        return actions
+    }
+
+    private var expiry: LeaseLossReason { deadline == latestDeadline ? .maximumHold : .expired }
+
+    /// Nothing comes of it if the lease has ended before.
+    mutating func lose(_ reason: LeaseLossReason) -> [Action] {
+        guard !hasEnded else { return [] }
+        state = .lost(reason)
+        return [.lost(reason)]
+    }
+
+    // MARK: Renewal
+
+    /// `isSteady`: whether the node's clock has run with ours since ``lastConfirmed``.
+    mutating func extendAnswered(
+        renewal: Int, by node: Int, with response: NodeResponse, isSteady: Bool, at now: Instant,
+        using generator: inout some RandomNumberGenerator
+    ) -> [Action] {
+        guard renewal == self.renewal, isLive(at: now) else { return [] }
+        guard case .renewing(var round) = state else {
+            // A node that was slow to say no to a renewal that succeeded.
+            return failures == 0 && response == .reply(.notOurs) ? beginRepair(at: [node]) : []
+        }
+        switch round.answered(by: node, with: response, isSteady: isSteady, at: now) {
+        case .wait:
+            state = .renewing(round)
+            return []
+        case .extended(let extended):
+            let lag = max(round.sent - nextRenewal, .zero)
+            (state, deadline, lastConfirmed, failures, hasWarned) = (.held, extended, now, 0, false)
+            planRenewal(after: now, using: &generator)
+            repair.plan(terms.times, at: now, using: &generator)
+            // A repaired node counts from the next renewal on: another client may have held the name there in between.
+            return [.extended(to: extended, lag: lag, took: now - round.sent)] + beginRepair(at: round.missing)
+        case .failed:
+            state = .held
+            failures += 1
+            // The less is left, the more often: nodes that are back in time must be asked in time.
+            let patience = max((deadline - now) / 8, BackOff.shortest)
+            nextRenewal = now + min(BackOff.delay(failures: failures, hint: nil, using: &generator), patience)
+            return [.renewalFailed(round.outcomes, times: failures)]
+        case .taken: return lose(.taken)
+        case .clockStepped: return lose(.clockStepped)
+        }
+    }
+
+    /// A third of the ttl later, a tenth more or less, so that a fleet that started together does not renew together.
+    /// Then back to a grid, so that one process's renewals share a write, and those who wait for the names wake once.
+    private mutating func planRenewal(after instant: Instant, using generator: inout some RandomNumberGenerator) {
+        let interval = terms.times.renewalInterval.nanoseconds
+        let delay = Int64(Double(interval) * .random(in: 0.9...1.1, using: &generator))
+        let grid = interval / 50
+        nextRenewal = origin + Duration(nanoseconds: (instant.nanoseconds(since: origin) + delay) / grid * grid)
+    }
+
+    /// When a node's quarantine ends, operators may restart the next one, and the lease must still have a majority.
+    private mutating func renewAfterQuarantine(
+        _ outcome: NodeReport.Outcome, at now: Instant, using generator: inout some RandomNumberGenerator
+    ) {
+        guard case .quarantined(let remaining) = outcome else { return }
+        // All leases of all processes wait for the same instant.
+        let spread = Duration.milliseconds(Int64.random(in: 1...100, using: &generator))
+        nextRenewal = min(nextRenewal, now + remaining + spread)
+    }
+
+    // MARK: Repair
+
+    private mutating func beginRepair(at nodes: [Int]) -> [Action] {
+        nodes.filter { repair.begin(at: $0) }.map(Action.repair)
+    }
+
+    mutating func repairAnswered(
+        by node: Int, with response: NodeResponse, at now: Instant, using generator: inout some RandomNumberGenerator
+    ) -> [Action] {
+        let hadForgotten = repair.answered(by: node, with: response)
+        guard isLive(at: now) else {
+            // The release may have overtaken this request.
+            return response.acquireOutcome == .won ? releaseInBackground(at: [node]) : []
+        }
+        renewAfterQuarantine(response.acquireOutcome, at: now, using: &generator)
+        return hadForgotten ? [.repaired(node)] : []
+    }
+
+    /// A node that the grant did not wait for has answered. `wasRepeated`: an earlier request may have reached it.
+    mutating func acquireAnswered(
+        by node: Int, with response: NodeResponse, wasRepeated: Bool, at now: Instant,
+        using generator: inout some RandomNumberGenerator
+    ) -> [Action] {
+        let outcome = response.acquireOutcome
+        guard outcome != .won else {
+            // A server that did not know the script was sent it again, behind the release.
+            guard case .releasing(let round) = state, round.confirmed.contains(node) else { return [] }
+            return [.releaseInBackground(node, mayGrantLater: false)]
+        }
+        // Even if the lease has ended: this decides whether the node gets a release.
+        repair.missed(node, outcome, effect: response.failure.map { wasRepeated ? .ambiguous : $0.effect })
+        renewAfterQuarantine(outcome, at: now, using: &generator)
+        repair.plan(terms.times, at: now, using: &generator)
+        return []
+    }
+
+    // MARK: Hand-off
+
+    /// Requests that are under way concern the present holder, so none is passed on before their answers.
+    func mayHandOff(at now: Instant) -> Bool {
+        terms.kind.primitive.allowsHandOff && state == .held && !repair.isUnderWay && token < lastToken
+            && deadline - now > terms.times.minimumValidity
+    }
+
+    /// The next holder has the next token, and a maximum hold of its own.
+    mutating func handOff(at now: Instant) {
+        guard state == .held else { impossible("is passed on") }
+        token += 1
+        latestDeadline = terms.times.maximumHold.map { now + $0 }
+        hasWarned = false
+    }
+
+    /// A store has seen a greater token than those of the block.
+    mutating func discardTokens() { lastToken = token }
+
+    // MARK: Release
+
+    /// Its holder lets go. `absences`: why each node did not answer the last time it was asked; `nil` where it did.
+    mutating func release(absences: [NodeReport.Outcome?], at now: Instant) -> [Action] {
+        switch state {
+        case .held where now < deadline, .renewing where now < deadline:
+            let round = ReleaseRound(quorum, names: terms.names.count, unreached: repair.unreached, absences: absences)
+            state = .releasing(round)
+            return [.invalidate] + round.requests.flatMap(actions)
+        case .held, .renewing:
+            // The loss lets the next in line ask, which must come behind the release.
+            state = .abandoned
+            return releaseInBackground(at: quorum.nodes) + [.lost(expiry)]
+        case .lost:
+            state = .abandoned
+            return releaseInBackground(at: quorum.nodes)
+        case .releasing, .abandoned: impossible("is released")
+        }
+    }
+
+    mutating func releaseAnswered(by node: Int, with response: NodeResponse) -> [Action] {
+        guard case .releasing(var round) = state else { return [] }
+        let steps = round.answered(by: node, with: response)
+        state = .releasing(round)
+        return steps.flatMap(actions)
+    }
+
+    private func actions(for step: ReleaseRound.Action) -> [Action] {
+        switch step {
+        case .send(let node): [.release(node)]
+        case .retryInBackground(let node): releaseInBackground(at: [node])
+        case .finish(let verdict): [.released(verdict)]
+        }
+    }
+
+    private func releaseInBackground(at nodes: some Sequence<Int>) -> [Action] {
+        let unreached = repair.unreached
+        return nodes.filter { !unreached.contains($0) }.map {
+            .releaseInBackground($0, mayGrantLater: repair.mayGrantLater($0))
+        }
+    }
+
+    private func impossible(_ event: String) -> Never {
+        preconditionFailure("A lease that is \(state) \(event).")
+    }
+}

@@ -1,0 +1,51 @@
+import Reactor
+
+/// What a request for locks asks for: the names, the checked settings, and the kind of lease.
+package struct LockTerms: Sendable, Equatable {
+    package var names: [LockName]
+    package var times: LockTimes
+    package var kind = LeaseKind.exclusive
+
+    package init(names: [LockName], times: LockTimes) {
+        self.names = names
+        self.times = times
+    }
+
+    package var nameStrings: [String] { names.map(\.string) }
+}
+
+/// Everything that an attempt, an extension and a lease need to know about time.
+package struct LockTimes: Sendable, Equatable {
+    package var ttl: Duration
+    package var drift: Duration
+    package var minimumValidity: Duration
+    /// The least time for an answer.
+    package var nodeTimeout: Duration
+    /// Whether the user has set it: then it does not follow the round trip.
+    package var isNodeTimeoutFixed = false
+    package var earlyWarning: Duration
+    package var maximumHold: Duration?
+    /// How long a node abstains that may have forgotten what it granted; `nil` when the restart guard is off.
+    package var guardTime: Duration?
+
+    /// Renewal is tried after this much of the ttl, give or take a tenth of it.
+    package var renewalInterval: Duration { .milliseconds(ttl.milliseconds / 3) }
+
+    /// The most time for an answer: a later grant would have too little validity, or its renewal would come after the deadline.
+    var longestNodeTimeout: Duration {
+        if isNodeTimeoutFixed { return nodeTimeout }
+        return max(nodeTimeout, min(ttl - drift - minimumValidity, (ttl - drift - ttl * 11 / 30) / 2))
+    }
+
+    /// How long a request may take to a node whose answers have lately taken so long.
+    func timeout(roundTrip: Duration?) -> Duration {
+        guard let roundTrip, roundTrip * 3 > nodeTimeout else { return nodeTimeout }
+        return min(roundTrip * 3, longestNodeTimeout)
+    }
+
+    /// Whether such answers come too late to be of use.
+    func isTooLong(roundTrip: Duration) -> Bool { roundTrip > nodeTimeout && roundTrip > longestNodeTimeout }
+
+    /// The local end of validity of a lease whose successful attempt began at `start`.
+    package func deadline(from start: Instant) -> Instant { start + ttl - drift }
+}

@@ -1,0 +1,129 @@
+/// The engine's failures as sentences.
+extension LockError {
+    static func closedClient(_ names: [String]) -> LockError {
+        LockError(.closed, "The lock client was shut down; make a new one to go on.", names: names)
+    }
+
+    static func cancelledWait(_ names: [String]) -> LockError {
+        LockError(.cancelled, "The task was cancelled while it waited for the lock \(names.quoted).", names: names)
+    }
+
+    static func tooManyWaiters(_ names: [String], _ limit: Int) -> LockError {
+        LockError(
+            .overloaded,
+            "\(limit) tasks of this process wait for locks already; retry later, or raise `maximumWaiters`.",
+            names: names)
+    }
+
+    static func stillHeld(_ names: [String], _ reports: [NodeReport], waited: Duration, heldHere: Bool) -> LockError {
+        let holder = heldHere ? "held or waited for in this process" : "held by someone else"
+        let sentence =
+            "The lock \(names.quoted) was still \(holder) after \(waited.inSeconds); "
+            + "try again later, or wait longer."
+        return LockError(.waitTimedOut, sentence, names: names, nodes: reports)
+    }
+
+    static func late(_ names: [String], _ reports: [NodeReport]) -> LockError {
+        LockError(
+            .quorumUnreachable,
+            "The lock \(names.quoted) was granted, but so late that less than its minimum validity was left; look for a stalled "
+                + "process or a slow network, or use a longer ttl.", names: names, nodes: reports)
+    }
+
+    static func tooFar(_ terms: LockTerms, _ reports: [NodeReport], roundTrip: Duration) -> LockError {
+        let (names, times) = (terms.nameStrings, terms.times)
+        return LockError(
+            .quorumUnreachable,
+            "The lock \(names.quoted) was not asked for: answers take \(roundTrip.inSeconds), and with its ttl of "
+                + "\(times.ttl.inSeconds) they must come within \(times.longestNodeTimeout.inSeconds); "
+                + (times.isNodeTimeoutFixed ? "raise `nodeTimeout`, or leave it unset." : "use a longer ttl."),
+            names: names, nodes: reports)
+    }
+
+    static func unreachable(_ names: [String], _ reports: [NodeReport], waited: Duration) -> LockError {
+        if let abstention = abstention(reports) {
+            return LockError(
+                .quorumUnreachable,
+                "Too few nodes vote to take the lock \(names.quoted): \(abstention)", names: names,
+                nodes: reports)
+        }
+        let waited = waited.inSeconds
+        if let refusal = decisiveRefusal(reports) {
+            return LockError(
+                .quorumUnreachable, "Too few nodes could take the lock \(names.quoted) within \(waited): \(refusal)",
+                names: names, nodes: reports)
+        }
+        return LockError(
+            .quorumUnreachable,
+            "Too few nodes answered to take the lock \(names.quoted) within \(waited); "
+                + "check that they run and can be reached.",
+            names: names, nodes: reports)
+    }
+
+    /// What a node said that runs, but cannot take locks now, as for want of memory; `nil` if others cost the majority without it.
+    private static func decisiveRefusal(_ reports: [NodeReport]) -> String? {
+        let unanswered = reports.count {
+            switch $0.outcome {
+            case .unreachable, .timedOut: true
+            default: false
+            }
+        }
+        guard !Quorum(of: reports.count).isPrevented(by: unanswered) else { return nil }
+        return reports.first { if case .refused = $0.outcome { true } else { false } }?.reasonWithAddress
+    }
+
+    /// Why the restart guard, or a clock, costs the majority; `nil` when it does not.
+    private static func abstention(_ reports: [NodeReport]) -> String? {
+        var unreachable = 0
+        var quarantined: [(node: String, remaining: Duration)] = []
+        var skewed: [String] = []
+        for report in reports {
+            switch report.outcome {
+            case .quarantined(let remaining): quarantined.append((report.node, remaining))
+            case .clockSkewed: skewed.append(report.node)
+            case .unreachable, .timedOut, .refused: unreachable += 1
+            case .won, .heldByOther, .notNeeded: break
+            }
+        }
+        guard !Quorum(of: reports.count).isPrevented(by: unreachable) else { return nil }
+        if let longest = quarantined.map(\.remaining).max() {
+            return
+                "\(quarantined.map(\.node).joined(separator: ", ")) restarted, or \(quarantined.count == 1 ? "was" : "were") "
+                + "emptied or added, and may have forgotten locks that are held; wait another \(longest.inSeconds) (or run "
+                + "`redislock init`, if the fleet has never granted a lock)."
+        }
+        return skewed.isEmpty
+            ? nil : "the clock of \(skewed.joined(separator: ", ")) is off; synchronize the nodes' clocks."
+    }
+
+    static func noFencing(_ names: [String], _ reports: [NodeReport]) -> LockError {
+        LockError(
+            .fencingUnavailable,
+            "A majority granted the lock \(names.quoted), but had given its fencing tokens to others each time; try again.",
+            names: names, nodes: reports)
+    }
+
+    static func refusedByNodes(_ reports: [NodeReport], names: [String] = []) -> LockError {
+        let refusal = reports.first { if case .refused = $0.outcome { true } else { false } }
+        let reason = refusal?.reasonWithAddress ?? "no reason given"
+        let sentence =
+            if reason.contains("WRONGTYPE") {
+                "Something else than a lock is stored under \(names.quoted), or something else than fencing tokens under "
+                    + "\"\(Keyspace.sequenceKey)\", \"\(Keyspace.lanesKey)\" or \"\(LockName.bootKey)\"; "
+                    + "choose another name, or delete that. \(reason)"
+            } else if ["NOPERM", "can't run this command", "ACL failure in script"].contains(where: reason.contains) {
+                "The server, or its user, may not do what locks need; give it the rights that \"Operations\" in the documentation lists. "
+                    + reason
+            } else if reason.contains("CROSSSLOT") {
+                "A Redis Cluster can lock only one name at a time, and only with the restart guard off. \(reason)"
+            } else {
+                "The server refuses to serve as a lock node, and will until a setting is changed: \(reason)"
+            }
+        return LockError(.misconfigured, sentence, names: names, nodes: reports)
+    }
+}
+
+extension [String] {
+    /// `"a"`, or `"a", "b"`.
+    package var quoted: String { map { "\"\($0)\"" }.joined(separator: ", ") }
+}

@@ -1,0 +1,192 @@
+import Logging
+import Metrics
+import Reactor
+import Synchronization
+import Tracing
+
+/// Logs, metrics and spans. Called in the tasks of callers, or by a task of its own for what the engine reports; never on
+/// the Reactor, for log handlers and metrics are the user's code.
+final class LockObserver: Sendable {
+    private let logger: Logger
+    private let metrics = LockMetrics()
+    /// Whether there is a tracer, from the beginning: like the metrics, tracing is set up when a process starts.
+    private let isTracing = !(InstrumentationSystem.tracer is NoOpTracer)
+    private let events: AsyncStream<EngineEvent>.Continuation
+
+    /// Events that are kept while the log handler is slow; older ones are dropped, but losses are counted all the same.
+    private static let backlog = 1024
+
+    private final class Untold: Sendable {
+        private let losses = Mutex<[LeaseLossReason: Int]>([:])
+
+        func add(_ reason: LeaseLossReason) { losses.withLock { $0[reason, default: 0] += 1 } }
+
+        func take() -> [LeaseLossReason: Int] {
+            losses.withLock { losses in
+                defer { losses = [:] }
+                return losses
+            }
+        }
+    }
+
+    private let untold = Untold()
+
+    init(logger: Logger) {
+        self.logger = logger
+        let (stream, continuation) = AsyncStream.makeStream(
+            of: EngineEvent.self, bufferingPolicy: .bufferingNewest(Self.backlog))
+        events = continuation
+        // Ends with `finish()`, which the client's end calls; holds nothing that could keep the client alive. Detached: what
+        // happens on the client's account is not part of the request, or under the locks, in which the client was made.
+        Task.detached { [logger, metrics, untold] in
+            for await event in stream {
+                Self.tell(event, logger, metrics)
+                for (reason, count) in untold.take() { metrics.lost(reason).increment(by: count) }
+            }
+        }
+    }
+
+    func post(_ event: EngineEvent) {
+        if case .dropped(.leaseLost(_, let reason)) = events.yield(event) { untold.add(reason) }
+    }
+
+    func finish() {
+        events.finish()
+    }
+
+    func log(_ level: Logger.Level, _ message: Logger.Message, _ metadata: Logger.Metadata) {
+        logger.log(level: level, message, metadata: metadata)
+    }
+
+    /// Runs `acquire` in a span, and tells what came of it.
+    func observe(
+        _ request: LockRequest, on clock: any TimerScheduler, _ acquire: () async -> AcquireResult
+    ) async -> AcquireResult {
+        guard isTracing else {
+            let result = await acquire()
+            tell(result, of: request, on: clock)
+            return result
+        }
+        return await withSpan("redis-locks acquire", ofKind: .client) { span in
+            if span.isRecording {
+                span.attributes["redis_locks.names"] = request.terms.nameStrings.joined(separator: ",")
+            }
+            let result = await acquire()
+            tell(result, of: request, on: clock)
+            guard span.isRecording else { return result }
+            switch result {
+            case .granted(let grant):
+                span.attributes["redis_locks.fencing_token"] = grant.state.token
+                span.attributes["redis_locks.attempts"] = grant.attempts
+            case .failed(let error):
+                span.recordError(error)
+                span.setStatus(SpanStatus(code: .error, message: error.code.description))
+            }
+            return result
+        }
+    }
+
+    @inline(never)  // See `TaskCanceller.run`.
+    private func tell(_ result: AcquireResult, of request: LockRequest, on clock: any TimerScheduler) {
+        if metrics.areCollected {
+            metrics.acquireTime.recordNanoseconds(clock.now.nanoseconds(since: request.started))
+        }
+        let names = { Logger.MetadataValue.array(request.terms.names.map { .string($0.string) }) }
+        switch result {
+        case .granted(let grant):
+            if metrics.areCollected { metrics.record(grant) }
+            logger.debug(
+                "Lock acquired",
+                metadata: [
+                    "names": names(), "fencing_token": "\(grant.state.token)",
+                    "attempts": "\(grant.attempts)", "waited": "\(grant.waited.inSeconds)",
+                ])
+        case .failed(let error):
+            metrics.record(error)
+            logger.debug(
+                "Lock not acquired",
+                metadata: [
+                    "names": names(), "code": "\(error.code)", "error": "\(error)",
+                ])
+        }
+    }
+
+    func released(_ names: [LockName], _ result: ReleaseResult, held: @autoclosure () -> Duration) {
+        Self.tellRelease(names, result, held: held(), logger, metrics)
+    }
+
+    private static func tellRelease(
+        _ names: [LockName], _ result: ReleaseResult, held: @autoclosure () -> Duration, _ logger: Logger,
+        _ metrics: LockMetrics
+    ) {
+        if metrics.areCollected { metrics.record(result, held: held()) }
+        switch result {
+        case .released:
+            logger.debug("Lock released", metadata: ["names": .array(names.map { .string($0.string) })])
+        case .unknown(let nodes):
+            logger.warning(
+                "Lock release not confirmed: it expires by itself",
+                metadata: [
+                    "names": .array(names.map { .string($0.string) }), "nodes": .array(nodes.map { "\($0)" }),
+                ])
+        // The engine tells of a loss, whenever it is found.
+        case .lost, .notHeld: break
+        }
+    }
+
+    private static func tell(_ event: EngineEvent, _ logger: Logger, _ metrics: LockMetrics) {
+        switch event {
+        case .node(let node, .connected):
+            logger.info("Lock node connected", metadata: ["node": "\(node)"])
+        case .node(let node, .disconnected(let reason)):
+            logger.warning("Lock node disconnected", metadata: ["node": "\(node)", "reason": "\(reason)"])
+        case .node(let node, .refused(let reason)):
+            logger.error("Lock node refused", metadata: ["node": "\(node)", "reason": "\(reason)"])
+        case .node(let node, .caveat(let caveat)):
+            logger.notice("Lock node with a caveat", metadata: ["node": "\(node)", "caveat": "\(caveat)"])
+        case .node(let node, .watchFailed(let reason)):
+            metrics.watchFailed(at: node).increment()
+            logger.notice(
+                "Lock node sends no notifications: waiting tasks poll",
+                metadata: ["node": "\(node)", "reason": "\(reason)"])
+        case .node(let node, .watchRecovered):
+            logger.info("Lock node sends notifications again", metadata: ["node": "\(node)"])
+        case .renewed(let names, let lag, let took):
+            metrics.renewed.increment()
+            metrics.renewalLag.recordNanoseconds(lag.nanoseconds)
+            metrics.renewalTime.recordNanoseconds(took.nanoseconds)
+            logger.trace("Lease renewed", metadata: ["names": .array(names.map { .string($0) })])
+        case .renewalFailed(let names, let nodes, let times):
+            metrics.renewalFailed.increment()
+            for report in nodes { metrics.record(NodeTiming(report: report, latency: nil)) }
+            // Once for each trouble: a lease near its end is tried many times a second.
+            logger.log(
+                level: times == 1 ? .warning : .debug, "Lease renewal failed; trying again until the deadline",
+                metadata: ["names": .array(names.map { .string($0) }), "nodes": .array(nodes.map { "\($0)" })])
+        case .toldInVain(let names):
+            metrics.toldInVain.increment()
+            logger.notice(
+                "Waiting tasks are notified without a change: is a server's tracking-table-max-keys too small?",
+                metadata: ["names": .array(names.map { .string($0) })])
+        case .leaseLost(let names, let reason):
+            metrics.lost(reason).increment()
+            logger.warning(
+                "Lease lost", metadata: ["names": .array(names.map { .string($0) }), "reason": "\(reason)"])
+        case .replanted(let names, let node):
+            metrics.replanted(at: node).increment()
+            logger.info(
+                "Lease written again to a node that did not have it",
+                metadata: ["names": .array(names.map { .string($0) }), "node": "\(node)"])
+        case .clockStepped(let node, let step):
+            metrics.clockStepped(at: node).increment()
+            logger.warning(
+                "A lock node's clock jumped, or this machine's did",
+                metadata: ["node": "\(node)", "by": "\(step.inSeconds)"])
+        case .released(let names, let result, let held): tellRelease(names, result, held: held, logger, metrics)
+        case .leaseAbandoned(let names):
+            logger.error(
+                "Lease thrown away without a release: a mistake in the program; it was released now",
+                metadata: ["names": .array(names.map { .string($0) })])
+        }
+    }
+}

@@ -1,0 +1,34 @@
+/// Who chooses fencing tokens. Both schemes are on the wire, and clients of all versions must agree on them.
+enum TokenScheme {
+    /// A lone node issues them, from a stream.
+    case sequence
+    /// The client proposes them to several nodes. Each accepts only what is greater than all before in the name's lane,
+    /// one of the counters that names share.
+    case lanes(TokenProposer)
+
+    init(_ quorum: Quorum) { self = quorum.size == 1 ? .sequence : .lanes(TokenProposer()) }
+
+    /// The last token of the block that the round's present request asks for; 0 where the node issues it.
+    ///
+    /// `took` is the time of the request before, and `time` what the nodes' clocks show, in microseconds.
+    mutating func propose(
+        _ block: Int64, for terms: LockTerms, in round: AcquireRound, took: Duration, at time: Int64?
+    ) -> Int64 {
+        guard case .lanes(var proposer) = self else { return 0 }
+        defer { self = .lanes(proposer) }
+        let times = terms.times
+        if round.number > 0 {
+            let token = round.passedToken
+            let room = TokenProposer.room(after: token, at: time, refusals: round.tokenRounds, took: took, times: times)
+            proposer.passed(token + room, terms.names)
+        }
+        let lead = TokenProposer.lead(inRound: round.number, took: took, times: times)
+        return proposer.next(block, for: terms.names, at: time, lead: lead, covered: times.coveredLead)
+    }
+
+    mutating func granted(after latency: Duration) {
+        guard case .lanes(var proposer) = self else { return }
+        proposer.answered(after: latency)
+        self = .lanes(proposer)
+    }
+}

@@ -1,0 +1,289 @@
+import Reactor
+
+/// Decides one attempt to acquire, under one owner value: counts votes, and ends as early as the result is certain.
+///
+/// A node votes for us when it has given us the names *and* accepted our token, which it only does if that is greater
+/// than all that it accepted before. Two majorities share a node, so tokens are unique and increasing whatever clocks
+/// and messages do.
+package struct AcquireRound {
+    package enum State: Equatable {
+        case voting
+        /// A lone node's answer was lost, and it will be asked again.
+        case awaitingResend
+        /// Nodes that were not waited for may still answer.
+        case granted
+        /// Refused or given up. What a node still grants is released.
+        case failed
+    }
+
+    package enum Action: Equatable {
+        case wait
+        /// Call ``restart(at:)`` and ask all nodes once more, as the same owner.
+        case askAgain
+        /// The same after a back-off, which ends by `limit`.
+        case askLater(failures: Int, limit: Instant)
+        case granted(top: Int64, deadline: Instant)
+        /// Call ``abandon(absences:isClosing:)``.
+        case refused(Refusal)
+        /// The answer came after the grant, and concerns the lease.
+        case tellLease
+        case release(Release)
+    }
+
+    package enum Refusal: Equatable {
+        /// Others hold it. `hint`: the shortest time after which a majority may be free, if known.
+        case contended(hint: Duration?)
+        case unreachable
+        case misconfigured
+        case fencingUnavailable
+        /// Granted, but with too little validity left.
+        case late
+        /// Not asked: the answers of a majority would come too late.
+        case tooFar(roundTrip: Duration)
+    }
+
+    /// A node that may have our owner value.
+    package struct Release: Equatable {
+        package let node: Int
+        /// The request may lie unread in the socket of a server that stands still.
+        package let mayGrantLater: Bool
+    }
+
+    private enum Vote: Equatable {
+        case pending
+        case won
+        /// The names are ours there, but the token is not.
+        case passed
+        case lost(NodeReport.Outcome, NodeFailure.Effect?)
+        /// Not waited for, as it did not answer the last time either.
+        case skipped(NodeReport.Outcome)
+    }
+
+    /// How many times an attempt asks for later tokens.
+    package static let maximumTokenRounds = 3
+
+    package private(set) var state = State.voting
+    /// From then on a refusal ends the wait, and even a hopeless attempt waits for late answers: they may show that the
+    /// holder is not the obstacle, or that the vote was split between several waiters, and is worth another try.
+    package var budgetEnd: Instant?
+    /// How many times the nodes were asked before the present request.
+    package private(set) var number = 0
+    /// How many of these were because others had been given the token, or a later one.
+    package private(set) var tokenRounds = 0
+    /// The greatest token that others were given instead of ours.
+    private(set) var passedToken: Int64 = 0
+    let firstSent: Instant
+    private(set) var sent: Instant
+
+    private let quorum: Quorum
+    private let times: LockTimes
+    private var votes: [Vote]
+    /// The greatest token that was won.
+    private var top: Int64 = 0
+    private var resends = 0
+    /// Our owner value may stand there, by this request or by an earlier one.
+    private var mayHold: NodeSet
+    private var mayHoldEarlier: NodeSet = []
+
+    package init(_ quorum: Quorum, times: LockTimes, start: Instant, budgetEnd: Instant? = nil) {
+        self.quorum = quorum
+        self.times = times
+        self.budgetEnd = budgetEnd
+        (firstSent, sent) = (start, start)
+        votes = Array(repeating: .pending, count: quorum.size)
+        mayHold = NodeSet(quorum.nodes)
+    }
+
+    // MARK: Events
+
+    /// A node has answered the present request. Answers to earlier ones must not be told.
+    ///
+    /// - Parameters:
+    ///   - node: its place in the list.
+    ///   - response: what it said, as far as its clock is trusted.
+    ///   - absences: why each node did not answer the last time it was asked; `nil` where it did.
+    ///   - now: the present instant.
+    package mutating func answered(
+        by node: Int, with response: NodeResponse, absences: [NodeReport.Outcome?] = [], at now: Instant
+    ) -> Action {
+        switch state {
+        case .granted: return .tellLease
+        case .failed: return releaseLateGrant(by: node, response)
+        case .awaitingResend: return .wait
+        case .voting: break
+        }
+        guard votes[node] == .pending else { return .wait }
+        if let failure = response.failure, let action = resend(after: failure, at: now) { return action }
+        count(response, of: node)
+        let action = decide(at: now)
+        return action == .wait ? decide(without: absences) : action
+    }
+
+    /// All nodes are asked once more: validity counts from this request, should they answer it.
+    package mutating func restart(at now: Instant) {
+        precondition(state == .voting || state == .awaitingResend, "An attempt that is \(state) is sent again.")
+        state = .voting
+        (sent, top) = (now, 0)
+        number += 1
+        (mayHoldEarlier, mayHold) = (mayHold, NodeSet(quorum.nodes))
+        votes = Array(repeating: .pending, count: quorum.size)
+    }
+
+    /// Ends an attempt that was refused, or whose waiter has left. Returns where to release now.
+    ///
+    /// A node that is away is released only if its answer shows that the request reached it: otherwise it would get a
+    /// release for every try when it is back, and be busy with nothing else. That holds only while the others can grant
+    /// the names meanwhile, and while something can still be sent later.
+    package mutating func abandon(absences: [NodeReport.Outcome?] = [], isClosing: Bool = false) -> [Release] {
+        precondition(state != .granted, "An attempt that is \(state) is abandoned.")
+        state = .failed
+        let away = NodeSet(absences.indices.filter { absences[$0] != nil })
+        let mayDefer = !isClosing && !quorum.isPrevented(by: away.count)
+        return quorum.nodes.filter(mayHold.contains).compactMap { node in
+            switch votes[node] {
+            case .won, .passed: Release(node: node, mayGrantLater: false)
+            case .lost: Release(node: node, mayGrantLater: true)
+            case .pending, .skipped: mayDefer && away.contains(node) ? nil : Release(node: node, mayGrantLater: false)
+            }
+        }
+    }
+
+    // MARK: What is known
+
+    /// What came of each node; `nil` of one that has not answered.
+    package var outcomes: [NodeReport.Outcome?] {
+        votes.map { vote in
+            switch vote {
+            case .pending: nil
+            case .won, .passed: .won
+            case .lost(let outcome, _), .skipped(let outcome): outcome
+            }
+        }
+    }
+
+    /// Whether a node that did not vote for us may have carried a request out; `nil` where its answer says so.
+    package func effect(at node: Int) -> NodeFailure.Effect? {
+        switch votes[node] {
+        case .won, .passed: nil
+        case .pending, .skipped: .ambiguous
+        case .lost(_, let effect): mayHold.contains(node) ? .ambiguous : effect
+        }
+    }
+
+    // MARK: Deciding
+
+    /// A lone node whose answer got lost is asked again: at least once, and until the budget ends or the ttl has passed.
+    private mutating func resend(after failure: NodeFailure, at now: Instant) -> Action? {
+        let isUncertain = failure.effect == .ambiguous || (resends > 0 && failure.effect == .notApplied)
+        let limit = min(budgetEnd ?? now, firstSent + times.ttl)
+        guard quorum.size == 1, isUncertain, resends == 0 || now < limit else { return nil }
+        resends += 1
+        votes[0] = .lost(failure.outcome, failure.effect)
+        state = .awaitingResend
+        return resends == 1 ? .askAgain : .askLater(failures: resends, limit: limit)
+    }
+
+    private mutating func count(_ response: NodeResponse, of node: Int) {
+        switch response {
+        case .reply(.granted(let token)):
+            votes[node] = .won
+            top = max(top, token)
+        case .reply(.passed(let token)):
+            votes[node] = .passed
+            passedToken = max(passedToken, token)
+        case .reply(.held), .reply(.quarantined): lose(node, response.acquireOutcome, nil)
+        case .reply: lose(node, response.acquireOutcome, .ambiguous)
+        case .failure(let failure): lose(node, failure.outcome, failure.effect)
+        }
+    }
+
+    private mutating func lose(_ node: Int, _ outcome: NodeReport.Outcome, _ effect: NodeFailure.Effect?) {
+        votes[node] = .lost(outcome, effect)
+        if effect != .ambiguous, !mayHoldEarlier.contains(node) { mayHold.remove(node) }
+    }
+
+    private func count(of vote: Vote) -> Int { votes.count { $0 == vote } }
+
+    private mutating func decide(at now: Instant) -> Action {
+        let (won, passed, pending) = (count(of: .won), count(of: .passed), count(of: .pending))
+        if quorum.isReached(by: won) { return grant(at: now) }
+        if quorum.isReached(by: won + pending) { return .wait }
+        if quorum.isReached(by: won + passed + pending) { return askForLaterTokens() }
+        let refusal = reasonForTooFewVotes()
+        if case .contended = refusal, let budgetEnd, now >= budgetEnd, pending > 0, won + passed == 0 { return .wait }
+        return refuse(refusal)
+    }
+
+    /// Does not wait for nodes that did not answer the last time either, if those that did answer are a majority: the
+    /// nodes that we have must not block everybody meanwhile.
+    private mutating func decide(without absences: [NodeReport.Outcome?]) -> Action {
+        let pending = quorum.nodes.filter { votes[$0] == .pending }
+        guard pending.allSatisfy({ absences.indices.contains($0) && absences[$0] != nil }) else { return .wait }
+        let (ours, others) = (count(of: .won) + count(of: .passed), outcomes.count { $0?.isHeldByOther == true })
+        if quorum.isReached(by: ours) { return askForLaterTokens() }
+        guard others > 0, quorum.isReached(by: ours + others) else { return .wait }
+        for node in pending { votes[node] = absences[node].map(Vote.skipped) ?? .pending }
+        return refuse(reasonForTooFewVotes())
+    }
+
+    private mutating func askForLaterTokens() -> Action {
+        tokenRounds += 1
+        return tokenRounds > Self.maximumTokenRounds ? refuse(.fencingUnavailable) : .askAgain
+    }
+
+    private mutating func grant(at now: Instant) -> Action {
+        // From the request: a node may have set the key at any time since.
+        let deadline = times.deadline(from: sent)
+        guard deadline - now >= times.minimumValidity else { return refuse(.late) }
+        state = .granted
+        return .granted(top: top, deadline: deadline)
+    }
+
+    private mutating func refuse(_ refusal: Refusal) -> Action {
+        state = .failed
+        return .refused(refusal)
+    }
+
+    /// The release may have overtaken the acquire, which is sent again to a server that does not know the script. To
+    /// release twice does no harm, and a node that was away has not been sent any release yet.
+    private func releaseLateGrant(by node: Int, _ response: NodeResponse) -> Action {
+        switch response {
+        case .reply(.granted), .reply(.passed): .release(Release(node: node, mayGrantLater: false))
+        case .failure(let failure) where failure.effect == .ambiguous || number > 0:
+            .release(Release(node: node, mayGrantLater: true))
+        default: .wait
+        }
+    }
+
+    private func reasonForTooFewVotes() -> Refusal {
+        let refusing = votes.count { if case .lost(_, .permanent) = $0 { true } else { false } }
+        if quorum.isPrevented(by: refusing) { return .misconfigured }
+        let losses = outcomes.compactMap { $0 == .won ? nil : $0 }
+        if quorum.isPrevented(by: losses.count { !$0.isHeldByOther }) { return .unreachable }
+        // After how long enough of the held nodes are free for a majority; unknown if one of them never tells.
+        let waits = losses.compactMap { if case .heldByOther(let remaining) = $0 { remaining } else { nil } }.sorted()
+        let needed = quorum.majority - (quorum.size - losses.count)
+        return .contended(hint: waits.indices.contains(needed - 1) ? waits[needed - 1] : nil)
+    }
+}
+
+extension NodeResponse {
+    var failure: NodeFailure? {
+        if case .failure(let failure) = self { failure } else { nil }
+    }
+
+    /// What an answer to ACQUIRE tells of the node.
+    package var acquireOutcome: NodeReport.Outcome {
+        switch self {
+        case .reply(.granted), .reply(.passed): .won
+        case .reply(.held(let remaining)): .heldByOther(remaining: remaining.map { .milliseconds($0) })
+        case .reply(.quarantined(let remaining)): .quarantined(remaining: .milliseconds(remaining))
+        case .reply: .refused("answered something else than was asked")
+        case .failure(let failure): failure.outcome
+        }
+    }
+}
+
+extension NodeReport.Outcome {
+    fileprivate var isHeldByOther: Bool { if case .heldByOther = self { true } else { false } }
+}

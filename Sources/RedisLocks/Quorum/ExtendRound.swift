@@ -1,0 +1,90 @@
+import Reactor
+
+/// Decides one attempt to extend a lease: a majority must say yes before the *old* deadline.
+struct ExtendRound: Equatable {
+    enum State: Equatable {
+        case voting
+        case decided
+    }
+
+    enum Action: Equatable {
+        case wait
+        case extended(deadline: Instant)
+        /// Too many nodes said that the name is not ours: the lease is lost.
+        case taken
+        /// Too many clocks have jumped: what the deadline was calculated with does not hold.
+        case clockStepped
+        /// No majority was heard in time. The lease stands until its deadline, and may be tried again.
+        case failed
+    }
+
+    private enum Vote: Equatable {
+        case pending, yes, no
+        /// Said yes, but its clock jumped.
+        case unsteady
+        case silent(NodeReport.Outcome)
+    }
+
+    private(set) var state = State.voting
+    let sent: Instant
+    private let quorum: Quorum
+    private let times: LockTimes
+    private let oldDeadline: Instant
+    /// The latest deadline that ``RedisLocks/Configuration/maximumHold`` allows.
+    private let latestDeadline: Instant?
+    private var votes: [Vote]
+
+    init(_ quorum: Quorum, times: LockTimes, start: Instant, oldDeadline: Instant, latestDeadline: Instant?) {
+        self.quorum = quorum
+        self.times = times
+        self.oldDeadline = oldDeadline
+        self.latestDeadline = latestDeadline
+        sent = start
+        votes = Array(repeating: .pending, count: quorum.size)
+    }
+
+    /// The nodes that have said that the name is not ours there.
+    var missing: [Int] { quorum.nodes.filter { votes[$0] == .no } }
+
+    /// What came of each node; `nil` of one that has not answered.
+    var outcomes: [NodeReport.Outcome?] {
+        votes.map { vote in
+            switch vote {
+            case .pending: nil
+            case .yes, .unsteady: .won
+            case .no: .heldByOther(remaining: nil)
+            case .silent(let outcome): outcome
+            }
+        }
+    }
+
+    /// `isSteady`: whether the node's clock has run with ours since the extension before.
+    mutating func answered(by node: Int, with response: NodeResponse, isSteady: Bool = true, at now: Instant) -> Action
+    {
+        guard votes[node] == .pending else { return .wait }
+        switch response {
+        case .reply(.extended): votes[node] = isSteady ? .yes : .unsteady
+        case .reply(.notOurs): votes[node] = .no
+        case .reply: votes[node] = .silent(.refused("answered something else than was asked"))
+        case .failure(let failure): votes[node] = .silent(failure.outcome)
+        }
+        guard state == .voting, let verdict = decide(at: now) else { return .wait }
+        state = .decided
+        return verdict
+    }
+
+    private func count(of vote: Vote) -> Int { votes.count { $0 == vote } }
+
+    private func decide(at now: Instant) -> Action? {
+        if quorum.isReached(by: count(of: .yes)) {
+            // After the old deadline somebody else may have held the name.
+            guard now <= oldDeadline else { return .failed }
+            let renewed = times.deadline(from: sent)
+            let deadline = min(renewed, latestDeadline ?? renewed)
+            return deadline > now ? .extended(deadline: deadline) : .failed
+        }
+        if quorum.isPrevented(by: count(of: .no)) { return .taken }
+        if quorum.isPrevented(by: count(of: .unsteady)) { return .clockStepped }
+        return quorum.isReached(by: count(of: .yes) + count(of: .pending)) ? nil : .failed
+    }
+}

@@ -1,0 +1,107 @@
+/// Decides one release: asks every node, asks again where the answer got lost, and ends in bounded time.
+struct ReleaseRound: Equatable {
+    enum State: Equatable {
+        case voting
+        /// Nodes that were not waited for are still seen to.
+        case decided
+    }
+
+    enum Action: Equatable {
+        case send(to: Int)
+        /// The node did not answer. One more request waits for its connection, so that waiters need not wait for the expiry.
+        case retryInBackground(at: Int)
+        case finish(Verdict)
+    }
+
+    enum Verdict: Equatable {
+        case released
+        /// A majority did not have the lease.
+        case taken
+        /// Why each node did not answer; `nil` where it did.
+        case unknown([NodeReport.Outcome?])
+    }
+
+    private enum Vote: Equatable {
+        case pending(retries: Int)
+        case released, denied
+        case silent(NodeReport.Outcome?)
+        /// Not asked: it never got the acquire, and is away. It must not get a release for each such lock when it is back.
+        case spared(NodeReport.Outcome)
+    }
+
+    private static let retries = 2
+
+    private(set) var state = State.voting
+    private let quorum: Quorum
+    private let names: Int
+    private var votes: [Vote]
+    /// A request whose answer was lost may have deleted the key: "nothing to delete" then means released.
+    private var ambiguous: NodeSet = []
+    /// The nodes that have said how much they deleted.
+    private(set) var confirmed: NodeSet = []
+
+    /// - Parameters:
+    ///   - quorum: the nodes.
+    ///   - names: how many the lease has.
+    ///   - unreached: the nodes that no acquire has reached, so that there is nothing to release.
+    ///   - absences: why each node did not answer the last time it was asked; `nil` where it did.
+    init(_ quorum: Quorum, names: Int, unreached: NodeSet, absences: [NodeReport.Outcome?]) {
+        self.quorum = quorum
+        self.names = names
+        votes = quorum.nodes.map { node in
+            unreached.contains(node) ? absences[node].map(Vote.spared) ?? .denied : .pending(retries: Self.retries)
+        }
+    }
+
+    /// What the round begins with.
+    var requests: [Action] { quorum.nodes.filter(isPending).map(Action.send) }
+
+    mutating func answered(by node: Int, with response: NodeResponse) -> [Action] {
+        guard case .pending(let retries) = votes[node] else { return [] }
+        if case .reply(.released(let count)) = response {
+            confirmed.insert(node)
+            votes[node] = count == names || ambiguous.contains(node) ? .released : .denied
+            return decide()
+        }
+        if response.failure?.effect == .ambiguous {
+            ambiguous.insert(node)
+            if retries > 0, state == .voting {
+                votes[node] = .pending(retries: retries - 1)
+                return [.send(to: node)]
+            }
+        }
+        votes[node] = .silent(response.failure?.outcome)
+        return [.retryInBackground(at: node)] + decide()
+    }
+
+    private func isPending(_ node: Int) -> Bool { if case .pending = votes[node] { true } else { false } }
+
+    private mutating func decide() -> [Action] {
+        guard state == .voting else { return [] }
+        let denied = votes.count { $0 == .denied }
+        if quorum.isReached(by: votes.count { $0 == .released }) { return finish(.released) }
+        if quorum.isPrevented(by: denied) { return finish(.taken) }
+        let isOver = !quorum.nodes.contains(where: isPending)
+        // With a node that denies it, the spared ones may show that the lease was lost. They are asked at once if they
+        // can decide it: another node may be silent until the end.
+        let spared = quorum.nodes.filter { if case .spared = votes[$0] { true } else { false } }
+        if denied > 0, !spared.isEmpty, isOver || quorum.isPrevented(by: denied + spared.count) {
+            for node in spared { votes[node] = .pending(retries: 0) }
+            return spared.map(Action.send)
+        }
+        guard isOver else { return [] }
+        let failures: [NodeReport.Outcome?] = votes.map { vote in
+            switch vote {
+            case .silent(let outcome): outcome
+            case .spared(let outcome): outcome
+            case .pending, .released, .denied: nil
+            }
+        }
+        return finish(.unknown(failures))
+    }
+
+    private mutating func finish(_ verdict: Verdict) -> [Action] {
+        state = .decided
+        return [.finish(verdict)]
+    }
+}

@@ -1,0 +1,25 @@
+import Reactor
+
+/// A task's request for names.
+package struct LockRequest: Sendable {
+    /// Names the task while it waits, and while it holds the lease.
+    package typealias ID = UInt64
+
+    package let id: ID
+    let terms: LockTerms
+    /// Names that the task has already, and keeps until it has these as well.
+    let held: [LockName]
+    let started: Instant
+    /// When the wait is over.
+    let budgetEnd: Instant
+    /// Whether a body runs under the lease, which is given time to end at shutdown.
+    let hasBody: Bool
+
+    /// Whether it may stand in line, or must be answered at once.
+    var mayQueue: Bool { budgetEnd > started }
+}
+
+package enum AcquireResult: Sendable {
+    case granted(Grant)
+    case failed(LockError)
+}

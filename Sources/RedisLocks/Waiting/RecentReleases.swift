@@ -1,0 +1,31 @@
+import Reactor
+
+/// Names that were released while no other task of this process waited for them, and the turn of the next request.
+///
+/// A task that asks again right after its release always beats other processes, which have yet to hear of it. So such
+/// a request continues the streak, which ends in a pause as others do.
+struct RecentReleases {
+    /// A request that comes later than this after a release has given other processes their chance.
+    private static let gap: Duration = .milliseconds(1)
+    /// With this many entries, those that are over are removed.
+    private static let most = 256
+
+    private var releases: [LockName: (next: HandOffPolicy.Turn, at: Instant)] = [:]
+
+    mutating func released(_ names: [LockName], next: HandOffPolicy.Turn, at now: Instant) {
+        if releases.count >= Self.most {
+            releases = releases.filter { now - $0.value.at < Self.gap || ($0.value.next.pausesUntil ?? now) > now }
+        }
+        // If still too many are left, names change so fast that none is held for long.
+        if releases.count >= Self.most { releases = [:] }
+        for name in names { releases[name] = (next, now) }
+    }
+
+    /// The longest pause of the names, or else their longest streak.
+    func turn(for names: [LockName], at now: Instant) -> HandOffPolicy.Turn {
+        let known = names.compactMap { releases[$0] }
+        if let pause = known.compactMap(\.next.pausesUntil).max(), pause > now { return .init(pausesUntil: pause) }
+        let streaks = known.compactMap { now - $0.at < Self.gap ? $0.next.streak : nil }
+        return .init(streak: streaks.min { $0.began < $1.began })
+    }
+}

@@ -1,0 +1,331 @@
+import Reactor
+
+/// One task that wants names, from its request until its answer: when it asks the nodes, and when it gives up.
+struct WaiterStateMachine {
+    enum State: Equatable {
+        /// Behind other tasks of this process. In all later states it is first in line.
+        case queued
+        /// Other processes have their turn.
+        case yielding
+        /// The client's first connections are being made.
+        case connecting
+        /// It pings nodes that were too slow. An attempt's grants would be of no use, and would keep others out.
+        case measuring
+        case attempting
+        /// It reads the name, so that the node announces its next change.
+        case registering(until: Instant)
+        /// The nodes will tell when the names change; at that instant they expire.
+        case parked(until: Instant)
+        /// Nobody will tell.
+        case backingOff
+        /// A majority may be free, and it asks after a short delay.
+        case retrying
+        /// Its time is over, or the nodes refuse for good.
+        case givingUp
+    }
+
+    /// A waiter has one timer, which every action but `none` replaces.
+    enum Action: Equatable {
+        case none
+        case wait(until: Instant)
+        /// Wait, and count on notifications meanwhile.
+        case park(until: Instant)
+        /// Wait, because notifications have announced nothing. `isChronic`: worth a line in the log.
+        case throttle(until: Instant, isChronic: Bool)
+        case connect
+        case ping([Int])
+        case attempt(Query, isTracked: Bool)
+        /// Read the name by `deadline`, and park.
+        case register(Query, deadline: Instant, parkUntil: Instant)
+        case giveUp
+    }
+
+    /// Names one attempt or registration, whose answers may come when another has begun, or another waiter is first.
+    struct Query: Equatable {
+        let waiter: LockRequest.ID
+        var number = 0
+    }
+
+    /// What a decision depends on that is not the waiter's own.
+    struct Conditions {
+        var now: Instant
+        var isConnected = true
+        /// Set when too few nodes answer in time.
+        var distance: NodeGroup.Distance?
+        /// How long the slowest node may take.
+        var timeout: Duration
+        /// The nodes that announce changes of the names.
+        var watching: NodeSet = []
+        /// Whether other processes had the names lately, and how much it is their turn, from 0 to 1.
+        var isContended = false
+        var courtesy = 0.0
+        var hasSuccessor = false
+    }
+
+    /// So long a server may be slow at first, and near after all.
+    private static let slowStart: Duration = .seconds(5)
+
+    let request: LockRequest
+    private(set) var state = State.queued
+    private(set) var attempts = 0
+    private(set) var diagnosis: WaitDiagnosis
+    private let quorum: Quorum
+    private var query: Query
+    /// What the answers to `query` and later notifications have told; `nil` where that decides nothing.
+    private var availability: AvailabilityTracker?
+    private var retries = RetryPolicy()
+
+    init(_ request: LockRequest, _ quorum: Quorum) {
+        self.request = request
+        self.quorum = quorum
+        diagnosis = WaitDiagnosis(quorum)
+        query = Query(waiter: request.id)
+    }
+
+    // MARK: Its turn
+
+    /// `pausesUntil`: until then other processes have their turn.
+    mutating func becameFirst(pausesUntil: Instant?, _ conditions: Conditions) -> Action {
+        guard state == .queued else { impossible("becomes first in line") }
+        guard let pausesUntil, pausesUntil > conditions.now else { return ask(conditions) }
+        state = .yielding
+        return .wait(until: min(pausesUntil, request.budgetEnd))
+    }
+
+    mutating func timerFired(_ conditions: Conditions) -> Action {
+        switch state {
+        case .queued: return giveUp()
+        case .yielding, .registering, .parked, .backingOff, .retrying: return ask(conditions)
+        case .connecting, .measuring, .attempting, .givingUp: impossible("has a timer")
+        }
+    }
+
+    mutating func connected(_ conditions: Conditions) -> Action {
+        state == .connecting ? ask(conditions) : .none
+    }
+
+    mutating func measured(_ conditions: Conditions, using generator: inout some RandomNumberGenerator) -> Action {
+        guard state == .measuring else { return .none }
+        guard let distance = conditions.distance else { return ask(conditions) }
+        let now = conditions.now
+        let isHopeless = now >= request.budgetEnd || distance.isLasting && now >= request.started + Self.slowStart
+        return isHopeless ? giveUp() : backOff(hint: nil, at: now, using: &generator)
+    }
+
+    private mutating func ask(_ conditions: Conditions) -> Action {
+        availability = nil
+        guard conditions.isConnected else {
+            state = .connecting
+            return .connect
+        }
+        if let distance = conditions.distance {
+            state = .measuring
+            diagnosis.outOfReach(distance)
+            return .ping(distance.nodes)
+        }
+        state = .attempting
+        attempts += 1
+        // Tracking costs two commands, so it is for attempts that will probably be refused. Who asks for the last time
+        // needs no news, but the next in line does.
+        let wantsNews =
+            (attempts > 1 || conditions.isContended) && (conditions.now < request.budgetEnd || conditions.hasSuccessor)
+        if wantsNews, !conditions.watching.isEmpty {
+            availability = AvailabilityTracker(quorum, watching: conditions.watching)
+        }
+        return .attempt(nextQuery(), isTracked: availability != nil)
+    }
+
+    private mutating func nextQuery() -> Query {
+        query = Query(waiter: request.id, number: query.number + 1)
+        return query
+    }
+
+    private mutating func giveUp() -> Action {
+        state = .givingUp
+        return .giveUp
+    }
+
+    // MARK: Refusals
+
+    /// Its attempt has failed. `outcomes` are those of the nodes that decided it, which took `latency`.
+    mutating func refused(
+        _ refusal: AcquireRound.Refusal, outcomes: [NodeReport.Outcome?], latency: Duration, _ conditions: Conditions,
+        using generator: inout some RandomNumberGenerator
+    ) -> Action {
+        guard state == .attempting else { impossible("is refused") }
+        diagnosis.refused(refusal, outcomes: outcomes)
+        let now = conditions.now
+        guard case .contended(let hint) = diagnosis.refusal else {
+            availability = nil
+            if diagnosis.refusal == .misconfigured || now >= request.budgetEnd { return giveUp() }
+            return backOff(hint: nil, at: now, using: &generator)
+        }
+        guard now < request.budgetEnd else {
+            // A waiter that got no node may give up, since those that got some ask again.
+            guard outcomes.contains(.won),
+                let delay = retries.lateTry(latency: latency, timeout: conditions.timeout, using: &generator)
+            else { return giveUp() }
+            (state, availability) = (.retrying, nil)
+            return .wait(until: now + delay)
+        }
+        let wasTracked = availability != nil
+        var known = availability ?? AvailabilityTracker(quorum, watching: [])
+        for case (let node, let outcome?) in outcomes.enumerated() where !wasTracked {
+            known.answered(by: node, outcome, at: now)
+        }
+        availability = known
+        retries.refused(remaining: hint, wasSplit: known.wasSplit, latency: latency, at: now)
+        if !wasTracked, quorum.isReached(by: conditions.watching.count) { return register(conditions) }
+        let advice = known.advice == .tryNow && retries.isFutile ? .backOff : known.advice
+        return follow(advice, hint: hint, conditions, using: &generator)
+    }
+
+    /// Whether it is one name on one node, which is either held or free, never partly held.
+    private var isOneKey: Bool { quorum.size == 1 && request.terms.names.count == 1 }
+
+    private mutating func register(_ conditions: Conditions) -> Action {
+        guard isOneKey else { return ask(conditions) }
+        let deadline = conditions.now + conditions.timeout
+        (state, availability) = (.registering(until: deadline), AvailabilityTracker(quorum, watching: [0]))
+        retries.resetBackOff()
+        return .register(nextQuery(), deadline: deadline, parkUntil: wakeUp(after: deadline))
+    }
+
+    private mutating func follow(
+        _ advice: AvailabilityTracker.Advice, hint: Duration?, _ conditions: Conditions,
+        using generator: inout some RandomNumberGenerator
+    ) -> Action {
+        switch advice {
+        case .tryNow: return retry(conditions, using: &generator)
+        case .backOff: return backOff(hint: hint, at: conditions.now, using: &generator)
+        case .waitUntil(let expiry):
+            state = .parked(until: expiry)
+            retries.resetBackOff()
+            return .park(until: wakeUp(after: expiry))
+        }
+    }
+
+    /// One millisecond past the expiry: before it, the key is still there.
+    private func wakeUp(after expiry: Instant) -> Instant { min(expiry + BackOff.shortest, request.budgetEnd) }
+
+    private mutating func backOff(
+        hint: Duration?, at now: Instant, using generator: inout some RandomNumberGenerator
+    ) -> Action {
+        state = .backingOff
+        return .wait(until: min(now + retries.backOff(hint: hint, using: &generator), request.budgetEnd))
+    }
+
+    private mutating func retry(_ conditions: Conditions, using generator: inout some RandomNumberGenerator) -> Action {
+        state = .retrying
+        let now = conditions.now
+        if let earliest = retries.throttle.earliest(at: now, isOneHolder: isOneKey) {
+            // Many were told at the same time.
+            let delay = (earliest - now) * Double.random(in: 0.75...1, using: &generator)
+            // Only if certain: of several keys, some may have changed, and quick changes look alike at first.
+            let isChronic = isOneKey && retries.throttle.age(at: now).map { $0 > .seconds(1) } ?? false
+            return .throttle(until: min(now + delay, request.budgetEnd), isChronic: isChronic)
+        }
+        guard let delay = retries.delay(quorum, courtesy: conditions.courtesy, using: &generator) else {
+            return ask(conditions)
+        }
+        return .wait(until: min(now + delay, request.budgetEnd))
+    }
+
+    // MARK: News
+
+    enum News {
+        /// An answer to an attempt, in time or late, as it counts.
+        case vote(NodeResponse, node: Int, Query)
+        case askedAgain
+        /// The answer to a registration.
+        case registration(NodeResponse, Query)
+        case changed(node: Int)
+        case stoppedWatching(node: Int)
+    }
+
+    /// Notes what a node has told. Returns whether ``reconsider(_:using:)`` is due.
+    mutating func note(_ news: News, at now: Instant) -> Bool {
+        switch news {
+        case .vote(let vote, let node, let asked):
+            if asked == query || asked.waiter == request.id { diagnosis.answered(by: node, with: vote) }
+            guard asked == query else { return false }
+            availability?.answered(by: node, vote.acquireOutcome, at: now)
+        case .registration(let response, let asked):
+            guard asked == query else { return false }
+            if response == .reply(.free) {
+                availability?.changed(at: 0)
+            } else {
+                availability?.answered(by: 0, response.acquireOutcome, at: now)
+            }
+        case .askedAgain: availability?.askedAgain()
+        case .changed(let node): availability?.changed(at: node)
+        case .stoppedWatching(let node): availability?.stoppedWatching(at: node)
+        }
+        return availability != nil && state != .attempting
+    }
+
+    /// Checks whether news change what a waiter does between two attempts.
+    mutating func reconsider(_ conditions: Conditions, using generator: inout some RandomNumberGenerator) -> Action {
+        guard let availability else { return .none }
+        let advice = availability.advice
+        switch (state, advice) {
+        case (.attempting, _), (.retrying, .tryNow), (.backingOff, .backOff): return .none
+        case (.parked(let expiry), .waitUntil(let advised)) where expiry == advised: return .none
+        case (.registering, _), (.parked, _), (.backingOff, _), (.retrying, _):
+            return follow(advice, hint: availability.expiry.map { $0 - conditions.now }, conditions, using: &generator)
+        case (.queued, _), (.yielding, _), (.connecting, _), (.measuring, _), (.givingUp, _):
+            impossible("follows the nodes' news")
+        }
+    }
+
+    /// Whether to ask once more, as this node announces changes from now on and has not registered the names.
+    func wantsToRegister(at node: Int) -> Bool {
+        guard let availability, state != .attempting else { return false }
+        return state == .backingOff || availability.isAway(node)
+    }
+
+    // MARK: Behind a waiter that leaves
+
+    /// The nodes that were out of its reach are out of ours.
+    mutating func inheritOutage(from predecessor: WaiterStateMachine) {
+        if predecessor.diagnosis.refusal == .unreachable { diagnosis = predecessor.diagnosis }
+    }
+
+    /// Goes on with its attempt. Otherwise each of many that are cancelled while a server is slow would send it two
+    /// more requests. Returns whether that is allowed.
+    mutating func takeOverAttempt(firstSent: Instant, from predecessor: WaiterStateMachine) -> Bool {
+        guard state == .queued else { impossible("takes an attempt over") }
+        // Our token must be greater than all that were granted before we asked.
+        guard request.terms == predecessor.request.terms, request.started <= firstSent else { return false }
+        inherit(.attempting, from: predecessor)
+        attempts = predecessor.attempts
+        return true
+    }
+
+    /// Waits for the notifications that it has registered, and need not ask; `nil` if there are none.
+    mutating func takeOverRegistration(from predecessor: WaiterStateMachine) -> Action? {
+        guard state == .queued else { impossible("takes a registration over") }
+        guard request.terms.names == predecessor.request.terms.names else { return nil }
+        let expiry: Instant
+        switch (predecessor.state, predecessor.availability?.advice) {
+        case (.registering(let end), _), (.parked(let end), _):
+            expiry = end
+            inherit(predecessor.state, from: predecessor)
+        case (.givingUp, .waitUntil(let end)):
+            expiry = end
+            inherit(.parked(until: end), from: predecessor)
+        default: return nil
+        }
+        attempts = 1
+        return .park(until: wakeUp(after: expiry))
+    }
+
+    private mutating func inherit(_ state: State, from predecessor: WaiterStateMachine) {
+        self.state = state
+        (diagnosis, query, availability) = (predecessor.diagnosis, predecessor.query, predecessor.availability)
+    }
+
+    private func impossible(_ event: String) -> Never {
+        preconditionFailure("A waiter that is \(state) \(event).")
+    }
+}

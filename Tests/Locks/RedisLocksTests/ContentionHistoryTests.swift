@@ -1,0 +1,75 @@
+import Reactor
+import Testing
+
+@testable import RedisLocks
+
+@Suite("Names that others want, too")
+struct ContentionHistoryTests {
+    @Test("Names are remembered until nobody was in the way several times in a row, and never too many of them")
+    func contended() throws {
+        var names = ContentionHistory()
+        let name = try LockName("a")
+        #expect(!names.contains(anyOf: [name]))
+        names.refused([name])
+        #expect(names.contains(anyOf: [try LockName("b"), name]))
+        // A task that comes back at once beats the waiters, and learns nothing of them.
+        for _ in 0..<7 { names.granted([name], atOnce: true) }
+        names.granted([name], atOnce: false)
+        #expect(names.contains(anyOf: [name]))
+        names.granted([name], atOnce: true)
+        #expect(!names.contains(anyOf: [name]))
+        names.refused([name])
+        for index in 0..<3_000 { names.refused([try LockName("n\(index)")]) }
+        #expect(!names.contains(anyOf: [name]))
+        #expect(names.contains(anyOf: [try LockName("n2999")]))
+    }
+
+    @Test("A process that has just had a name waits for others, the less the more of them have had it since")
+    func courtesy() throws {
+        let (name, uncontended) = ([try LockName("a")], [try LockName("b")])
+        var names = ContentionHistory()
+        let turn = { (others: Int) in
+            for _ in 0..<others { names.refused(name) }
+            names.granted(name, atOnce: false)
+        }
+        for _ in 0..<8 { turn(1) }
+        #expect(names.courtesy(for: name) == 0)
+        // A race that was lost once is forgotten: with one rival there is nobody else to wait for.
+        turn(3)
+        turn(1)
+        #expect(names.courtesy(for: name) == 0)
+        for _ in 0..<8 { turn(7) }
+        #expect(names.courtesy(for: uncontended) == 0)
+        var courtesies = [names.courtesy(for: name)]
+        for _ in 0..<8 {
+            names.refused(name)
+            courtesies.append(names.courtesy(for: name))
+        }
+        #expect(courtesies[0] == 1 && courtesies[7] == 0 && courtesies[8] == 0)
+        #expect(courtesies == courtesies.sorted(by: >))
+        #expect(names.courtesy(for: uncontended) == 0)
+    }
+
+    @Test("A streak goes on when the name is asked for again at once, and not after others had time, or after a pause")
+    func recentReleases() throws {
+        let (a, b) = (try LockName("a"), try LockName("b"))
+        let start = Instant.now
+        let at = { (microseconds: Int) in start + .microseconds(microseconds) }
+        let streak = { HandOffPolicy.Turn(streak: .init(began: $0)) }
+        var releases = RecentReleases()
+        releases.released([a, b], next: streak(start), at: at(10))
+        releases.released([b], next: streak(at(5)), at: at(20))
+        #expect(releases.turn(for: [a], at: at(500)) == streak(start))
+        #expect(releases.turn(for: [b], at: at(500)) == streak(at(5)))
+        #expect(releases.turn(for: [b, a], at: at(500)) == streak(start))
+        #expect(releases.turn(for: [a], at: at(1_100)) == .init())
+        releases.released([b], next: .init(pausesUntil: at(900)), at: at(30))
+        #expect(releases.turn(for: [a, b], at: at(40)) == .init(pausesUntil: at(900)))
+        #expect(releases.turn(for: [a], at: at(40)) == streak(start))
+        #expect(releases.turn(for: [b], at: at(900)) == .init())
+        for index in 0..<1_000 {
+            releases.released([try LockName("n\(index)")], next: streak(at(50)), at: at(60 + index))
+        }
+        #expect(releases.turn(for: [try LockName("n999")], at: at(1_100)) == streak(at(50)))
+    }
+}

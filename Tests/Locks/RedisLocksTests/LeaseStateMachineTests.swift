@@ -1,0 +1,174 @@
+import Reactor
+import TestSupport
+import Testing
+
+@testable import RedisLocks
+
+@Suite("The states of a lease")
+struct LeaseStateMachineTests {
+    typealias Action = LeaseStateMachine.Action
+
+    enum Event {
+        case time(Int64)
+        case timer, release, shutdown
+        case extend(Int, NodeResponse, renewal: Int = 1, isSteady: Bool = true)
+        case repair(Int, NodeResponse)
+        case lateAcquire(Int, NodeResponse)
+        case released(Int)
+    }
+
+    struct Row: Sendable, CustomTestStringConvertible {
+        let testDescription: String
+        var maximumHold: Duration?
+        let events: [Event]
+        /// The name of the state.
+        let state: String
+        /// What the last event gives.
+        let actions: [Action]
+    }
+
+    static let start = Instant.now
+    static func at(_ milliseconds: Int64) -> Instant { start + .milliseconds(milliseconds) }
+
+    static let (yes, no) = (NodeResponse.reply(.extended), NodeResponse.reply(.notOurs))
+    static let won = NodeResponse.reply(.granted(top: 3))
+    static let silence = NodeResponse.failure(NodeFailure(.ambiguous, .timedOut))
+    static let renewing: [Event] = [.time(4000), .timer]
+    static let renewed = renewing + [.extend(0, yes), .extend(1, yes)]
+    static let everywhere = (0..<3).map { Action.releaseInBackground($0, mayGrantLater: false) }
+
+    /// Nodes 0 and 1 of three granted it at 0 ms. The deadline is at 9,898 ms.
+    static let rows = [
+        Row(
+            testDescription: "It is renewed after a third of the ttl", events: renewing, state: "renewing",
+            actions: [.renew(renewal: 1, deadline: at(9898))]),
+        Row(
+            testDescription: "One yes is no majority", events: renewing + [.extend(0, yes), .extend(0, yes)],
+            state: "renewing", actions: []),
+        Row(
+            testDescription: "Two are", events: renewed, state: "held",
+            actions: [.extended(to: at(13_898), lag: .zero, took: .zero)]),
+        Row(
+            testDescription: "A node that says no after that is repaired", events: renewed + [.extend(2, no)],
+            state: "held", actions: [.repair(2)]),
+        Row(
+            testDescription: "Which is reported", events: renewed + [.extend(2, no), .repair(2, won)], state: "held",
+            actions: [.repaired(2)]),
+        Row(
+            testDescription: "A repair that the release overtook is released",
+            events: renewed + [.extend(2, no), .release, .repair(2, won)],
+            state: "releasing", actions: [.releaseInBackground(2, mayGrantLater: false)]),
+        Row(
+            testDescription: "Two noes are a loss", events: renewing + [.extend(0, no), .extend(2, no)], state: "lost",
+            actions: [.lost(.taken)]),
+        Row(
+            testDescription: "So are two clocks that jumped",
+            events: renewing + [.extend(0, yes, isSteady: false), .extend(1, yes, isSteady: false)],
+            state: "lost", actions: [.lost(.clockStepped)]),
+        Row(
+            testDescription: "Silence leaves it to its deadline",
+            events: renewing + [.extend(0, silence), .extend(1, silence)], state: "held",
+            actions: [.renewalFailed([.timedOut, .timedOut, nil], times: 1)]),
+        Row(
+            testDescription: "Answers to another renewal count for nothing",
+            events: renewing + [.extend(0, yes, renewal: 0), .extend(1, yes, renewal: 0)],
+            state: "renewing", actions: []),
+        Row(
+            testDescription: "Nor do those after the deadline",
+            events: renewing + [.time(9898), .extend(0, yes), .extend(1, yes)], state: "renewing", actions: []),
+        Row(
+            testDescription: "Its holder is warned", events: renewing + [.time(7000), .timer], state: "renewing",
+            actions: [.warn(remaining: .milliseconds(2898))]),
+        Row(
+            testDescription: "It expires", events: renewing + [.time(9898), .timer], state: "lost",
+            actions: [.lost(.expired)]),
+        Row(
+            testDescription: "Or has been held for too long", maximumHold: .seconds(10),
+            events: renewed + [.time(10_000), .timer], state: "lost",
+            actions: [.lost(.maximumHold)]),
+        Row(
+            testDescription: "A lost lease stays lost",
+            events: renewing + [.shutdown, .extend(0, yes), .extend(1, yes), .shutdown], state: "lost", actions: []),
+        Row(
+            testDescription: "A node that missed the grant brings the renewal forward",
+            events: [.lateAcquire(2, silence), .time(150), .timer],
+            state: "renewing", actions: [.renew(renewal: 1, deadline: at(9898))]),
+        Row(
+            testDescription: "All nodes are asked to release", events: [.release], state: "releasing",
+            actions: [.invalidate, .release(0), .release(1), .release(2)]),
+        Row(
+            testDescription: "A majority confirms it", events: [.release, .released(0), .released(2)],
+            state: "releasing", actions: [.released(.released)]),
+        Row(
+            testDescription: "A grant behind the release is released",
+            events: [.release, .released(2), .lateAcquire(2, won)], state: "releasing",
+            actions: [.releaseInBackground(2, mayGrantLater: false)]),
+        Row(
+            testDescription: "A lost lease is released in the background", events: [.shutdown, .release],
+            state: "abandoned", actions: everywhere),
+        Row(
+            testDescription: "Also before its timer has fired", events: [.time(9898), .release], state: "abandoned",
+            actions: everywhere + [.lost(.expired)]),
+    ]
+
+    private static func run(_ events: [Event], maximumHold: Duration? = nil) -> (LeaseStateMachine, [Action]) {
+        var terms = LockTerms.forTests(names: ["a"])
+        terms.times.maximumHold = maximumHold
+        var generator = SeededGenerator(seed: 1)
+        var round = AcquireRound(Quorum(of: 3), times: terms.times, start: start)
+        for node in 0..<2 { _ = round.answered(by: node, with: won, at: start) }
+        var machine = LeaseStateMachine(
+            terms, wonIn: round, tokens: 2...3, deadline: at(9898), origin: start, at: start, using: &generator)
+        var (now, actions) = (start, [Action]())
+        for event in events {
+            switch event {
+            case .time(let time): now = at(time)
+            case .timer: actions = machine.timerFired(at: now)
+            case .release: actions = machine.release(absences: [nil, nil, nil], at: now)
+            case .shutdown: actions = machine.lose(.shutdown)
+            case .extend(let node, let response, let renewal, let isSteady):
+                actions = machine.extendAnswered(
+                    renewal: renewal, by: node, with: response, isSteady: isSteady, at: now, using: &generator)
+            case .repair(let node, let response):
+                actions = machine.repairAnswered(by: node, with: response, at: now, using: &generator)
+            case .lateAcquire(let node, let response):
+                actions = machine.acquireAnswered(
+                    by: node, with: response, wasRepeated: false, at: now, using: &generator)
+            case .released(let node): actions = machine.releaseAnswered(by: node, with: .reply(.released(1)))
+            }
+        }
+        return (machine, actions)
+    }
+
+    @Test(arguments: rows)
+    func transitions(_ row: Row) {
+        let (machine, actions) = Self.run(row.events, maximumHold: row.maximumHold)
+        #expect("\(machine.state)".prefix { $0 != "(" } == row.state)
+        // The lag depends on the jitter.
+        let steady: [Action] = actions.map {
+            if case .extended(let to, _, let took) = $0 { .extended(to: to, lag: .zero, took: took) } else { $0 }
+        }
+        #expect(steady == row.actions)
+        #expect((machine.nextWakeUp != nil) == ["held", "renewing"].contains(row.state))
+    }
+
+    @Test(
+        "It is passed on while no request is under way, and enough of it is left",
+        arguments: [
+            ([Event](), Int64(0), true), ([], 4898, false), (renewing, 4000, false), (renewed, 4000, true),
+            (renewed + [.extend(2, no)], 4000, false), ([.shutdown], 0, false),
+        ])
+    func mayHandOff(events: [Event], time: Int64, isAllowed: Bool) {
+        #expect(Self.run(events).0.mayHandOff(at: Self.at(time)) == isAllowed)
+    }
+
+    @Test("Each holder has the next token and a maximum hold of its own, until the block is used up or discarded")
+    func handOff() {
+        var (machine, _) = Self.run([], maximumHold: .seconds(10))
+        var discarded = machine
+        machine.handOff(at: Self.at(50))
+        #expect(machine.token == 3 && machine.latestDeadline == Self.at(10_050))
+        discarded.discardTokens()
+        #expect(!machine.mayHandOff(at: Self.at(50)) && !discarded.mayHandOff(at: Self.at(50)))
+    }
+}

@@ -1,0 +1,195 @@
+import Reactor
+import TestSupport
+import Testing
+
+@testable import RedisLocks
+
+@Suite("The states of a waiter")
+struct WaiterStateMachineTests {
+    typealias State = WaiterStateMachine.State
+    typealias Action = WaiterStateMachine.Action
+
+    enum Event {
+        case first(pause: Int64? = nil)
+        case timer, connected, measured
+        case refused(AcquireRound.Refusal, [NodeReport.Outcome?])
+        case news(WaiterStateMachine.News)
+        /// These change the conditions.
+        case time(Int64)
+        case watching(NodeSet)
+        case isConnected(Bool)
+        case distance(NodeGroup.Distance?)
+        case contended
+    }
+
+    struct Row: Sendable, CustomTestStringConvertible {
+        let testDescription: String
+        var nodes = 1
+        let events: [Event]
+        let state: State
+        /// What the last event gives; `nil` for a wait of random length.
+        let action: Action?
+    }
+
+    static let start = Instant.now
+    static func at(_ milliseconds: Int64) -> Instant { start + .milliseconds(milliseconds) }
+    static func query(_ number: Int) -> WaiterStateMachine.Query { .init(waiter: 1, number: number) }
+
+    static let heldOutcome = NodeReport.Outcome.heldByOther(remaining: .seconds(2))
+    static let held = Event.refused(.contended(hint: .seconds(2)), [heldOutcome])
+    static let heldReply = NodeResponse.reply(.held(remaining: 2000))
+    static let far = NodeGroup.Distance(nodes: [0], roundTrip: .seconds(9), isLasting: false)
+    static let registering: [Event] = [.watching([0]), .first(), held]
+    static let parked = registering + [.news(.registration(heldReply, query(2)))]
+    static let split = Event.refused(.contended(hint: nil), [.won, heldOutcome, heldOutcome])
+
+    /// The wait is 5 s, and a node may take 500 ms.
+    static let rows = [
+        Row(
+            testDescription: "The first in line asks", events: [.first()], state: .attempting,
+            action: .attempt(query(1), isTracked: false)),
+        Row(
+            testDescription: "Behind others, its timer ends the wait", events: [.timer], state: .givingUp,
+            action: .giveUp),
+        Row(
+            testDescription: "It yields to other processes", events: [.first(pause: 3)], state: .yielding,
+            action: .wait(until: at(3))),
+        Row(
+            testDescription: "A pause does not outlast the wait", events: [.first(pause: 9000)], state: .yielding,
+            action: .wait(until: at(5000))),
+        Row(
+            testDescription: "The first request connects", events: [.isConnected(false), .first()], state: .connecting,
+            action: .connect),
+        Row(
+            testDescription: "Then it asks", events: [.isConnected(false), .first(), .isConnected(true), .connected],
+            state: .attempting,
+            action: .attempt(query(1), isTracked: false)),
+        Row(
+            testDescription: "A connection does not concern others", events: [.connected], state: .queued,
+            action: Action.none),
+        Row(
+            testDescription: "Nodes that are too far are pinged", events: [.distance(far), .first()], state: .measuring,
+            action: .ping([0])),
+        Row(
+            testDescription: "While they are, it backs off", events: [.distance(far), .first(), .measured],
+            state: .backingOff, action: nil),
+        Row(
+            testDescription: "Or gives up", events: [.distance(far), .first(), .time(5000), .measured],
+            state: .givingUp, action: .giveUp),
+        Row(
+            testDescription: "A name that others had lately is tracked at once",
+            events: [.contended, .watching([0]), .first()],
+            state: .attempting, action: .attempt(query(1), isTracked: true)),
+        Row(
+            testDescription: "Without notifications, it backs off", events: [.first(), held], state: .backingOff,
+            action: nil),
+        Row(
+            testDescription: "With them, it registers the name", events: registering,
+            state: .registering(until: at(500)),
+            action: .register(query(2), deadline: at(500), parkUntil: at(501))),
+        Row(
+            testDescription: "And parks until the expiry", events: parked, state: .parked(until: at(2000)),
+            action: .park(until: at(2001))),
+        Row(
+            testDescription: "A name that is free by then is asked for",
+            events: registering + [.news(.registration(.reply(.free), query(2)))],
+            state: .attempting, action: .attempt(query(3), isTracked: true)),
+        Row(
+            testDescription: "A malformed answer means back-off",
+            events: registering + [.news(.registration(.reply(.pong), query(2)))],
+            state: .backingOff, action: nil),
+        Row(
+            testDescription: "A repeated answer changes nothing",
+            events: parked + [.news(.registration(heldReply, query(2)))],
+            state: .parked(until: at(2000)), action: Action.none),
+        Row(
+            testDescription: "Nor does a late one",
+            events: parked + [.news(.vote(.reply(.granted(top: 1)), node: 0, query(1)))],
+            state: .parked(until: at(2000)), action: Action.none),
+        Row(
+            testDescription: "A change wakes it", events: parked + [.news(.changed(node: 0))], state: .attempting,
+            action: .attempt(query(3), isTracked: true)),
+        Row(
+            testDescription: "When notifications end, it backs off",
+            events: parked + [.news(.stoppedWatching(node: 0))], state: .backingOff, action: nil),
+        Row(
+            testDescription: "At the end of the wait it asks once more, untracked",
+            events: parked + [.time(5000), .timer], state: .attempting,
+            action: .attempt(query(3), isTracked: false)),
+        Row(
+            testDescription: "And gives up if that is refused", events: [.first(), .time(5000), held], state: .givingUp,
+            action: .giveUp),
+        Row(
+            testDescription: "But not after a split vote", nodes: 3, events: [.first(), .time(5000), split],
+            state: .retrying, action: nil),
+        Row(
+            testDescription: "Unless there were five of those", nodes: 3,
+            events: [.first(), .time(5000), split] + Array(repeating: [.timer, split], count: 5).joined(),
+            state: .givingUp, action: .giveUp),
+        Row(
+            testDescription: "Silent nodes mean back-off", events: [.first(), .refused(.unreachable, [.timedOut])],
+            state: .backingOff, action: nil),
+        Row(
+            testDescription: "A refusal for good ends the wait", events: [.first(), .refused(.misconfigured, [nil])],
+            state: .givingUp, action: .giveUp),
+    ]
+
+    private static func waiter(_ id: UInt64, nodes: Int = 1, started: Int64 = 0) -> WaiterStateMachine {
+        let request = LockRequest(
+            id: id, terms: .forTests(names: ["a"]), held: [], started: at(started), budgetEnd: at(5000), hasBody: false)
+        return WaiterStateMachine(request, Quorum(of: nodes))
+    }
+
+    @discardableResult
+    private static func run(_ events: [Event], on machine: inout WaiterStateMachine) -> Action {
+        var generator = SeededGenerator(seed: 1)
+        var conditions = WaiterStateMachine.Conditions(now: start, timeout: .milliseconds(500))
+        var action = Action.none
+        for event in events {
+            switch event {
+            case .first(let pause): action = machine.becameFirst(pausesUntil: pause.map(at), conditions)
+            case .timer: action = machine.timerFired(conditions)
+            case .connected: action = machine.connected(conditions)
+            case .measured: action = machine.measured(conditions, using: &generator)
+            case .refused(let refusal, let outcomes):
+                action = machine.refused(refusal, outcomes: outcomes, latency: .zero, conditions, using: &generator)
+            case .news(let news):
+                action =
+                    machine.note(news, at: conditions.now) ? machine.reconsider(conditions, using: &generator) : .none
+            case .time(let time): conditions.now = at(time)
+            case .watching(let nodes): conditions.watching = nodes
+            case .isConnected(let isConnected): conditions.isConnected = isConnected
+            case .distance(let distance): conditions.distance = distance
+            case .contended: conditions.isContended = true
+            }
+        }
+        return action
+    }
+
+    @Test(arguments: rows)
+    func transitions(_ row: Row) {
+        var machine = Self.waiter(1, nodes: row.nodes)
+        let action = Self.run(row.events, on: &machine)
+        #expect(machine.state == row.state)
+        if case .wait = action, row.action == nil { return }
+        #expect(action == row.action)
+    }
+
+    @Test("An attempt is taken over only by a task that waited when it was sent", arguments: [(0, true), (1, false)])
+    func takeOver(started: Int64, isAllowed: Bool) {
+        var (first, second) = (Self.waiter(1), Self.waiter(2, started: started))
+        Self.run([.first()], on: &first)
+        expect(second.takeOverAttempt(firstSent: Self.start, from: first), is: isAllowed)
+        #expect(second.state == (isAllowed ? .attempting : .queued))
+    }
+
+    @Test("The next in line takes a registration over, and gets its answer")
+    func registration() {
+        var (first, second) = (Self.waiter(1), Self.waiter(2))
+        expect(second.takeOverRegistration(from: first), is: nil)
+        Self.run(Self.registering, on: &first)
+        expect(second.takeOverRegistration(from: first), is: .park(until: Self.at(501)))
+        Self.run([.news(.registration(Self.heldReply, Self.query(2)))], on: &second)
+        #expect(second.state == .parked(until: Self.at(2000)))
+    }
+}

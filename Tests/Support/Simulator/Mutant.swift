@@ -1,0 +1,85 @@
+/// Deliberate mistakes in the lock's rules, each of which the simulator must catch: who checks the checkers?
+///
+/// The sources have none of them. `scripts/simulate` applies `Tests/Tools/Simulate/mutants.patch` to a copy, and moves this
+/// file into its `RedisLocks` module: one build has them all, and ``current`` chooses.
+package enum Mutant: String, CaseIterable, Sendable {
+    /// Takes a token that only a minority has accepted, where a majority has given the names.
+    case tokenOfMinority
+    /// Counts a node that did not answer as one that granted.
+    case timeoutCountsAsVote
+    /// Adds the drift to the validity instead of taking it off.
+    case driftSign
+    /// Counts the validity from the last reply instead of from the request.
+    case validityFromLastReply
+    /// Counts a node that was given the lease anew in the extension that found it missing.
+    case replantsCountInExtend
+    /// Books an extension whose answers came after the old deadline.
+    case lateExtendAccepted
+    /// Lets a renewal bring a lost lease back.
+    case lostLeaseResurrected
+    /// A node accepts whatever token is proposed.
+    case anyTokenAccepted
+    /// A node accepts a token once more.
+    case equalTokenAccepted
+    /// RELEASE deletes whoever holds the name.
+    case deleteWithoutCompare
+    /// The restart guard believes the server's uptime, which its wall clock tells, instead of the boot record.
+    case quarantineFromUptime
+    /// Passes a lease on with the token that its last holder had.
+    case handOffReusesToken
+    /// Passes a lease on that was lost.
+    case handOffAfterLoss
+    /// Passes a lease on for ever, whatever was reserved.
+    case handOffWithoutEnd
+    /// A waiter that expects announcements sets no timer for the expiry.
+    case toldWithoutTimer
+    /// A waiter that gives up while it asks does not wake the one behind it.
+    case wakeUpEndsWithItsTask
+    /// A connection that breaks takes the registrations with it, and nobody registers again.
+    case registrationForgotten
+    /// Waits for an announcement although nodes that announce nothing can make a majority.
+    case silentMajority
+    /// Asks from time to time although it is told.
+    case polls
+    /// "Held" as the answer to a request hides that the name has changed since.
+    case answerHidesChange
+    /// A clock that stands still while the client is suspended.
+    case suspendingClock
+    /// Counts the validity of an extension from the last reply instead of from the request.
+    case extensionFromLastReply
+    /// Renews a lease for as long as its holder likes.
+    case maximumHoldIgnored
+    /// Hands out a lease of which hardly anything is left.
+    case minimumValidityIgnored
+    /// Never renews a lease.
+    case renewalForgotten
+    /// Goes on trying to renew a lease that a majority has said is not ours.
+    case denialIgnored
+    /// Counts the vote of a node whose clock is far off.
+    case clockSkewIgnored
+    /// Counts the vote of a node whose clock has jumped.
+    case clockStepIgnored
+    /// Counts the yes of a node to an extension although its clock has jumped.
+    case clockStepIgnoredInExtend
+    /// A task that did not get its lock is never told.
+    case refusalUntold
+    /// Whoever asks goes before the tasks of its process that wait already.
+    case lastComeFirstServed
+    /// A task that waits behind another one of its process does not give up when its time is over.
+    case waitsBehindOthersForEver
+    /// Reports that too few nodes answered where somebody else holds the lock.
+    case blamesNodes
+    /// Reports that somebody else holds the lock where too few nodes answered.
+    case blamesHolder
+    /// Passes a lease on inside the process for longer than it may.
+    case handOffTimeIgnored
+    /// Releases at a bare majority only.
+    case releaseAtMajorityOnly
+    /// Proposes tokens by an old look at the nodes' clocks, as if its own had not run ahead since.
+    case driftSinceReadingIgnored
+
+    /// The one that is in effect. Guard: set between schedules, by whoever runs them, one at a time.
+    nonisolated(unsafe) package static var current: Mutant?
+
+    package static func isOn(_ mutant: Mutant) -> Bool { current == mutant }
+}

@@ -39,8 +39,7 @@ fields = """workload impl nodes workers ops_per_s p50_us p99_us p999_us ratio_to
 for row in rows:
     assert not set(fields) - set(row), set(fields) - set(row)
     assert row["workload"] == "a" and row["errors"] == 0, row
-    # A lone server is asked for a token by a command of its own.
-    assert abs(row["commands_per_op"] - (2 if row["impl"] == "plain" else 3)) < 0.01, row
+    assert abs(row["commands_per_op"] - 2) < 0.01, row
     # In so short a time there may be too few pairs for the last percentiles.
     percentiles = [row[name] for name in ("p50_us", "p99_us", "p999_us") if row[name] is not None]
     assert row["ops_per_s"] > 0 and 0 < percentiles[0] and percentiles == sorted(percentiles), row
@@ -71,8 +70,8 @@ for nodes in (1, 5):
     assert owners["owner_changes_per_s"] >= owners["process_changes_per_s"] >= 0, owners
     assert owners["owner_changes_to_raw"] > 0 and 0 <= owners["least_share"] <= 1, owners
     assert find("many-processes", "raw", nodes)["ops_per_s"] > 0
-# Four commands for each of five nodes; a node that is slow gets a script for three of them.
-assert find("hand-off", "library, no hand-off", 5)["commands_per_op"] > 15.5
+# Two scripts for each of five nodes.
+assert find("hand-off", "library, no hand-off", 5)["commands_per_op"] > 9.5
 holds = [row for row in rows if row["workload"] == "contention"]
 assert [(row["workers"], "far_holds_per_s" in row) for row in holds] == [(2, False), (8, False), (2, True), (8, True)], holds
 for hold in holds:

@@ -91,15 +91,18 @@ struct ServerDelta: Sendable, Equatable {
             guard verbs.contains(command.key) else { return sum }
             return switch command.key {
             case Self.registration: sum + 2 * command.value
-            case let verb where isShared(verb, verbs): sum + groups
+            case let verb where isShared(verb, verbs): sum + min(groups, command.value)
             default: sum + command.value
             }
         }
     }
 
-    /// Whether the contender sends it in a group with `SET`, while its scripts call it as well.
+    /// Some commits take a free name by these, without a script, and `--against` may name one of them.
+    static let plainAcquire: Set<String> = ["set", "xadd", "zadd", "pexpiretime"]
+
+    /// Whether the contender may send it in a group with `SET`, while its scripts call it as well.
     private func isShared(_ verb: String, _ verbs: Set<String>) -> Bool {
-        ["set", "xadd", "zadd", "pexpiretime"].contains(verb) && !verbs.isDisjoint(with: ["xadd", "zadd"])
+        Self.plainAcquire.contains(verb) && verbs.isSuperset(of: Self.plainAcquire)
     }
 
     /// How often a server was asked for a lock by plain commands: `SET` and `XADD`, or `SET`, `ZADD` and `PEXPIRETIME`.

@@ -57,12 +57,6 @@ static int proposes_token(const raw_command *command) {
     return 0;
 }
 
-static int answers_to(const raw_command *command) {
-    int index, answers = 1;
-    for (index = 0; index < command->count; index++) answers += command->arguments[index].hole == RAW_HOLE_NEXT;
-    return answers;
-}
-
 static size_t middle_of(const raw_lock *lock, int hole, const char **middle) {
     *middle = hole == RAW_HOLE_NAME ? lock->name : hole == RAW_HOLE_OWNER ? lock->owner : lock->token;
     return hole == RAW_HOLE_NAME ? lock->name_length : hole == RAW_HOLE_OWNER ? OWNER_LENGTH : TOKEN_LENGTH;
@@ -96,56 +90,37 @@ static int append_spelt(redisContext *context, int count, const char **arguments
     return redisAppendFormattedCommand(context, command, (size_t)(out - command));
 }
 
-static int append_one(redisContext *context, const raw_argument *parts, int part_count, const raw_lock *lock) {
+static int append(redisContext *context, const raw_command *command, const raw_lock *lock) {
     static _Thread_local char filled[MAXIMUM_ARGUMENTS][ARGUMENT_LENGTH];
-    const char *arguments[2 * MAXIMUM_ARGUMENTS];
-    size_t lengths[2 * MAXIMUM_ARGUMENTS];
-    int index, count = 0;
-    if (part_count > MAXIMUM_ARGUMENTS) return REDIS_ERR;
-    for (index = 0; index < part_count; index++) {
-        const raw_argument *argument = &parts[index];
+    const char *arguments[MAXIMUM_ARGUMENTS];
+    size_t lengths[MAXIMUM_ARGUMENTS];
+    int index;
+    if (command->count > MAXIMUM_ARGUMENTS) return REDIS_ERR;
+    for (index = 0; index < command->count; index++) {
+        const raw_argument *argument = &command->arguments[index];
         const char *middle;
         size_t middle_length = middle_of(lock, argument->hole, &middle);
         char *out = filled[index];
         if (argument->hole == RAW_HOLE_NONE) {
-            arguments[count] = argument->prefix;
-            lengths[count++] = argument->prefix_length;
+            arguments[index] = argument->prefix;
+            lengths[index] = argument->prefix_length;
             continue;
         }
-        if (argument->hole == RAW_HOLE_TRIM) {
-            if (lock->owner[0] != '0') continue;
-            arguments[count] = "MAXLEN";
-            lengths[count++] = 6;
-            arguments[count] = "0";
-            lengths[count++] = 1;
-            continue;
-        }
-        lengths[count] = argument->prefix_length + middle_length + argument->suffix_length;
-        if (lengths[count] > ARGUMENT_LENGTH) return REDIS_ERR;
+        lengths[index] = argument->prefix_length + middle_length + argument->suffix_length;
+        if (lengths[index] > ARGUMENT_LENGTH) return REDIS_ERR;
         memcpy(out, argument->prefix, argument->prefix_length);
         memcpy(out + argument->prefix_length, middle, middle_length);
         memcpy(out + argument->prefix_length + middle_length, argument->suffix, argument->suffix_length);
-        arguments[count++] = out;
+        arguments[index] = out;
     }
-    return append_spelt(context, count, arguments, lengths);
+    return append_spelt(context, command->count, arguments, lengths);
 }
 
-static int append(redisContext *context, const raw_command *command, const raw_lock *lock) {
-    int first = 0, index;
-    for (index = 0; index <= command->count; index++) {
-        if (index < command->count && command->arguments[index].hole != RAW_HOLE_NEXT) continue;
-        if (append_one(context, command->arguments + first, index - first, lock) != REDIS_OK) return REDIS_ERR;
-        first = index + 1;
-    }
-    return REDIS_OK;
-}
-
-// Our script answers {1, token, ...}, or 2 when a rival's token came first. SET NX answers OK, XADD an id, PEXPIRETIME a time. ZADD
-// answers how many lanes it has raised: none when a rival's token came first.
+// Our script answers {1, token, ...}, or 2 when a rival's token came first. SET NX answers OK.
 static int is_grant(const redisReply *reply) {
     if (reply->type == REDIS_REPLY_ARRAY)
         return reply->elements > 0 && reply->element[0]->type == REDIS_REPLY_INTEGER && reply->element[0]->integer >= 1;
-    return reply->type == REDIS_REPLY_STATUS || reply->type == REDIS_REPLY_STRING || reply->type == REDIS_REPLY_INTEGER;
+    return reply->type == REDIS_REPLY_STATUS;
 }
 
 static int is_deletion(const redisReply *reply) { return reply->type == REDIS_REPLY_INTEGER && reply->integer == 1; }
@@ -158,10 +133,8 @@ typedef struct expectation {
 } expectation;
 
 static int is_next_a_release(const raw_plan *plan, const expectation *expected) {
-    int64_t acquires = (int64_t)plan->depth * answers_to(plan->acquires);
-    int64_t releases = (int64_t)plan->depth * answers_to(plan->releases);
     if (plan->skip_acquire || plan->skip_release) return plan->skip_acquire;
-    return expected->answered % (acquires + releases) >= acquires;
+    return expected->answered / plan->depth % 2 == 1;
 }
 
 static void count_reply(const raw_plan *plan, redisReply *reply, expectation *expected, raw_result *result) {
@@ -250,7 +223,7 @@ static int append_all(const raw_plan *plan, const raw_command *commands, const r
 static int half(const raw_plan *plan, const raw_command *commands, const raw_lock *locks, expectation *expected, raw_result *result) {
     int node;
     if (append_all(plan, commands, locks, result) != 0) return -1;
-    for (node = 0; node < plan->nodes; node++) expected[node].sent += plan->depth * answers_to(commands);
+    for (node = 0; node < plan->nodes; node++) expected[node].sent += plan->depth;
     return exchange(plan, expected, plan->nodes / 2 + 1, result);
 }
 

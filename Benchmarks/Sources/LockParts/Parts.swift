@@ -2,7 +2,6 @@ import CHiredis
 import Hiredis
 import Reactor
 import RedisLocks
-import Synchronization
 
 /// A part of the library that is measured by itself.
 public struct Part: Sendable {
@@ -12,9 +11,7 @@ public struct Part: Sendable {
     public let make: @Sendable () -> (_ count: Int) -> Void
 
     /// All there are.
-    public static let all: [Part] = [
-        plainEncoding, encoding, decoding, quorum, fiveNodes, leases, extending, timers, cancelledTimers, line, handOff,
-    ]
+    public static let all: [Part] = [decoding, quorum, fiveNodes, leases, timers, cancelledTimers]
 
     /// Keeps the optimizer from leaving out what nobody looks at.
     @inline(never) static func use<Value>(_ value: Value) {}
@@ -36,51 +33,12 @@ extension Part {
         }
     }
 
-    /// What takes a name that is probably free.
-    static let plainEncoding = Part(name: "encode plain acquire") {
-        var generator = SystemRandomNumberGenerator()
-        let request = AcquireRequest(Self.terms, owner: OwnerID(using: &generator))
-        var encoder = RESPEncoder()
-        return { count in
-            for _ in 0..<count {
-                encoder.encodeSet(request)
-                use(encoder.bytes.count)
-            }
-        }
-    }
-
-    /// The arguments of the script that acquires, put together as one command.
-    static let encoding = Part(name: "encode acquire") {
-        let script = RedisScript(source: LockScripts.acquire)
-        let name = Array("seat:A12".utf8)
-        let owner = [UInt8](repeating: UInt8(ascii: "a"), count: 40)
-        let runID = String(repeating: "b", count: 40)
-        let call = RedisScriptCall(script, keys: 3, arguments: 8) { encoder in
-            encoder.append(name)
-            encoder.append(LockName.lanesKey)
-            encoder.append("redis-locks:boot")
-            encoder.append(owner)
-            for number: Int64 in [1_767_225_600_000_000, 10_000, 1, 0] { encoder.append(number) }
-            encoder.append(runID)
-            encoder.append("0")
-            encoder.append(512)
-        }
-        var encoder = RESPEncoder()
-        return { count in
-            for _ in 0..<count {
-                encoder.encode(call, bySource: false)
-                use(encoder.bytes.count)
-            }
-        }
-    }
-
     /// What a grant answers, from its bytes to a value, within the limits that a connection has.
     static let decoding = Part(name: "decode a grant") {
         let bytes = Array("*4\r\n:1\r\n$16\r\n1795551474000001\r\n:10000\r\n:1795551474000001\r\n".utf8)
         // Both last as long as the process.
         let reader = redisReaderCreate()
         redis_locks_install_guard(reader, RedisLimits().makeGuard())
-        var room = ReplyRoom(isUsed: true)
         return { count in
             for _ in 0..<count {
                 var reply: UnsafeMutableRawPointer?
@@ -90,8 +48,8 @@ extension Part {
                 guard isFed == REDIS_OK, redisReaderGetReply(reader, &reply) == REDIS_OK, let reply else {
                     preconditionFailure("hiredis does not understand what is written here.")
                 }
-                use(room.value(of: reply.assumingMemoryBound(to: redisReply.self).pointee))
-                redis_locks_free_tree(reply)
+                use(RedisValue(reply.assumingMemoryBound(to: redisReply.self).pointee))
+                freeReplyObject(reply)
             }
         }
     }
@@ -103,12 +61,12 @@ extension Part {
 
     private static func attempt(_ name: String, nodes: Int) -> Part {
         Part(name: name) {
-            let (now, terms) = (Instant.now, Self.terms)
+            let (now, times) = (Instant.now, Self.terms.times)
             return { count in
                 for _ in 0..<count {
-                    var machine = AcquireMachine(nodes: nodes, terms: terms, start: now)
+                    var round = AcquireRound(Quorum(of: nodes), times: times, start: now)
                     for node in 0..<nodes {
-                        use(machine.acquireAnswered(by: node, with: .reply(.granted(top: 42)), at: now))
+                        use(round.answered(by: node, with: .reply(.granted(top: 42)), at: now))
                     }
                 }
             }
@@ -124,18 +82,6 @@ extension Part {
                 use(state.status(at: now))
                 use(state.extend(to: now + .seconds(20)))
                 state.end(.released)
-            }
-        }
-    }
-
-    /// An extension on five nodes.
-    static let extending = Part(name: "extension on 5 nodes") {
-        let (now, terms) = (Instant.now, Self.terms)
-        return { count in
-            for _ in 0..<count {
-                var machine = ExtendMachine(
-                    nodes: 5, terms: terms, start: now, oldDeadline: now + .seconds(5), latestDeadline: nil)
-                for node in 0..<5 { use(machine.answered(by: node, with: .reply(.extended), at: now)) }
             }
         }
     }
@@ -161,47 +107,6 @@ extension Part {
             for number in 0..<count {
                 let timer = heap.schedule(at: now + .milliseconds(number % 1000)) {}
                 heap.cancel(timer)
-            }
-        }
-    }
-
-    /// A lease goes from one task to the next, with a hundred behind them: all but waking it.
-    static let handOff = Part(name: "hand-off") {
-        let (now, terms) = (Instant.now, Self.terms)
-        let end = now + .seconds(3600)
-        // One for all: a task that waits has no closure of its own, either.
-        let caller = Waiter.Caller.closure { use($0) }
-        let waiter = { (id: WaitLine.ID) in
-            Waiter(id: id, terms, started: now, wait: .seconds(7200), hasBody: false, caller: caller)
-        }
-        let relay = Relay(terms, waiters: [], isOpenEnded: true, end: end, patience: .seconds(1))
-        let state = LeaseState(names: terms.names, token: 1, deadline: now + .seconds(7200))
-        use(relay.run(from: 0, state, most: .max, until: end))
-        for id: WaitLine.ID in 1...100 { use(relay.join(waiter(id))) }
-        let holder = Atomic<WaitLine.ID>(0)
-        return { count in
-            for _ in 0..<count {
-                let id = holder.wrappingAdd(1, ordering: .relaxed).oldValue
-                use(relay.join(waiter(id + 101)))
-                use(relay.pass(from: id, at: now))
-            }
-        }
-    }
-
-    /// A name goes from one task to the next, with a hundred behind them.
-    static let line = Part(name: "line of waiters, next") {
-        var line = WaitLine()
-        let names = Self.names
-        var last: WaitLine.ID = 0
-        for _ in 0..<100 {
-            last += 1
-            use(line.join(last, names: names))
-        }
-        return { count in
-            for _ in 0..<count {
-                last += 1
-                use(line.join(last, names: names))
-                use(line.leave(last - 100))
             }
         }
     }

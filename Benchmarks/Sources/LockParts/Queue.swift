@@ -8,6 +8,7 @@ public enum Queue {
     public static func run(_ count: Int, url: String, begin: () -> Void, end: () -> Void) async throws {
         let locks = try RedisLocks(.node(url))
         let name = "bench-counted:queue"
+        let key = try LockName(name)
         let lease = try await locks.acquire(name)
         for _ in 0..<2 {
             begin()
@@ -15,7 +16,7 @@ public enum Queue {
             // To yield takes memory, too: as much as the tasks, where one of their threads is held up.
             while locks.engine.waiterCount < count { try await Task.sleep(for: .milliseconds(5)) }
             // Behind all that the client has to do for them.
-            _ = await locks.engine.nodeLabels()
+            _ = await locks.engine.lease(of: key)
             end()
             for task in tasks { task.cancel() }
             for task in tasks { await task.value }

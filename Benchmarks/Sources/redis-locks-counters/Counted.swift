@@ -68,8 +68,7 @@ enum Counted {
         return try calmest(periods)
     }
 
-    /// While a server stands still, more requests are under way than there are spare objects for. So of several periods, that with the fewest
-    /// allocations counts.
+    /// A server that stands still causes timeouts and retries. So of several periods, that with the fewest allocations counts.
     private static let periods = 3
 
     private static func calmest(_ periods: [[String: Double]]) throws -> [String: Double] {

@@ -53,7 +53,6 @@ struct CountersCommand: AsyncParsableCommand {
                 nodes: nodes, workers: workers
             ) { try await $0.acquire($1).release() }
         }
-        // Several names are taken by the script.
         for nodes in [1, 5] {
             measured["two names, \(nodes) node(s)"] = try await Self.holds(nodes: nodes) {
                 try await $0.acquire([$1, "bench-counted:second"]).release()

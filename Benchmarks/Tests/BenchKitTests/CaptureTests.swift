@@ -20,13 +20,13 @@ import Testing
             ["EVALSHA", digests[1], "1", "seat", Self.owner],
         ]
         let commands = try CommandCapture.commands(in: seen, name: "seat")
-        #expect(commands.acquire.filled(name: "seat", owner: Self.owner) == [seen[0]])
-        #expect(commands.release.filled(name: "seat", owner: Self.owner) == [seen[1]])
+        #expect(commands.acquire.filled(name: "seat", owner: Self.owner) == seen[0])
+        #expect(commands.release.filled(name: "seat", owner: Self.owner) == seen[1])
         #expect(
             commands.acquire.filled(name: "x", owner: "y") == [
-                ["EVALSHA", digests[0], "2", "x", "{x}:fence", "y", "10000"]
+                "EVALSHA", digests[0], "2", "x", "{x}:fence", "y", "10000",
             ])
-        #expect(commands.acquire.verbs == ["evalsha"])
+        #expect(commands.verbs == ["evalsha"])
     }
 
     @Test func `a name that is as long as an owner value is not taken for one`() throws {
@@ -36,41 +36,17 @@ import Testing
             ["EVALSHA", String(repeating: "b", count: 40), "1", name, Self.owner],
         ]
         let commands = try CommandCapture.commands(in: seen, name: name)
-        #expect(commands.acquire.filled(name: "x", owner: "y").first?.suffix(2) == ["x", "y"])
+        #expect(commands.acquire.filled(name: "x", owner: "y").suffix(2) == ["x", "y"])
     }
 
-    @Test(arguments: [true, false])
-    func `a token that is asked for behind the name belongs to the same half`(hasTrimmed: Bool) throws {
-        let owner = hasTrimmed ? Self.owner : String(repeating: "f0", count: 20)
-        let trim = hasTrimmed ? ["MAXLEN", "0"] : []
-        let sent: [[String]] = [
-            ["SET", "seat", owner, "NX", "PX", "10000"], ["XADD", "tokens"] + trim + ["*", "", ""],
-            ["EVALSHA", String(repeating: "b", count: 40), "1", "seat", owner],
-        ]
-        let others = "1700000000.1 [0 127.0.0.1:6] \"XADD\" \"tokens\" \"*\" \"\" \"\""
-        var lines = (sent + [["ECHO", "seat:end"]]).map { command in
-            "1700000000.1 [0 127.0.0.1:5] " + command.map { "\"\($0)\"" }.joined(separator: " ")
+    @Test func `a token that is proposed is another one each time, and the server's run id is no owner`() throws {
+        let (digest, runID) = (String(repeating: "a", count: 40), String(repeating: "c", count: 40))
+        let acquire = { (owner: String, token: String) in
+            ["EVALSHA", digest, "2", "seat", "lanes", owner, token, "10000", runID]
         }
-        lines.insert(others, at: 1)
-        let seen = CommandCapture.seen(of: "seat") { lines.isEmpty ? nil : lines.removeFirst() }
-        #expect(seen == sent, "and not that of another client")
-        let commands = try CommandCapture.commands(in: seen, name: "seat")
-        #expect(commands.acquire.filled(name: "seat", owner: owner) == Array(sent.prefix(2)))
-        #expect(commands.release.filled(name: "seat", owner: owner) == [sent[2]])
-        #expect(commands.verbs == ["set", "xadd", "evalsha"])
-    }
-
-    @Test func `a token that is proposed is another one each time`() throws {
-        let sent = [
-            ["SET", "seat", Self.owner, "NX", "PX", "10000"],
-            ["ZADD", "lanes", "XX", "GT", "CH", "1767225600000000", "p:7"],
-            ["PEXPIRETIME", "seat"], ["EVALSHA", String(repeating: "b", count: 40), "1", "seat", Self.owner],
-        ]
+        let sent = [acquire(Self.owner, "1767225600000000"), ["EVALSHA", digest, "1", "seat", Self.owner]]
         let commands = try CommandCapture.commands(in: sent, name: "seat")
-        #expect(commands.acquire.parts.count { $0 == .token } == 1 && commands.acquire.parts.count { $0 == .next } == 2)
-        let filled = commands.acquire.filled(name: "seat", owner: Self.owner, token: "1767225600000000")
-        #expect(filled == Array(sent.prefix(3)))
-        #expect(commands.acquire.verbs == ["set", "zadd", "pexpiretime"])
+        #expect(commands.acquire.filled(name: "seat", owner: "y", token: "7") == acquire("y", "7"))
     }
 
     @Test func `more commands than a lock needs are not measured as if they were two`() {
@@ -86,13 +62,6 @@ import Testing
         let seen = CommandCapture.seen(of: "seat") { lines.isEmpty ? nil : lines.removeFirst() }
         #expect(seen == sent)
         #expect(throws: BenchmarkError.self) { try CommandCapture.commands(in: seen, name: "seat") }
-    }
-
-    @Test func `a node that got a script where the others got plain commands is no baseline`() throws {
-        let plain = LockCommands.plain(ttl: 1, releaseDigest: "")
-        let script = LockCommands(acquire: plain.release, release: plain.release)
-        #expect(try CommandCapture.alike([plain, plain]).count == 2)
-        #expect(throws: BenchmarkError.self) { try CommandCapture.alike([plain, plain, script]) }
     }
 
     @Test func `a lock that took more commands than two is watched again, but not for ever`() async throws {

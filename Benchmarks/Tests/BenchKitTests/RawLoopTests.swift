@@ -70,25 +70,17 @@ import Testing
         }
     }
 
-    @Test func `the raw loop trims the stream for the same owners as the library`() async throws {
+    @Test func `the raw loop sends the same two scripts as the library`() async throws {
         let servers = try await Servers.start(1)
         defer { servers.cleanUp() }
         try await OpenedLibrary.with(servers) { library in
             let monitor = try RawConnection(servers.endpoints[0])
             try monitor.query(["MONITOR"])
-            for _ in 0..<500 { try await library.locks.acquire("seat:0", ttl: Context.ttl).release() }
-            _ = try await Self.contender(servers, library.commands, names: 1, pairs: 500).run(seconds: 100)
+            _ = try await Self.contender(servers, library.commands, names: 1, pairs: 1).run(seconds: 100)
             try RawConnection(servers.endpoints[0]).query(["ECHO", "seat:0:end"])
             let seen = CommandCapture.seen(of: "seat:0") { monitor.nextLine(milliseconds: 100_000) }
-            let acquires = zip(seen, seen.dropFirst()).filter { $0.0.first == "SET" }
-            // After a stall, the library asks by its script.
-            #expect(acquires.count >= 900)
-            for (set, add) in acquires {
-                #expect([set, add] == library.commands[0].acquire.filled(name: "seat:0", owner: set[2]))
-            }
-            for half in [acquires.prefix(400), acquires.suffix(400)] {
-                #expect(Set(half.map { $0.1.contains("MAXLEN") }) == [true, false])
-            }
+            #expect(seen.map(\.first) == ["EVALSHA", "EVALSHA"])
+            #expect(try CommandCapture.commands(in: seen, name: "seat:0") == library.commands[0])
         }
     }
 

@@ -6,7 +6,7 @@ import RedisLocks
 struct CommandCapture {
     /// Takes a lock through `locks` and answers the commands of each node.
     ///
-    /// - Throws: when a node refuses MONITOR, or the library sends something else than one message for each half.
+    /// - Throws: when a node refuses MONITOR, or the library sends something else than one command for each half.
     static func watch(_ locks: RedisLocks, nodes: [Endpoint], ttl: Duration) async throws -> [LockCommands] {
         // The first lock connects and loads the scripts.
         try await locks.acquire("\(Context.mark):capture:first", ttl: ttl).release()
@@ -30,7 +30,7 @@ struct CommandCapture {
     ) async throws -> [LockCommands] {
         let name = "\(Context.mark):capture:\(UInt64.random(in: 0 ... .max))"
         try await locks.acquire(name, ttl: ttl).release()
-        return try alike(seen(of: name, by: monitors, nodes).map { try commands(in: $0, name: name) })
+        return try seen(of: name, by: monitors, nodes).map { try commands(in: $0, name: name) }
     }
 
     private static func seen(of name: String, by monitors: [RawConnection], _ nodes: [Endpoint]) throws -> [[[String]]]
@@ -43,46 +43,26 @@ struct CommandCapture {
     /// What clients have sent about this name: both halves, and whatever else came before the end was told.
     static func seen(of name: String, _ nextLine: () -> String?) -> [[String]] {
         var seen: [[String]] = []
-        var last: MonitorLine?
         var isOver = false
         // With several nodes, the slower ones may get their part after the end.
         while !isOver || seen.count < 2, let line = nextLine() {
             guard let command = MonitorLine(line), !command.isFromScript else { continue }
             if command.arguments == ["ECHO", "\(name):end"] { isOver = true }
-            // A token is asked for without a name, right behind it, and perhaps when the name expires.
-            let verb = command.arguments.first ?? ""
-            let follows = followers.contains(verb) && last?.client == command.client
-            if command.arguments.contains(name) || follows {
-                seen.append(command.arguments)
-                last = command
-            }
+            if command.arguments.contains(name) { seen.append(command.arguments) }
         }
         return seen
     }
 
-    private static let followers = ["XADD", "ZADD", "PEXPIRETIME"]
-
     /// The owner is what both halves share besides the name.
     static func commands(in seen: [[String]], name: String) throws -> LockCommands {
-        let commands = seen
-        let seen = commands.filter { !followers.contains($0.first ?? "") }
-        guard seen.count == 2, commands.last == seen.last else {
+        guard seen.count == 2 else {
             throw BenchmarkError("The library sent \(seen.count) command(s) for a lock; the raw loop expects two.")
         }
         let owner = seen[0].first { isOwner($0, in: seen[0], name: name) && seen[1].dropFirst(2).contains($0) }
         guard let owner else { throw BenchmarkError("No owner value was seen in the library's commands.") }
         return LockCommands(
-            acquire: CommandTemplate(seen: commands.dropLast(), name: name, owner: owner),
-            release: CommandTemplate(seen: [seen[1]], name: name, owner: owner))
-    }
-
-    /// A node that was slow to answer its first request gets a script where the others get plain commands. The raw loops count the same
-    /// number of answers from each.
-    static func alike(_ nodes: [LockCommands]) throws -> [LockCommands] {
-        guard nodes.allSatisfy({ $0.verbs == nodes[0].verbs }) else {
-            throw BenchmarkError("The library sent some nodes other commands than the rest.")
-        }
-        return nodes
+            acquire: CommandTemplate(seen: seen[0], name: name, owner: owner),
+            release: CommandTemplate(seen: seen[1], name: name, owner: owner))
     }
 
     /// A script's digest is as long, and a name may be.
@@ -94,14 +74,11 @@ struct CommandCapture {
 /// A line of MONITOR: `1700000000.123456 [0 127.0.0.1:50000] "SET" "key" "va\"lue"`.
 struct MonitorLine: Equatable {
     var arguments: [String] = []
-    /// The database and the address that it came from.
-    var client = ""
     var isFromScript = false
 
     init?(_ line: String) {
         guard let open = line.firstIndex(of: "["), let close = line.firstIndex(of: "]") else { return nil }
-        client = String(line[open..<close])
-        isFromScript = client.hasSuffix(" lua")
+        isFromScript = line[open..<close].hasSuffix(" lua")
         var rest = line[line.index(after: close)...]
         while let quote = rest.firstIndex(of: "\"") {
             rest = rest[rest.index(after: quote)...]

@@ -1,6 +1,6 @@
 import CRawRedis
 
-/// One command with places for the lock's name, its owner and its token, and perhaps others that leave with it.
+/// One command with places for the lock's name, its owner and its token.
 struct CommandTemplate: Sendable, Equatable {
     enum Part: Sendable, Equatable {
         case literal(String)
@@ -8,10 +8,6 @@ struct CommandTemplate: Sendable, Equatable {
         case name(before: String, after: String)
         case owner
         case token
-        /// `MAXLEN 0` where the owner value begins with 0, otherwise nothing: the library empties its stream only now and then.
-        case trim
-        /// Another command begins.
-        case next
     }
 
     var parts: [Part]
@@ -20,25 +16,14 @@ struct CommandTemplate: Sendable, Equatable {
         self.parts = parts
     }
 
-    /// Takes commands that were seen apart: where `name`, `owner` and a token stood in them.
-    init(seen commands: [[String]], name: String, owner: String) {
-        let parts = commands.map { arguments in
-            arguments.map { argument -> Part in
-                if argument == owner { return .owner }
-                if Self.isToken(argument) { return .token }
-                guard let range = argument.range(of: name) else { return .literal(argument) }
-                return .name(
-                    before: String(argument[..<range.lowerBound]), after: String(argument[range.upperBound...]))
-            }
+    /// Takes apart a command that was seen: where `name`, `owner` and a token stood in it.
+    init(seen arguments: [String], name: String, owner: String) {
+        parts = arguments.map { argument in
+            if argument == owner { return .owner }
+            if Self.isToken(argument) { return .token }
+            guard let range = argument.range(of: name) else { return .literal(argument) }
+            return .name(before: String(argument[..<range.lowerBound]), after: String(argument[range.upperBound...]))
         }
-        self.parts = Array(parts.map(Self.withTrim).joined(separator: [.next]))
-    }
-
-    /// The same, whether the `XADD` that was seen has trimmed or not.
-    private static func withTrim(_ command: [Part]) -> [Part] {
-        guard command.first == .literal("XADD"), let id = command.firstIndex(of: .literal("*")) else { return command }
-        let hasTrimmed = command[..<id].suffix(2) == [.literal("MAXLEN"), .literal("0")]
-        return command[..<id].dropLast(hasTrimmed ? 2 : 0) + [.trim] + command[id...]
     }
 
     /// The time in microseconds, in this century.
@@ -48,26 +33,16 @@ struct CommandTemplate: Sendable, Equatable {
 
     var hasToken: Bool { parts.contains(.token) }
 
-    /// The commands' verbs.
-    var verbs: Set<String> {
-        var verbs: Set<String> = []
-        for (index, part) in parts.enumerated() where index == 0 || parts[index - 1] == .next {
-            if case .literal(let verb) = part { verbs.insert(verb.lowercased()) }
-        }
-        return verbs
-    }
+    /// In lower case, as INFO has it.
+    var verb: String { filled(name: "", owner: "")[0].lowercased() }
 
-    func filled(name: String, owner: String, token: String = "") -> [[String]] {
-        parts.split(separator: .next).map { parts in
-            parts.flatMap { part -> [String] in
-                switch part {
-                case .literal(let text): [text]
-                case .name(let before, let after): [before + name + after]
-                case .owner: [owner]
-                case .token: [token]
-                case .trim: owner.hasPrefix("0") ? ["MAXLEN", "0"] : []
-                case .next: []
-                }
+    func filled(name: String, owner: String, token: String = "") -> [String] {
+        parts.map { part in
+            switch part {
+            case .literal(let text): text
+            case .name(let before, let after): before + name + after
+            case .owner: owner
+            case .token: token
             }
         }
     }
@@ -78,7 +53,7 @@ struct LockCommands: Sendable, Equatable {
     var acquire: CommandTemplate
     var release: CommandTemplate
 
-    var verbs: Set<String> { acquire.verbs.union(release.verbs) }
+    var verbs: Set<String> { [acquire.verb, release.verb] }
 
     /// What other libraries send: a key that must not exist, and a script that deletes it if it is still ours.
     static func plain(ttl: Int, releaseDigest: String) -> LockCommands {
@@ -124,8 +99,6 @@ final class RawTemplates: @unchecked Sendable {  // Guard: never changed after i
         case .name(let before, let after): make(before, RAW_HOLE_NAME, after)
         case .owner: make("", RAW_HOLE_OWNER, "")
         case .token: make("", RAW_HOLE_TOKEN, "")
-        case .trim: make("", RAW_HOLE_TRIM, "")
-        case .next: make("", RAW_HOLE_NEXT, "")
         }
     }
 

@@ -77,7 +77,8 @@ extension Context {
             own.name += ":\(index)"
             contests.append(
                 try await ProcessContest(
-                    "\(build.name), \(situation)", own, on: servers, program: build.program, verbs: verbs))
+                    "\(build.name), \(situation)", own, on: servers, program: build.program,
+                    verbs: options.verbs(ofBuild: index, ours: verbs)))
         }
         return contests
     }

@@ -101,9 +101,9 @@ struct CrowdWorkload {
     static func commands(in delta: ServerDelta, seconds: Double) -> [String: Double] {
         let renewals = delta.calls["pexpire", default: 0]
         guard renewals > 0 else {
-            return ["commands": Double(delta.sent(["evalsha", "eval", "set", "xadd", ServerDelta.registration]))]
+            return ["commands": Double(delta.sent(["evalsha", "eval", ServerDelta.registration]))]
         }
-        let acquires = delta.calls["evalsha", default: 0] - renewals + delta.calls["set", default: 0]
+        let acquires = delta.calls["evalsha", default: 0] - renewals
         return [
             "renewals_per_s": Double(renewals) / seconds, "acquires_per_renewal": Double(acquires) / Double(renewals),
             "reads_per_renewal": Double(delta.calls[ServerDelta.registration, default: 0]) / Double(renewals),

@@ -24,7 +24,7 @@ extension HalfTimes {
                 settings: .init(
                     depth: depth, prefix: prefix, names: locks, half: half, maximumPairs: locks))
         }
-        let verbs = [commands[0].acquire.verbs, commands[0].release.verbs]
+        let verbs = [commands[0].acquire.verb, commands[0].release.verb]
         var microseconds = [0, 0]
         // The first round makes the keys, and does not count.
         for round in 0...rounds {
@@ -34,10 +34,10 @@ extension HalfTimes {
                 let delta = ServerDelta(from: before, to: try watchers.map { try ServerStats($0) })
                 if let error = sample.firstError { throw BenchmarkError("\(halves[index].name): \(error)") }
                 guard round > 0 else { continue }
-                guard delta.sent(verbs[index]) == locks * nodes.count * verbs[index].count else {
-                    throw BenchmarkError("others send \(verbs[index].sorted().joined(separator: " and ")), too")
+                guard delta.sent([verbs[index]]) == locks * nodes.count else {
+                    throw BenchmarkError("others send \(verbs[index]), too")
                 }
-                microseconds[index] += delta.microseconds(verbs[index])
+                microseconds[index] += delta.microseconds([verbs[index]])
             }
         }
         let calls = Double(locks * rounds * nodes.count)

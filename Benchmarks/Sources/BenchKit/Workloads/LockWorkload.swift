@@ -72,10 +72,9 @@ struct LockWorkload: Sendable {
         }
         // Both in the same program, and neither in this process: they differ in nothing but the library.
         var result: [any Contender] = []
-        for build in context.options.builds {
-            result.append(
-                try await BuildContender(
-                    build, prefix: prefix, workers: workers, on: servers, verbs: library.contestVerbs))
+        for (index, build) in context.options.builds.enumerated() {
+            let verbs = context.options.verbs(ofBuild: index, ours: library.contestVerbs)
+            result.append(try await BuildContender(build, prefix: prefix, workers: workers, on: servers, verbs: verbs))
         }
         return result
     }

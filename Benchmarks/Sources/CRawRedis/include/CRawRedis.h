@@ -10,9 +10,7 @@
 #include <stdint.h>
 
 // What stands in the middle of an argument. The token is the time in microseconds, and always greater than the one before.
-// RAW_HOLE_NEXT is no argument: behind it begins another command, which leaves with the one before.
-// RAW_HOLE_TRIM is two arguments, `MAXLEN 0`, where the owner value begins with 0; otherwise none.
-enum raw_hole { RAW_HOLE_NONE, RAW_HOLE_NAME, RAW_HOLE_OWNER, RAW_HOLE_TOKEN, RAW_HOLE_NEXT, RAW_HOLE_TRIM };
+enum raw_hole { RAW_HOLE_NONE, RAW_HOLE_NAME, RAW_HOLE_OWNER, RAW_HOLE_TOKEN };
 
 typedef struct raw_argument {
     const char *prefix;

@@ -21,7 +21,7 @@ struct Administrator {
         await client.engine.withNodes { nodes, done in done(nodes.becomeReady()) }
         if guardTime != nil {
             let answering = quorum.nodes.filter { answers.responses[$0].failure == nil }
-            let boot = NodeRequest.inspect(LockName(key: Array(LockName.bootKey.utf8)), tokens: nil)
+            let boot = NodeRequest.inspect(LockName(key: Array(Keyspace.bootKey.utf8)), tokens: nil)
             let records = try await ask(boot, of: answering, within: connectTimeout).responses
             await beginQuarantine(at: zip(answering, records).filter { $1.needsNewBootRecord }.map(\.0))
         }

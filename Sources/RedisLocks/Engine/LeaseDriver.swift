@@ -147,6 +147,7 @@ final class LeaseDriver {
         case .renewalFailed(let outcomes, let times):
             context.report(.renewalFailed(names: terms.nameStrings, nodes: nodes.reports(outcomes), times: times))
         case .repair(let node):
+            guard lease.machine.isLive(at: context.now) else { return }
             var request = lease.request
             request.isTracked = false
             send(.acquire(request), to: node, for: lease) {

@@ -109,7 +109,7 @@ extension LockError {
         let sentence =
             if reason.contains("WRONGTYPE") {
                 "Something else than a lock is stored under \(names.quoted), or something else than fencing tokens under "
-                    + "\"\(Keyspace.sequenceKey)\", \"\(Keyspace.lanesKey)\" or \"\(LockName.bootKey)\"; "
+                    + "\"\(Keyspace.sequenceKey)\", \"\(Keyspace.lanesKey)\" or \"\(Keyspace.bootKey)\"; "
                     + "choose another name, or delete that. \(reason)"
             } else if ["NOPERM", "can't run this command", "ACL failure in script"].contains(where: reason.contains) {
                 "The server, or its user, may not do what locks need; give it the rights that \"Operations\" in the documentation lists. "

@@ -6,7 +6,6 @@ package struct LockName: Hashable, Sendable {
 
     /// The longest name, in bytes of UTF-8.
     package static let maximumLength = 512
-    package static let bootKey = Keyspace.bootKey
 
     /// - Throws: ``LockError/Code/misconfigured`` for a name that cannot be a key of ours.
     package init(_ name: String) throws(LockError) {

@@ -43,7 +43,7 @@ extension InMemoryRedis {
     private mutating func initialize(isForced: Bool, at now: WallTime) -> NodeReply {
         if let key = tokensKey(at: now), !isForced { return .holdsTokens(key) }
         set(
-            Array(LockName.bootKey.utf8),
+            Array(Keyspace.bootKey.utf8),
             to: Entry(.hash([Array("rid".utf8): runID, Array("since".utf8): Array("0".utf8)])))
         return .initialized
     }
@@ -59,7 +59,7 @@ extension InMemoryRedis {
     private func inspect(_ name: LockName, isLone: Bool, isDurable: Bool, at now: WallTime) -> NodeReply {
         let remaining = remaining(name.bytes, at: now)
         let fence = lastToken(of: name, isLone: isLone, at: now)
-        let boot = (try? hash(Array(LockName.bootKey.utf8), at: now)) ?? [:]
+        let boot = (try? hash(Array(Keyspace.bootKey.utf8), at: now)) ?? [:]
         let isKnown =
             [boot[Boot.process], boot[Boot.kept]].contains(runID) || (isDurable && boot[Boot.process] != nil)
         let since = isKnown ? boot[Boot.since].flatMap(Lua.number) : nil

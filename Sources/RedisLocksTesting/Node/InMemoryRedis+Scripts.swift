@@ -115,7 +115,7 @@ extension InMemoryRedis {
 
 /// The node's own record.
 enum Boot {
-    static let key = Array(LockName.bootKey.utf8)
+    static let key = Array(Keyspace.bootKey.utf8)
     static let process = Array("rid".utf8)
     static let since = Array("since".utf8)
     /// A later process of a durable server, which votes with the record of the one before.

@@ -276,6 +276,21 @@ struct EdgeTests {
         #expect(state.status(at: start + .seconds(1)) == .lost(.expired))
     }
 
+    @Test("A lease that its holder has seen expire is not written to a node that lacks it")
+    func noRepairAfterExpiry() async throws {
+        try await LockTestBed.with(nodes: 3) { bed in
+            let lease = try await bed.locks.acquire("job")
+            await bed.settle()
+            bed.nodes[0].expire("job")
+            let asked = bed.nodes[0].requestCount(.acquire)
+            // As a thread does whose clock reading comes between the nodes' answers and their booking.
+            _ = lease.state.status(at: lease.state.deadline)
+            await bed.advance(by: .seconds(4))
+            #expect(!lease.isValid && bed.nodes[0].requestCount(.acquire) == asked)
+            await #expect(throws: LockError.self) { try await lease.release() }
+        }
+    }
+
     @Test("A node that is away shows in what is counted, although every lock is granted without it")
     func absentMinority() async throws {
         try await LockTestBed.with(nodes: 3) { bed in

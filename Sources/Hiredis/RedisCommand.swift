@@ -8,11 +8,14 @@ package struct RedisCommand: Sendable, Equatable, CustomStringConvertible, Custo
 
     /// - Parameter verb: the command's name, such as `GET`.
     package init(verb: String) {
+        // Room for a lock's script call: to grow step by step takes ten allocations.
+        bytes.reserveCapacity(256)
+        ends.reserveCapacity(16)
         append(verb)
     }
 
     package init(_ verb: String, _ arguments: String...) {
-        append(verb)
+        self.init(verb: verb)
         for argument in arguments { append(argument) }
     }
 
@@ -27,12 +30,12 @@ package struct RedisCommand: Sendable, Equatable, CustomStringConvertible, Custo
         ends.append(bytes.count)
     }
 
-    package mutating func append(_ argument: some BinaryInteger) {
-        append(String(argument))
-    }
+    package mutating func append(_ argument: Int) { append(argument.description) }
 
-    package mutating func append(bytes argument: some Sequence<UInt8>) {
-        bytes.append(contentsOf: argument)
+    package mutating func append(_ argument: Int64) { append(argument.description) }
+
+    package mutating func append(bytes argument: [UInt8]) {
+        bytes += argument
         ends.append(bytes.count)
     }
 

@@ -56,7 +56,8 @@ package struct RedisScriptCall {
 
     /// EVALSHA, or EVAL where the server does not have the script.
     func command(bySource: Bool) -> RedisCommand {
-        var command = bySource ? RedisCommand("EVAL", script.source) : RedisCommand("EVALSHA", script.sha1)
+        var command = RedisCommand(verb: bySource ? "EVAL" : "EVALSHA")
+        command.append(bySource ? script.source : script.sha1)
         command.append(keyCount)
         write(&command)
         return command

@@ -4,6 +4,16 @@ import Synchronization
 /// What a server says about itself when we connect, and whether it can be a lock node.
 struct ServerFacts: Equatable {
     let info: ServerInfo
+    /// Changes with every start of the server process.
+    let runID: String
+    /// `standalone`, `sentinel` or `cluster`. Valkey has its own name for it.
+    private let mode: String?
+
+    init(info: ServerInfo) {
+        self.info = info
+        runID = info["run_id"] ?? ""
+        mode = info["redis_mode"] ?? info["server_mode"]
+    }
 
     /// What ``parse(_:)`` wants to see the replies of. A server may refuse any of them.
     static let commands =
@@ -12,10 +22,6 @@ struct ServerFacts: Equatable {
     static func parse(_ replies: [RedisValue]) -> ServerFacts { ServerFacts(info: ServerInfo(replies)) }
 
     var version: String { info["redis_version"] ?? "" }
-    /// Changes with every start of the server process.
-    var runID: String { info["run_id"] ?? "" }
-    /// `standalone`, `sentinel` or `cluster`. Valkey has its own name for it.
-    private var mode: String? { info["redis_mode"] ?? info["server_mode"] }
     /// `nil` where the server does not say.
     private var hasAppendOnlyFile: Bool? { info["aof_enabled"].map { $0 != "0" } }
 

@@ -24,7 +24,7 @@ struct ExclusivePrimitive: LockPrimitive {
             command.append(request.isDurable ? "1" : "0")
             if isProposed {
                 for name in names { command.append(name.lane) }
-                if names.isEmpty { command.append(0) }
+                if names.isEmpty { command.append("0") }
             } else {
                 command.append(facts.isCluster ? Keyspace.sequenceExpiry : 0)
             }

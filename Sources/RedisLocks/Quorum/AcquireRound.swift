@@ -217,12 +217,14 @@ package struct AcquireRound {
     /// Does not wait for nodes that did not answer the last time either, if those that did answer are a majority: the
     /// nodes that we have must not block everybody meanwhile.
     private mutating func decide(without absences: [NodeReport.Outcome?]) -> Action {
-        let pending = quorum.nodes.filter { votes[$0] == .pending }
-        guard pending.allSatisfy({ absences.indices.contains($0) && absences[$0] != nil }) else { return .wait }
+        let isAway = { (node: Int) in absences.indices.contains(node) && absences[node] != nil }
+        guard quorum.nodes.allSatisfy({ votes[$0] != .pending || isAway($0) }) else { return .wait }
         let (ours, others) = (count(of: .won) + count(of: .passed), outcomes.count { $0?.isHeldByOther == true })
         if quorum.isReached(by: ours) { return askForLaterTokens() }
         guard others > 0, quorum.isReached(by: ours + others) else { return .wait }
-        for node in pending { votes[node] = absences[node].map(Vote.skipped) ?? .pending }
+        for node in quorum.nodes where votes[node] == .pending {
+            votes[node] = absences[node].map(Vote.skipped) ?? .pending
+        }
         return refuse(reasonForTooFewVotes())
     }
 

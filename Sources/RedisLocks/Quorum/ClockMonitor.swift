@@ -89,8 +89,13 @@ struct ClockMonitor {
 
     /// How far the node's clock is certainly off the others' median, if that is too far for its vote to count.
     func skew(of node: Int) -> Duration? {
+        // A clock that is near all others is near their median, which spares each answer two sorts.
+        let limit = maximumSkew.inMicroseconds
+        guard let own = offsets[node],
+            offsets.contains(where: { $0.map { max(own.low - $0.high, $0.low - own.high) > limit } ?? false })
+        else { return nil }
         let known = offsets.compactMap(\.self)
-        guard known.count >= Self.fewestNodes, let own = offsets[node] else { return nil }
+        guard known.count >= Self.fewestNodes else { return nil }
         // Our own clock drifts, too: what was measured at another time has moved since, as much as drift allows.
         let low = Self.median(known.map { $0.low - drift(between: $0, and: own) })
         let high = Self.median(known.map { $0.high + drift(between: $0, and: own) })

@@ -14,10 +14,16 @@ struct NodeHealth {
     }
 
     private(set) var states: [State]
+    /// Why each node did not answer the last time it was asked; `nil` where it did.
+    private(set) var absences: [NodeReport.Outcome?]
 
-    init(_ quorum: Quorum) { states = Array(repeating: .voting, count: quorum.size) }
+    init(_ quorum: Quorum) {
+        states = Array(repeating: .voting, count: quorum.size)
+        absences = Array(repeating: nil, count: quorum.size)
+    }
 
     mutating func answered(by node: Int, with response: NodeResponse, at now: Instant) {
+        absences[node] = response.failure?.outcome
         switch (response, states[node]) {
         case (.failure(let failure), _):
             states[node] = failure.effect == .permanent ? .refusing(failure.outcome) : .silent(failure.outcome, at: now)
@@ -33,16 +39,6 @@ struct NodeHealth {
         case .quarantined, .clockSkewed: states[node] = .abstaining(outcome)
         case .won, .heldByOther: states[node] = .voting
         case .refused, .timedOut, .unreachable, .notNeeded: break
-        }
-    }
-
-    /// Why each node did not answer the last time it was asked; `nil` where it did.
-    var absences: [NodeReport.Outcome?] {
-        states.map { state in
-            switch state {
-            case .voting, .abstaining: nil
-            case .refusing(let outcome), .silent(let outcome, _): outcome
-            }
         }
     }
 

@@ -82,6 +82,7 @@ struct ReleaseRound: Equatable {
         if quorum.isReached(by: votes.count { $0 == .released }) { return finish(.released) }
         if quorum.isPrevented(by: denied) { return finish(.taken) }
         let isOver = !quorum.nodes.contains(where: isPending)
+        guard isOver || denied > 0 else { return [] }
         // With a node that denies it, the spared ones may show that the lease was lost. They are asked at once if they
         // can decide it: another node may be silent until the end.
         let spared = quorum.nodes.filter { if case .spared = votes[$0] { true } else { false } }

@@ -14,6 +14,10 @@ lists=$ROOT/Tests/Compatibility/Released
 mkdir -p "$work"/{bin,scripts,Examples,Benchmarks/Peers,Benchmarks/.build-peers}
 find "$ROOT/scripts" -maxdepth 1 -type f -exec cp -p {} "$work/scripts" \;
 printf '%s\n' 'require_packages() { :; }' 'settle_disk() { :; }' >>"$work/scripts/lib.sh"
+# What scripts/simulate copies and patches.
+mkdir "$work/Tests"
+cp -R "$ROOT"/{Package.swift,Sources} "$work"
+cp -R "$ROOT"/Tests/{Support,Tools} "$work/Tests"
 # The peers count as installed.
 touch "$work/Benchmarks/Peers/requirements.txt" "$work/Benchmarks/.build-peers/installed.txt"
 cat >"$work/bin/program" <<'FAKE'

@@ -42,7 +42,9 @@ struct QuorumVoteTests {
             let before = ContinuousClock.now
             let lease = try await locks.acquire("x")
             // Of the last round: on a slow machine the first token may be more than a second old when it arrives.
-            let arrivals = quorum.proxies.compactMap { $0.seen.requests(.acquire).last?.at }
+            // The proxy of a dead server may have seen the first round only.
+            let living = quorum.proxies.indices.filter { !dead.contains($0) }
+            let arrivals = living.compactMap { quorum.proxies[$0].seen.requests(.acquire).last?.at }
             let first = try #require(arrivals.min())
             let validity = RedisLocks.Configuration.patient.validity
             #expect(lease.deadline >= before + validity)

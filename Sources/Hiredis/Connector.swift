@@ -103,9 +103,7 @@ final class Connector: LinkDelegate {
     }
 
     /// A regular reply has come, so the server is healthy: the next failure starts with a short back-off again.
-    func confirmHealthy() {
-        backOff.reset()
-    }
+    func confirmHealthy() { backOff.reset() }
 
     /// Gives up the ready connection, and replaces it if it is wanted.
     func replace(because error: RedisError) {
@@ -113,6 +111,17 @@ final class Connector: LinkDelegate {
         // A late ACQUIRE, executed after its repetition was granted and released, would be a lock without a holder.
         link.close(forgetsUnsent: true)
         lose(error)
+    }
+
+    func reconnect(because error: RedisError) {
+        backOff.reset()
+        switch state {
+        case .ready: replace(because: error)
+        case .connecting, .shakingHands, .backingOff:
+            currentLink?.close()
+            startAttempt()
+        case .idle, .resolving, .refused, .closed: break
+        }
     }
 
     /// Gives up the ready connection after something that nobody asked for. An error is what a server says before it closes.

@@ -17,6 +17,21 @@ package struct FixedEndpoint: EndpointProvider {
     }
 }
 
+/// Another of several equal servers at each attempt. Guard: it is used on the Reactor only.
+final class RotatingEndpoint: EndpointProvider, @unchecked Sendable {
+    private let servers: () -> [RedisURL.Endpoint]
+    private var turn = -1
+
+    /// - Parameter servers: never none.
+    init(_ servers: @escaping () -> [RedisURL.Endpoint]) { self.servers = servers }
+
+    func endpoint(completion: @escaping (Result<RedisURL.Endpoint, RedisError>) -> Void) {
+        let servers = servers()
+        turn += 1
+        completion(.success(servers[turn % servers.count]))
+    }
+}
+
 /// One question to an ``EndpointProvider``. Belongs to the Reactor.
 final class EndpointRequest {
     private var completion: ((Result<RedisURL.Endpoint, RedisError>) -> Void)?

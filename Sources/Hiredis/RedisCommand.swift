@@ -72,6 +72,11 @@ package struct RedisCommand: Sendable, Equatable, CustomStringConvertible, Custo
     /// Makes a server with `CLIENT TRACKING` register what the next command reads.
     package static let registerNext = RedisCommand("CLIENT", "CACHING", "YES")
 
+    /// Lets a Cluster's server that is receiving a slot execute the next command.
+    package static let asking = RedisCommand("ASKING")
+
+    var isWait: Bool { matches("WAIT", at: 0) }
+
     /// Commands that would change what the replies on a shared connection mean.
     private static let connectionState: [String] = [
         "SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE", "UNSUBSCRIBE", "PUNSUBSCRIBE", "SUNSUBSCRIBE", "MONITOR", "HELLO",

@@ -50,7 +50,8 @@ package final class RedisConnection {
         resolver: Resolver
     ) throws(RedisError) {
         try configuration.validate()
-        try url.checkCredentials(for: configuration)
+        // An address that a provider gives is checked at each attempt.
+        if configuration.endpoints == nil { try url.checkCredentials(for: configuration) }
         self.configuration = configuration
         self.reactor = reactor
         connector = Connector(
@@ -66,6 +67,9 @@ package final class RedisConnection {
     package var pendingCount: Int { queue.count }
     /// When the reply that is being told had arrived at the latest.
     package var lastArrival: Instant { connector.readyLink?.lastRead ?? reactor.now }
+
+    /// The host and port of the present server, or its path.
+    package var location: String { connector.location }
 
     /// `nil` while there is no connection.
     package private(set) var roundTrip: RoundTrip?
@@ -122,7 +126,7 @@ package final class RedisConnection {
             reactor.atEndOfTurn { completion(.failure(error)) }
             return request.id
         }
-        if connector.isReady, !queue.hasWaiting {
+        if connector.isReady, !queue.hasWaiting, !queue.isBlocked {
             arm(at: deadline)
             queue.addAhead()
             send(request, at: now)
@@ -153,7 +157,7 @@ package final class RedisConnection {
     }
 
     private func sendWaiting() {
-        while connector.isReady, let request = queue.popUnsent() {
+        while connector.isReady, !queue.isBlocked, let request = queue.popUnsent() {
             guard send(request, at: reactor.now) else { return }
         }
     }
@@ -169,7 +173,8 @@ package final class RedisConnection {
     private func send(_ command: RedisCommand, aheadOf request: Request) -> Bool {
         guard connector.send(command) else { return false }
         let ahead = queue.makeRequest(.command(command), deadline: request.deadline) {
-            if case .success(.error(let refusal)) = $0 { self.onTrackingRefused?(refusal) }
+            guard command != .asking, case .success(.error(let refusal)) = $0 else { return }
+            if Redirection(refusal) == nil { self.onTrackingRefused?(refusal) }
         }
         queue.addAhead()
         queue.noteSent(ahead, at: reactor.now)
@@ -180,6 +185,7 @@ package final class RedisConnection {
     @discardableResult
     private func send(_ request: Request, at now: Instant) -> Bool {
         for key in request.trackedKeys { register(key, for: request) }
+        if request.isAsking { send(.asking, aheadOf: request) }
         if let regainedScripts, let script = request.script, !regainedScripts.contains(script) {
             request.isBySource = true
         }
@@ -222,13 +228,15 @@ package final class RedisConnection {
             !request.isAbandoned
         {
             regainedScripts = []
-            send(request, at: reactor.now)
-            return
+            guard queue.isBlocked else { return _ = send(request, at: reactor.now) }
+            queue.appendUnsent(request)
+            return waitForConnection(request)
         }
         if request.isBySource, !request.isAbandoned, let script = request.script {
             regainedScripts?.insert(script)
         }
         if let complete = queue.retire(request) { complete(.success(value)) }
+        if request.isWait { sendWaiting() }
         settle()
     }
 
@@ -301,6 +309,9 @@ package final class RedisConnection {
         reactor.checkIsolated()
         connector.replace(because: reason)
     }
+
+    /// The same for a server that has moved: an attempt to connect to the former one is given up, too.
+    package func reconnect(because reason: RedisError) { connector.reconnect(because: reason) }
 
     /// Takes no more commands, waits for those under way until `deadline`, and closes.
     package func close(deadline: Instant, completion: @escaping () -> Void) {

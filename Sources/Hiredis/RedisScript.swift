@@ -38,6 +38,8 @@ package final class RedisScript: Sendable, Hashable {
 /// (its `run_id`) is true of the process that gets them.
 package struct RedisScriptCall {
     package let script: RedisScript
+    /// Whether it follows a Cluster's `ASK`.
+    package var isAsking = false
     private let keyCount: Int
     private let write: (inout RedisCommand) -> Void
 
@@ -51,6 +53,14 @@ package struct RedisScriptCall {
     package init(_ script: RedisScript, keys: [String], arguments: [String]) {
         self.init(script, keys: keys.count) { command in
             for word in keys + arguments { command.append(word) }
+        }
+    }
+
+    /// The same keys and arguments, and some more, for a script that wraps this one's.
+    package func wrapped(in script: RedisScript, adding arguments: [String]) -> RedisScriptCall {
+        RedisScriptCall(script, keys: keyCount) { [write] command in
+            write(&command)
+            for argument in arguments { command.append(argument) }
         }
     }
 

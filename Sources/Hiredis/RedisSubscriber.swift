@@ -160,6 +160,9 @@ package final class RedisSubscriber {
         connector.replace(because: reason)
     }
 
+    /// See ``RedisConnection/reconnect(because:)``.
+    package func reconnect(because reason: RedisError) { connector.reconnect(because: reason) }
+
     /// Closes; each subscription hears `interrupted` with `closed`.
     package func closeNow() {
         reactor.checkIsolated()

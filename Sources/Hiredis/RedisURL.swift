@@ -5,6 +5,9 @@
 ///   `?cacert=FILE` names the authorities to trust instead of the system's; `cert=FILE&key=FILE` say who we are.
 /// - Other clients' `?db=N`, `ssl=true` and `ssl_...` are understood: see ``RedisURLQuery``.
 /// - `unix://[user[:password]@]/path/to.sock[?db=N]`.
+/// - `redis+sentinel://[user:password@]host[:26379][,host...]/service[/db]`: the hosts are Sentinels, the credentials those of the
+///   master. The Sentinels' own are `?sentinel_username=&sentinel_password=`. `rediss+sentinel://` encrypts all connections.
+/// - `redis+cluster://[user:password@]host[:port][,host...]`, and `rediss+cluster://`: some servers of a Cluster.
 /// - A user part without a colon is a user whose password comes from elsewhere; `:password@` is a password without a user. Everything
 ///   but the port may be percent-encoded.
 package struct RedisURL: Sendable, Hashable, CustomStringConvertible, CustomReflectable {
@@ -13,7 +16,24 @@ package struct RedisURL: Sendable, Hashable, CustomStringConvertible, CustomRefl
         case unix(path: String)
     }
 
+    /// How the master is found.
+    package enum Topology: Sendable, Hashable {
+        /// It is at the URL's address.
+        case server
+        case sentinel(SentinelService)
+        case cluster
+    }
+
+    package struct SentinelService: Sendable, Hashable {
+        let name: String
+        let user: String?
+        let password: String?
+    }
+
+    /// The first address.
     package internal(set) var endpoint: Endpoint
+    package internal(set) var topology = Topology.server
+    var furtherSeeds: [Endpoint] = []
     package internal(set) var user: String?
     package internal(set) var password: String?
     package let database: Int
@@ -38,10 +58,41 @@ package struct RedisURL: Sendable, Hashable, CustomStringConvertible, CustomRefl
     /// Where the server is, without who we are: `redis://host:port/db` or `unix:///path?db=N`.
     package var description: String {
         let credentials = user == nil && password == nil ? "" : "***@"
-        switch endpoint {
-        case .tcp: return "\(tls == nil ? "redis" : "rediss")://\(credentials)\(location)/\(database)"
-        case .unix: return "unix://\(credentials)\(location)\(database == 0 ? "" : "?db=\(database)")"
+        let scheme = tls == nil ? "redis" : "rediss"
+        let hosts = seeds.map { at($0).location }.joined(separator: ",")
+        switch (topology, endpoint) {
+        case (.sentinel(let service), _):
+            return "\(scheme)+sentinel://\(credentials)\(hosts)/\(service.name)/\(database)"
+        case (.cluster, _): return "\(scheme)+cluster://\(credentials)\(hosts)"
+        case (.server, .tcp): return "\(scheme)://\(credentials)\(location)/\(database)"
+        case (.server, .unix): return "unix://\(credentials)\(location)\(database == 0 ? "" : "?db=\(database)")"
         }
+    }
+
+    /// All addresses.
+    package var seeds: [Endpoint] { [endpoint] + furtherSeeds }
+
+    /// One server, to which we are the same.
+    package func at(_ server: Endpoint) -> RedisURL {
+        RedisURL(endpoint: server, user: user, password: password, database: database, tls: tls)
+    }
+
+    /// The same addresses, as the first servers of a Cluster.
+    package func asCluster() throws(RedisError) -> RedisURL {
+        if case .sentinel = topology { throw .invalidURL("names Sentinels, not a Cluster; write redis+cluster://") }
+        guard case .tcp = endpoint else { throw .invalidURL("names a socket, but a Cluster is reached by TCP") }
+        guard database == 0 else { throw .invalidURL("names a database, but a Cluster has only 0; leave it out") }
+        var url = self
+        url.topology = .cluster
+        return url
+    }
+
+    /// The same addresses, with who we are to Sentinels.
+    var ofSentinels: RedisURL {
+        guard case .sentinel(let service) = topology else { return self }
+        var url = RedisURL(endpoint: endpoint, user: service.user, password: service.password, tls: tls)
+        url.furtherSeeds = furtherSeeds
+        return url
     }
 
     package var customMirror: Mirror { Mirror(self, children: ["description": description]) }
@@ -68,6 +119,16 @@ package struct RedisURL: Sendable, Hashable, CustomStringConvertible, CustomRefl
             host.lowercased() == "localhost" || host == "::1"
                 || (host.hasPrefix("127.") && host.split(separator: ".").count == 4
                     && host.split(separator: ".").allSatisfy { UInt8($0) != nil })
+        }
+    }
+
+    /// ``checkCredentials(for:)`` for each address. Those that are discovered are checked when they are connected to.
+    package func checkSeeds(for configuration: RedisConfiguration) throws(RedisError) {
+        var withoutProvider = configuration
+        withoutProvider.credentials = nil
+        for seed in seeds {
+            try at(seed).checkCredentials(for: configuration)
+            if case .sentinel = topology { try ofSentinels.at(seed).checkCredentials(for: withoutProvider) }
         }
     }
 

@@ -19,13 +19,26 @@ struct RedisURLParser {
         }
         let pieces = text[separator.upperBound...].split(separator: "?", maxSplits: 1, omittingEmptySubsequences: false)
         let (rest, parameters) = (pieces[0], pieces.count > 1 ? pieces[1] : "")
-        switch text[..<separator.lowerBound].lowercased() {
-        case "redis", "valkey": return try parseTCP(rest, query(parameters), isSecure: false)
-        case "rediss", "valkeys": return try parseTCP(rest, query(parameters), isSecure: true)
-        case "unix", "redis+unix", "redis+socket": return try parseUnix(rest, query(parameters))
-        default: throw .invalidURL("has an unknown scheme; use redis://, rediss:// or unix://")
+        let scheme = text[..<separator.lowerBound].lowercased()
+        let query = try query(parameters)
+        guard scheme.hasSuffix("+sentinel") || (query.sentinelUser == nil && query.sentinelPassword == nil) else {
+            throw .invalidURL("has credentials for Sentinels, but names none; write redis+sentinel://")
+        }
+        let parts = scheme.split(separator: "+", maxSplits: 1, omittingEmptySubsequences: false)
+        let isSecure = ["rediss", "valkeys"].contains(parts[0])
+        let isKnown = isSecure || ["redis", "valkey"].contains(parts[0])
+        switch parts.dropFirst().first {
+        case nil where isKnown: return try parseTCP(rest, query, isSecure: isSecure)
+        case "cluster" where isKnown: return try parseTCP(rest, query, isSecure: isSecure, as: .cluster).asCluster()
+        case "sentinel" where isKnown: return try parseTCP(rest, query, isSecure: isSecure, as: .sentinel)
+        case _ where ["unix", "redis+unix", "redis+socket"].contains(scheme): return try parseUnix(rest, query)
+        default:
+            throw .invalidURL(
+                "has an unknown scheme; use redis://, rediss://, unix://, redis+sentinel:// or redis+cluster://")
         }
     }
+
+    private enum Hosts { case one, sentinel, cluster }
 
     private func query(_ parameters: Substring) throws(RedisError) -> RedisURLQuery {
         var query = RedisURLQuery()
@@ -36,18 +49,45 @@ struct RedisURLParser {
         return query
     }
 
-    private func parseTCP(_ rest: Substring, _ query: RedisURLQuery, isSecure: Bool) throws(RedisError) -> RedisURL {
+    private func parseTCP(_ rest: Substring, _ query: RedisURLQuery, isSecure: Bool, as hosts: Hosts = .one)
+        throws(RedisError) -> RedisURL
+    {
         guard !rest.contains("#") else {
             throw .invalidURL("has a #, which ends a URL; in a password, percent-encode it as %23")
         }
         let authorityEnd = rest.lastIndex(of: "@").map { rest[$0...].firstIndex(of: "/") ?? rest.endIndex }
         let slash = authorityEnd ?? rest.firstIndex(of: "/") ?? rest.endIndex
         let (user, password, address) = try credentials(in: rest[..<slash])
-        let (host, port) = try hostAndPort(address)
-        let path = rest[slash...].dropFirst()
-        return try url(
-            .tcp(host: host, port: port), user: user, password: password, database: path.isEmpty ? nil : String(path),
-            query, tls: tls(query, isSecure: isSecure))
+        var seeds: [RedisURL.Endpoint] = []
+        for address in hosts == .one ? [address] : address.split(separator: ",") {
+            let address = hosts == .one ? address : address.drop(while: \.isWhitespace)
+            let (host, port) = try hostAndPort(address, or: hosts == .sentinel ? 26_379 : 6379)
+            if !seeds.contains(.tcp(host: host, port: port)) { seeds.append(.tcp(host: host, port: port)) }
+        }
+        guard let first = seeds.first else { throw .invalidURL("has no host") }
+        var path = rest[slash...].dropFirst()
+        let service = hosts == .sentinel ? try takeService(from: &path, query) : nil
+        var url = try url(
+            first, user: user, password: password, database: path.isEmpty ? nil : String(path), query,
+            tls: tls(query, isSecure: isSecure))
+        url.furtherSeeds = Array(seeds.dropFirst())
+        if let service { url.topology = .sentinel(service) }
+        return url
+    }
+
+    private func takeService(
+        from path: inout Substring, _ query: RedisURLQuery
+    ) throws(RedisError) -> RedisURL.SentinelService {
+        let encoded = path.prefix { $0 != "/" }
+        path = path.dropFirst(encoded.count + 1)
+        let name = try decode(encoded, "service")
+        guard !name.isEmpty, name.utf8.allSatisfy({ $0 > 0x20 && $0 != 0x7F }) else {
+            throw .invalidURL("names no service; write the name that Sentinel knows it by: redis+sentinel://host/NAME")
+        }
+        guard query.sentinelUser == nil || query.sentinelPassword != nil else {
+            throw .invalidURL("has a sentinel_username but no sentinel_password")
+        }
+        return RedisURL.SentinelService(name: name, user: query.sentinelUser, password: query.sentinelPassword)
     }
 
     private func tls(_ query: RedisURLQuery, isSecure: Bool) throws(RedisError) -> TLSContext? {
@@ -101,7 +141,7 @@ struct RedisURLParser {
         return (user.isEmpty ? nil : user, password?.isEmpty == true && user.isEmpty ? nil : password, rest)
     }
 
-    private func hostAndPort(_ address: Substring) throws(RedisError) -> (String, Int) {
+    private func hostAndPort(_ address: Substring, or defaultPort: Int) throws(RedisError) -> (String, Int) {
         let host: String
         let rest: Substring
         if address.hasPrefix("[") {
@@ -120,7 +160,7 @@ struct RedisURLParser {
         guard host.utf8.allSatisfy({ $0 > 0x20 && $0 != 0x7F }) else {
             throw .invalidURL("has a host with odd characters")
         }
-        guard !rest.isEmpty else { return (host, 6379) }
+        guard !rest.isEmpty else { return (host, defaultPort) }
         guard rest.hasPrefix(":") else { throw .invalidURL("has something between its host and its port") }
         return (host, try number(rest.dropFirst(), "port", in: 1...65_535))
     }

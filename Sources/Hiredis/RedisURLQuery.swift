@@ -4,6 +4,8 @@ struct RedisURLQuery {
     /// `nil` where the query does not say.
     private(set) var isEncrypted: Bool?
     private(set) var files = TLSFiles()
+    private(set) var sentinelUser: String?
+    private(set) var sentinelPassword: String?
     private var asksForVerification = false
 
     /// Whether it has a parameter that only makes sense with TLS.
@@ -14,6 +16,9 @@ struct RedisURLQuery {
         switch name.lowercased() {
         case "db", "database": try Self.set(&database, to: value, "databases")
         case "username", "password": throw .invalidURL("has credentials in its query; write them as user:password@host")
+        case "sentinel_username": try Self.set(&sentinelUser, to: value.isEmpty ? nil : value, "users of Sentinels")
+        case "sentinel_password":
+            try Self.set(&sentinelPassword, to: value.isEmpty ? nil : value, "passwords of Sentinels")
         case "ssl", "tls": try Self.set(&isEncrypted, to: Self.truth(of: value), "values of ssl")
         case "cacert", "ssl_ca_certs": try Self.set(&files.authorities, to: Self.file(value, "cacert"), "cacerts")
         case "cert", "ssl_certfile": try Self.set(&files.certificate, to: Self.file(value, "cert"), "certs")

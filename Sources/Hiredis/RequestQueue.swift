@@ -64,6 +64,9 @@ final class Request {
         }
     }
 
+    var isAsking: Bool { if case .script(let call) = work { call.isAsking } else { false } }
+    var isWait: Bool { if case .command(let command) = work { command.isWait } else { false } }
+
     /// See ``RedisCommand/changesReplies``.
     var changesReplies: Bool {
         switch work {
@@ -98,6 +101,9 @@ final class RequestQueue {
     var oldestSent: Request? { inFlight.first }
     /// Whether anything stands in line to be sent, abandoned or not.
     var hasWaiting: Bool { !waiting.isEmpty }
+    /// Nothing is written behind an unanswered `WAIT`: it blocks the connection anyway, and Valkey 9.1 leaves commands behind
+    /// several of them unanswered until more bytes arrive.
+    var isBlocked: Bool { inFlight.last?.isWait ?? false }
     /// Whether there are slots for which nobody waits any more.
     var hasAbandoned: Bool { liveCount < count }
     /// Whether somebody waits for a command that has not been sent.
@@ -130,6 +136,12 @@ final class RequestQueue {
     func pushBackUnsent(_ request: Request) {
         request.sentAt = nil
         waiting.prepend(request)
+    }
+
+    /// A request that was refused goes once more, behind those that wait.
+    func appendUnsent(_ request: Request) {
+        request.sentAt = nil
+        waiting.append(request)
     }
 
     func noteSent(_ request: Request, at now: Instant) {

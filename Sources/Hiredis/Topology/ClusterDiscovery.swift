@@ -1,0 +1,125 @@
+import Reactor
+
+/// Keeps a Cluster's slot map: asks one server at a time, and not too often. Belongs to the Reactor.
+package final class ClusterDiscovery {
+    /// Asks that server for its map, and answers once, in bounded time and not before it has returned.
+    package typealias Fetch = (RedisURL.Endpoint, @escaping (Result<SlotMap, RedisError>) -> Void) -> Void
+
+    /// `nil` until a server has told one with enough masters.
+    package private(set) var map: SlotMap?
+    /// Told when a server's map has other owners than the one before.
+    package var onChange: (() -> Void)?
+
+    /// Every request that fails asks for a refresh, in every process.
+    private static let interval: Duration = .milliseconds(100)
+
+    private let seeds: [RedisURL.Endpoint]
+    private let fewestMasters: Int
+    private let timers: any TimerScheduler
+    private let fetch: Fetch
+    /// `map` without what `MOVED` has told since.
+    private var lastFetched: SlotMap?
+    /// Who waits for the refresh that is planned or under way; `nil` while there is none.
+    private var waiting: [(RedisError?) -> Void]?
+    private var timer: TimerID?
+    private var earliest: Instant
+    private var turn = 0
+    private var suspect: RedisURL.Endpoint?
+    private var isClosed = false
+
+    /// - Parameter fewestMasters: 2 leaves a Cluster of one shard at the address that the user gave, which may be the only one
+    ///   that leads there.
+    package init(seeds: [RedisURL.Endpoint], fewestMasters: Int = 1, timers: any TimerScheduler, fetch: @escaping Fetch)
+    {
+        self.seeds = seeds
+        self.fewestMasters = fewestMasters
+        self.timers = timers
+        self.fetch = fetch
+        earliest = timers.now
+    }
+
+    package convenience init(_ url: RedisURL, querier: RedisQuerier, reactor: Reactor) {
+        self.init(seeds: url.seeds, fewestMasters: url.topology == .cluster ? 1 : 2, timers: reactor) { server, done in
+            querier.ask(server, [RedisCommand("CLUSTER", "SLOTS")]) { result in
+                done(result.flatMap { Self.map(in: $0[0], from: url.at(server)) })
+            }
+        }
+    }
+
+    private static func map(in reply: RedisValue, from server: RedisURL) -> Result<SlotMap, RedisError> {
+        guard let error = reply.serverError else {
+            let nonsense = RedisError(.protocolViolation, "\(server.location) answered CLUSTER SLOTS with no slots.")
+            return SlotMap(reply, from: server.endpoint).map(Result.success) ?? .failure(nonsense)
+        }
+        guard error.message.contains("cluster support disabled") else {
+            return .failure(.refusal(of: "CLUSTER SLOTS", by: server.location, error))
+        }
+        return .failure(
+            RedisError(.refused, "\(server.location) is no Redis Cluster; name it as one node, by redis://."))
+    }
+
+    /// A server has said `MOVED`. Slots seldom move alone.
+    package func moved(_ slot: Int, to master: RedisURL.Endpoint) {
+        map?.assign(slot...slot, to: master)
+        refresh()
+    }
+
+    /// - Parameters:
+    ///   - suspect: a server that has failed; it is asked last.
+    ///   - completion: gets `nil` if a server has answered. Not called before this returns, unless this is closed.
+    package func refresh(suspecting suspect: RedisURL.Endpoint? = nil, completion: ((RedisError?) -> Void)? = nil) {
+        guard !isClosed else { return completion?(Self.closed) ?? () }
+        self.suspect = suspect ?? self.suspect
+        let isPlanned = waiting != nil
+        waiting = (waiting ?? []) + (completion.map { [$0] } ?? [])
+        if !isPlanned { timer = timers.schedule(at: earliest) { self.begin() } }
+    }
+
+    /// In turn, for a server that is cut off goes on telling an old map.
+    private func begin() {
+        timer = nil
+        var servers: [RedisURL.Endpoint] = []
+        for server in (map?.masters ?? []) + (map?.replicas ?? []) + seeds where !servers.contains(server) {
+            servers.append(server)
+        }
+        let first = turn % servers.count
+        turn += 1
+        let order = servers[first...] + servers[..<first]
+        ask((order.filter { $0 != suspect } + order.filter { $0 == suspect })[...], after: nil)
+    }
+
+    private func ask(_ servers: ArraySlice<RedisURL.Endpoint>, after failure: RedisError?) {
+        guard !isClosed, let server = servers.first else { return finish(failure) }
+        fetch(server) { result in
+            switch result {
+            case .success(let fetched):
+                self.adopt(fetched)
+                self.finish(nil)
+            // A refusal tells more than that another server is away.
+            case .failure(let error):
+                self.ask(servers.dropFirst(), after: failure?.isPermanent == true ? failure : error)
+            }
+        }
+    }
+
+    private func adopt(_ fetched: SlotMap) {
+        guard !isClosed, fetched.masters.count >= (map == nil ? fewestMasters : 1) else { return }
+        let isSame = lastFetched?.hasSameOwners(as: fetched) ?? false
+        (map, lastFetched) = (fetched, fetched)
+        if !isSame { onChange?() }
+    }
+
+    private func finish(_ failure: RedisError?) {
+        earliest = timers.now + Self.interval
+        for completion in waiting.take() ?? [] { completion(failure) }
+    }
+
+    package func close() {
+        isClosed = true
+        onChange = nil
+        if let timer = timer.take() { timers.cancel(timer) }
+        finish(Self.closed)
+    }
+
+    private static let closed = RedisError(.closed, "The connections to the Cluster are closed.")
+}

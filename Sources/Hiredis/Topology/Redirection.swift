@@ -1,0 +1,45 @@
+/// A Cluster's refusal of a command that is for another server, or for later. The command was not executed.
+package enum Redirection: Sendable, Equatable {
+    /// The slot belongs to that server. An empty host is the host of the server that said so.
+    case moved(slot: Int, to: RedisURL.Endpoint)
+    /// The slot is being moved, and the key has gone ahead: ask there, after `ASKING`.
+    case ask(slot: Int, at: RedisURL.Endpoint)
+    /// The slot is being moved, and only some of the keys have gone ahead.
+    case tryAgain
+    case clusterDown
+
+    /// How often one request follows `MOVED` or `ASK`.
+    package static let limit = 5
+
+    package init?(_ error: RedisServerError) {
+        switch error.code {
+        case "TRYAGAIN": self = .tryAgain
+        case "CLUSTERDOWN": self = .clusterDown
+        case "MOVED", "ASK":
+            let words = error.message.split(separator: " ")
+            guard words.count == 3, let slot = Int(words[1]), (0..<HashSlot.count).contains(slot),
+                let colon = words[2].lastIndex(of: ":"),
+                let target = RedisURL.Endpoint(host: words[2][..<colon], port: Int(words[2][colon...].dropFirst()))
+            else { return nil }
+            self = error.code == "ASK" ? .ask(slot: slot, at: target) : .moved(slot: slot, to: target)
+        default: return nil
+        }
+    }
+}
+
+extension RedisURL.Endpoint {
+    /// An address as a server tells it; `nil` if its port makes no sense.
+    package init?(host: some StringProtocol, port: Int?) {
+        guard let port, (1...65_535).contains(port), host.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else {
+            return nil
+        }
+        self = .tcp(host: String(host), port: port)
+    }
+
+    /// A server that does not know by which name it is reached leaves the host out.
+    package func relative(to teller: RedisURL.Endpoint) -> RedisURL.Endpoint {
+        guard case .tcp(let host, let port) = self, host.isEmpty || host == "?" else { return self }
+        guard case .tcp(let known, _) = teller else { return .tcp(host: "localhost", port: port) }
+        return .tcp(host: known, port: port)
+    }
+}

@@ -1,0 +1,64 @@
+import Reactor
+
+/// Asks servers one thing each, on connections of their own: Sentinels, replicas, any server of a Cluster.
+///
+/// Unlike a ``RedisConnection`` it gives up at the first failure to connect, so that the next server can be asked. Belongs to the
+/// Reactor, and must be closed by whoever made it.
+package final class RedisQuerier {
+    private let url: RedisURL
+    private let configuration: RedisConfiguration
+    private let reactor: Reactor
+    private var open: [ObjectIdentifier: RedisConnection] = [:]
+    private var isClosed = false
+
+    /// - Parameter url: says who we are, and how to encrypt.
+    package init(_ url: RedisURL, configuration: RedisConfiguration, reactor: Reactor) {
+        var configuration = configuration
+        // Each slot of a Cluster may be a range of its own.
+        configuration.limits.elements = HashSlot.count
+        configuration.limits.totalElements = HashSlot.count * 32
+        configuration.limits.totalBytes = 16 << 20
+        self.url = url
+        self.configuration = configuration
+        self.reactor = reactor
+    }
+
+    /// `completion` gets a reply for each command, errors included. It is called once, not before this returns, and within three
+    /// quarters of `connectTimeout`: whoever asks may need the rest to connect.
+    package func ask(
+        _ server: RedisURL.Endpoint, _ commands: [RedisCommand],
+        completion: @escaping (Result<[RedisValue], RedisError>) -> Void
+    ) {
+        let connection: RedisConnection
+        do throws(RedisError) {
+            guard !isClosed else { throw RedisError(.closed, "The client is closed.") }
+            connection = try RedisConnection(url: url.at(server), configuration: configuration, reactor: reactor)
+        } catch {
+            return reactor.atEndOfTurn { completion(.failure(error)) }
+        }
+        let id = ObjectIdentifier(connection)
+        open[id] = connection
+        var failure: RedisError?
+        let close = { [reactor] in reactor.atEndOfTurn { self.open.removeValue(forKey: id)?.closeNow() } }
+        connection.onHealthChange = { health in
+            guard case .backingOff(_, let error) = health else { return }
+            failure = error
+            close()
+        }
+        connection.submit(commands, deadline: reactor.now + configuration.connectTimeout * 3 / 4) { results in
+            close()
+            do throws(RedisError) {
+                completion(.success(try results.map { (result) throws(RedisError) in try result.get() }))
+            } catch {
+                completion(.failure((failure ?? error).told(sent: false)))
+            }
+        }
+    }
+
+    package func closeNow() {
+        isClosed = true
+        let closing = open.values
+        open = [:]
+        for connection in closing { connection.closeNow() }
+    }
+}

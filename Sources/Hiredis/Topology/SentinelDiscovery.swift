@@ -1,0 +1,172 @@
+import Reactor
+
+/// Asks Sentinels where the master of a service is, and listens for its change. Must be closed by whoever made it.
+///
+/// Guard: it is used on its Reactor only.
+package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
+    private struct Master {
+        let endpoint: RedisURL.Endpoint
+        /// Grows with each failover.
+        let epoch: Int64
+    }
+
+    /// One question to all Sentinels.
+    private final class Poll {
+        var answers: [Master] = []
+        var failures: [RedisError] = []
+        var timer: TimerID?
+    }
+
+    /// Told when the master is another server than before.
+    package var onSwitch: ((RedisError) -> Void)?
+
+    /// How long the others may take after the first has answered. What they say later still counts.
+    private static let grace: Duration = .milliseconds(50)
+    /// Between two questions that no connection waits for.
+    private static let interval: Duration = .milliseconds(100)
+
+    private let url: RedisURL
+    private let service: String
+    private let configuration: RedisConfiguration
+    private let reactor: Reactor
+    private let querier: RedisQuerier
+    private var subscriber: RedisSubscriber?
+    private var master: Master?
+    private var poll: Poll?
+    private var waiting: [(Result<RedisURL.Endpoint, RedisError>) -> Void] = []
+    private var planned: TimerID?
+    private var isClosed = false
+
+    /// `nil` for a URL that names no Sentinels.
+    package init?(_ url: RedisURL, configuration: RedisConfiguration, reactor: Reactor) {
+        guard case .sentinel(let service) = url.topology else { return nil }
+        var configuration = configuration
+        (configuration.credentials, configuration.endpoints) = (nil, nil)
+        self.url = url.ofSentinels
+        self.service = service.name
+        self.configuration = configuration
+        self.reactor = reactor
+        querier = RedisQuerier(self.url, configuration: configuration, reactor: reactor)
+    }
+
+    package func endpoint(completion: @escaping (Result<RedisURL.Endpoint, RedisError>) -> Void) {
+        guard !isClosed else { return completion(.failure(RedisError(.closed, "The client is closed."))) }
+        waiting.append(completion)
+        ask()
+    }
+
+    /// Asks again soon, as something suggests that the master is none any more.
+    package func refresh() {
+        guard !isClosed, planned == nil else { return }
+        planned = reactor.schedule(at: reactor.now + Self.interval) {
+            self.planned = nil
+            self.ask()
+        }
+    }
+
+    package func closeNow() {
+        (isClosed, onSwitch, waiting) = (true, nil, [])
+        for case let timer? in [planned.take(), poll.take()?.timer] { reactor.cancel(timer) }
+        subscriber.take()?.closeNow()
+        querier.closeNow()
+    }
+
+    // MARK: Asking
+
+    private func ask() {
+        guard poll == nil, !isClosed else { return }
+        let poll = Poll()
+        self.poll = poll
+        // While a failover ends, only the second one tells the promoted server.
+        let commands = ["MASTER", "GET-MASTER-ADDR-BY-NAME"].map { RedisCommand("SENTINEL", $0, service) }
+        for sentinel in url.seeds {
+            querier.ask(sentinel, commands) { [self] result in
+                guard !isClosed else { return }
+                switch result.flatMap({ read($0, from: url.at(sentinel).location) }) {
+                case .success(let answer): poll.answers.append(answer)
+                case .failure(let error): poll.failures.append(error)
+                }
+                answered(poll)
+            }
+        }
+    }
+
+    private func answered(_ poll: Poll) {
+        if poll !== self.poll || poll.answers.count + poll.failures.count == url.seeds.count { return decide(poll) }
+        guard poll.timer == nil, !poll.answers.isEmpty else { return }
+        poll.timer = reactor.schedule(at: reactor.now + Self.grace) { self.decide(poll) }
+    }
+
+    private func decide(_ poll: Poll) {
+        let isLate = poll !== self.poll
+        if let best = poll.answers.max(by: { $0.epoch < $1.epoch }) {
+            // Epochs start again when Sentinels are set up anew. But a minority that is behind must not lead us back.
+            let isAgreed = !isLate && poll.answers.count > url.seeds.count / 2
+            if isAgreed || best.epoch > master?.epoch ?? -1 { follow(best) }
+            listen()
+        }
+        guard !isLate else { return }
+        if let timer = poll.timer { reactor.cancel(timer) }
+        self.poll = nil
+        let told = waiting
+        waiting = []
+        // Without Sentinels the last master is the best guess: the handshake checks its role.
+        let result = master.map { Result.success($0.endpoint) } ?? .failure(failure(of: poll))
+        for completion in told { completion(result) }
+    }
+
+    private func follow(_ next: Master) {
+        let before = master?.endpoint
+        master = next
+        guard let before, before != next.endpoint else { return }
+        onSwitch?(RedisError(.connectionLost, "The master of \(service) is \(url.at(next.endpoint).location) now."))
+    }
+
+    /// Permanent only if all refuse: one that is away may know the service.
+    private func failure(of poll: Poll) -> RedisError {
+        let reason = poll.failures.first(where: \.isPermanent) ?? poll.failures.first
+        let isPermanent = poll.failures.allSatisfy(\.isPermanent)
+        let advice =
+            reason?.code == .authenticationFailed
+            ? " Sentinels have credentials of their own: ?sentinel_username=USER&sentinel_password=PASSWORD." : ""
+        return RedisError(
+            isPermanent ? .refused : .connectFailed,
+            "No Sentinel told the master of \(service): \(reason?.message ?? "none answered.")\(advice)")
+    }
+
+    private func read(_ replies: [RedisValue], from sentinel: String) -> Result<Master, RedisError> {
+        if let error = replies.lazy.compactMap(\.serverError).first {
+            guard error.message.contains("No such master") else {
+                return .failure(.refusal(of: "SENTINEL", by: sentinel, error))
+            }
+            return .failure(
+                RedisError(.refused, "\(sentinel) watches no such service; SENTINEL MASTERS lists its own."))
+        }
+        let (fields, address) = ((replies[0].array ?? []).map(\.string), (replies[1].array ?? []).map(\.string))
+        let place = stride(from: 0, to: fields.count - 1, by: 2).first { fields[$0] == "config-epoch" }
+        guard let epoch = place.flatMap({ fields[$0 + 1] }).flatMap({ Int64($0) }), address.count == 2,
+            let host = address[0], let endpoint = RedisURL.Endpoint(host: host, port: address[1].flatMap { Int($0) })
+        else { return .failure(RedisError(.protocolViolation, "\(sentinel) answered SENTINEL with no master.")) }
+        return .success(Master(endpoint: endpoint, epoch: max(epoch, 0)))
+    }
+
+    // MARK: Listening
+
+    /// To one Sentinel, and to the next when that one fails. Each announces each failover.
+    private func listen() {
+        guard subscriber == nil, !isClosed else { return }
+        var configuration = configuration
+        configuration.endpoints = RotatingEndpoint { [seeds = url.seeds] in seeds }
+        subscriber = try? RedisSubscriber(url: url, configuration: configuration, reactor: reactor)
+        _ = subscriber?.subscribe(to: "+switch-master") { [weak self, service] event in
+            switch event {
+            // What was announced before the subscription is lost.
+            case .subscribed: self?.refresh()
+            case .message(let text) where text.string?.hasPrefix("\(service) ") == true:
+                // A question that is under way may have been answered before the switch.
+                if self?.poll == nil { self?.ask() } else { self?.refresh() }
+            case .message, .interrupted: break
+            }
+        }
+    }
+}

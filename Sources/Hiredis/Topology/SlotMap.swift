@@ -1,0 +1,46 @@
+/// Which master of a Cluster serves which slot.
+package struct SlotMap: Sendable, Equatable {
+    /// All that have had a slot in this map, in the order of their first ones.
+    package private(set) var masters: [RedisURL.Endpoint] = []
+    package private(set) var replicas: [RedisURL.Endpoint] = []
+    /// Places in `masters`; -1 for a slot that nobody serves.
+    private var owners = [Int16](repeating: -1, count: HashSlot.count)
+
+    package init() {}
+
+    /// Reads the reply to `CLUSTER SLOTS`; `nil` for anything else.
+    package init?(_ reply: RedisValue, from teller: RedisURL.Endpoint) {
+        guard let rows = reply.array else { return nil }
+        var ranges: [(slots: ClosedRange<Int>, servers: [RedisURL.Endpoint])] = []
+        for row in rows {
+            guard let row = row.array, row.count >= 3, let first = row[0].integer, let last = row[1].integer,
+                first >= 0, first <= last, last < HashSlot.count
+            else { return nil }
+            let servers = row.dropFirst(2).map { Self.server($0)?.relative(to: teller) }
+            // A master that has failed may have no address left.
+            if servers[0] != nil { ranges.append((Int(first)...Int(last), servers.compactMap(\.self))) }
+        }
+        for (slots, servers) in ranges.sorted(by: { $0.slots.lowerBound < $1.slots.lowerBound }) {
+            assign(slots, to: servers[0])
+            for replica in servers.dropFirst() where !replicas.contains(replica) { replicas.append(replica) }
+        }
+    }
+
+    private static func server(_ value: RedisValue) -> RedisURL.Endpoint? {
+        guard let fields = value.array, fields.count >= 2 else { return nil }
+        return RedisURL.Endpoint(host: fields[0].string ?? "", port: fields[1].integer.flatMap { Int(exactly: $0) })
+    }
+
+    package func master(of slot: Int) -> RedisURL.Endpoint? {
+        owners[slot] < 0 ? nil : masters[Int(owners[slot])]
+    }
+
+    package mutating func assign(_ slots: ClosedRange<Int>, to master: RedisURL.Endpoint) {
+        if !masters.contains(master), masters.count < HashSlot.count { masters.append(master) }
+        guard let place = masters.firstIndex(of: master) else { return }
+        for slot in slots { owners[slot] = Int16(place) }
+    }
+
+    /// Whether the same masters serve the same slots, whatever replicas there are.
+    package func hasSameOwners(as other: SlotMap) -> Bool { masters == other.masters && owners == other.owners }
+}

@@ -64,8 +64,13 @@ extension RedisLocks {
             case unsafeOff
         }
 
+        /// Whether locks stay exclusive when a replica replaces its master. Default ``FailoverGuard-swift.struct/automatic``: on
+        /// for Sentinel and Cluster, with two replicas.
+        public var failoverGuard: FailoverGuard = .automatic
+
         /// With three nodes or more: a node whose clock is further than this from the median of the nodes' clocks does not
-        /// vote. 10 ms ... 1 s. Default 1 s, which is what the restart guard allows for.
+        /// vote. Under the failover guard: how far the clocks of a master and its replicas may differ; keys outlive their leases
+        /// by this much. 10 ms ... 1 s. Default 1 s, which is what the guards allow for.
         ///
         /// Clocks are compared by the times in earlier answers; no decision waits for a comparison.
         public var maximumClockSkew: Duration = .seconds(1)

@@ -37,6 +37,10 @@ extension RedisLocks.Configuration {
         try require(
             maximumTokenLead >= .zero && maximumTokenLead <= .seconds(100 * 366 * 86_400),
             "`maximumTokenLead` is \(maximumTokenLead.inSeconds); it must be from 0 to 100 years.")
+        if case .on(let replicas) = failoverGuard.mode {
+            try require(
+                (0...16).contains(replicas), "`failoverGuard` counts on \(replicas) replicas; it must be from 0 to 16.")
+        }
         _ = try terms(names: [], ttl: nil, nodes: nodes)
     }
 
@@ -47,9 +51,11 @@ extension RedisLocks.Configuration {
     package func guardTime(nodes: Int) -> Duration? {
         switch restartGuard {
         case .automatic where nodes == 1, .unsafeOff: nil
-        case .automatic, .on: maximumTTL * (1 + driftFactor) + Self.guardBeyondLeases
+        case .automatic, .on: longestLeaseWithMargin
         }
     }
+
+    var longestLeaseWithMargin: Duration { maximumTTL * (1 + driftFactor) + Self.guardBeyondLeases }
 
     private static let guardMargin: Duration = .seconds(1)
     static let guardBeyondLeases: Duration = .seconds(1) + guardMargin

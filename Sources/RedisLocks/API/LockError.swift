@@ -168,8 +168,10 @@ public struct NodeReport: Sendable, Hashable, CustomStringConvertible {
         /// Somebody else holds it there, for at most `remaining` more; `nil` when it never expires.
         case heldByOther(remaining: Duration?)
         /// The node does not vote for this long, because it restarted, was emptied or is new: see
-        /// ``RedisLocks/Configuration/restartGuard-swift.property``.
+        /// ``RedisLocks/Configuration/restartGuard-swift.property``. Also the pause of a new master under the failover guard.
         case quarantined(remaining: Duration)
+        /// Fewer replicas have confirmed than ``RedisLocks/Configuration/failoverGuard-swift.property`` needs.
+        case unreplicated(confirmed: Int, needed: Int)
         /// The node granted the lock, but its clock is this far off the other nodes', or has just jumped by this much: it may
         /// have let somebody else's lease expire early, so its vote does not count.
         case clockSkewed(by: Duration)
@@ -220,6 +222,7 @@ public struct NodeReport: Sendable, Hashable, CustomStringConvertible {
         case .heldByOther(.none): "\(node): held by another, without expiry"
         case .quarantined(let remaining):
             "\(node): does not vote for another \(remaining.inSeconds), for it restarted, was emptied or is new"
+        case .unreplicated(let confirmed, let needed): "\(node): confirmed by \(confirmed) of \(needed) needed replicas"
         case .clockSkewed(let skew): "\(node): its clock is off by \(skew.inSeconds)"
         case .refused(let reason): "\(node): \(reason)"
         case .timedOut: "\(node): no answer in time"

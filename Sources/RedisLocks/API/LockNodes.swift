@@ -36,22 +36,37 @@ public struct LockNodes: Sendable, Hashable {
     }
 
     package let nodes: [Node]
-    private let isQuorum: Bool
+    private let kind: Kind
+
+    private enum Kind { case node, redlock, sentinel, cluster }
 
     /// How many servers there may be.
     package static let maximumCount = 9
 
     /// One Redis master. A single-node lock is a quorum of one.
     ///
-    /// It may be a Redis Cluster of one shard, which locks one name at a time, and only with the restart guard off, as
-    /// it is by default. Clusters of several shards are not supported.
+    /// If it turns out to be a Redis Cluster, names are routed to their shards. The failover guard is off unless it is set. A URL
+    /// of Sentinels or of a Cluster makes this ``sentinel(_:)`` or ``cluster(_:)``.
     ///
     /// - Parameters:
     ///   - url: `redis://`, `rediss://` or `unix://`, as in ``Node/init(_:isDurable:)``.
     ///   - isDurable: see ``Node/init(_:isDurable:)``.
     public static func node(_ url: String, isDurable: Bool = false) -> LockNodes {
-        LockNodes(nodes: [Node(url, isDurable: isDurable)], isQuorum: false)
+        LockNodes(nodes: [Node(url, isDurable: isDurable)], kind: .node)
     }
+
+    /// The master that Sentinels watch, and whichever replica they promote. The failover guard is on: see `docs/failover.md`.
+    ///
+    /// - Parameter url: `redis+sentinel://[[user]:password@]host[:26379][,host...]/service[/db]`, or `rediss+sentinel://` for TLS.
+    ///   The hosts are the Sentinels, the credentials the master's. Those of the Sentinels are
+    ///   `?sentinel_username=USER&sentinel_password=PASSWORD`.
+    public static func sentinel(_ url: String) -> LockNodes { LockNodes(nodes: [Node(url)], kind: .sentinel) }
+
+    /// A Redis Cluster: each name lives on the shard that has its slot. The failover guard is on: see `docs/failover.md`.
+    ///
+    /// - Parameter url: `redis+cluster://[[user]:password@]host[:port][,host...]` with some of its servers, `rediss+cluster://` for
+    ///   TLS, or the `redis://` or `rediss://` address of one.
+    public static func cluster(_ url: String) -> LockNodes { LockNodes(nodes: [Node(url)], kind: .cluster) }
 
     /// Independent Redis masters, of which a majority must grant a lock: Redlock, with fencing tokens.
     ///
@@ -66,19 +81,29 @@ public struct LockNodes: Sendable, Hashable {
     ///
     /// - Parameter urls: 2 to 9 different servers; ``RedisLocks/init(_:configuration:logger:)`` refuses anything else.
     public static func redlock(_ urls: [String]) -> LockNodes {
-        LockNodes(nodes: urls.map { Node($0) }, isQuorum: true)
+        LockNodes(nodes: urls.map { Node($0) }, kind: .redlock)
     }
 
     /// As ``redlock(_:)-([String])``, where some of the servers are durable.
     public static func redlock(_ nodes: [Node]) -> LockNodes {
-        LockNodes(nodes: nodes, isQuorum: true)
+        LockNodes(nodes: nodes, kind: .redlock)
     }
 
-    /// Refuses a number of servers that cannot work. `RedisLockNode` finds duplicates.
+    func url(of node: Node) throws(RedisError) -> RedisURL {
+        let url = try RedisURL(node.url)
+        switch (kind, url.topology) {
+        case (.cluster, _): return try url.asCluster()
+        case (.sentinel, .server), (.sentinel, .cluster):
+            throw RedisError(.invalidURL, "The Redis URL names no Sentinels; write redis+sentinel://HOST:PORT/SERVICE.")
+        default: return url
+        }
+    }
+
+    /// Refuses a number of servers that cannot work. `NodeFactory` finds duplicates.
     package func check() throws(LockError) {
         guard !nodes.isEmpty else { throw LockError(.misconfigured, "No lock node was given; name at least one URL.") }
         // A list that has shrunk to one would lose its restart guard without a word.
-        guard !isQuorum || nodes.count > 1 else {
+        guard kind != .redlock || nodes.count > 1 else {
             throw LockError(
                 .misconfigured, "A quorum of one server was asked for; name 2 to 9 of them, or use `.node` for one.")
         }

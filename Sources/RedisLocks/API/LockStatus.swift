@@ -24,9 +24,15 @@ public struct LockStatus: Sendable, Hashable {
         public let fence: Int64?
         /// How long this node does not vote yet, because it restarted, was emptied or is new; `nil` when it votes, when the
         /// restart guard is off, and when it could not be asked. See ``RedisLocks/Configuration/restartGuard-swift.property``.
+        /// Under the failover guard: what is left of a new master's pause.
         public let quarantine: Duration?
+        /// The master, its term and its replicas; `nil` without the failover guard, and when it could not be asked.
+        public let replication: Replication?
 
-        package init(node: String, state: State, fence: Int64?, quarantine: Duration? = nil) {
+        package init(
+            node: String, state: State, fence: Int64?, quarantine: Duration? = nil, replication: Replication? = nil
+        ) {
+            self.replication = replication
             self.node = node
             self.state = state
             self.fence = fence

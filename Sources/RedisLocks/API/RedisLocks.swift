@@ -30,7 +30,8 @@ public final class RedisLocks: Service, Sendable {
     /// Makes a client. It connects with the first request, or with ``connect()``.
     ///
     /// - Parameters:
-    ///   - nodes: the Redis servers: ``LockNodes/node(_:isDurable:)`` or ``LockNodes/redlock(_:)-([String])``.
+    ///   - nodes: the Redis servers: ``LockNodes/node(_:isDurable:)``, ``LockNodes/sentinel(_:)``,
+    ///     ``LockNodes/cluster(_:)`` or ``LockNodes/redlock(_:)-([String])``.
     ///   - configuration: how locks behave.
     ///   - logger: gets what happens in the background: lost leases, failing renewals, connections. Silent by default.
     /// - Throws: ``LockError/Code/misconfigured`` for a URL or a configuration that cannot work.
@@ -41,15 +42,15 @@ public final class RedisLocks: Service, Sendable {
     ) throws(LockError) {
         try nodes.check()
         try configuration.check(nodes: nodes.nodes.count)
-        let identities = try RedisLockNode.check(nodes, configuration: configuration)
+        let factory = try NodeFactory(nodes, configuration: configuration)
         let reactor = try Self.makeReactor()
-        var runtime = LockRuntime(reactor: reactor, timers: reactor) {
-            identities.map { RedisLockNode.checked($0, configuration: configuration, reactor: reactor) }
-        }
+        var runtime = LockRuntime(reactor: reactor, timers: reactor) { factory.makeNodes(on: reactor) }
+        runtime.hasFailoverGuard = factory.rules != nil
         runtime.timesNodes = LockMetrics.areCollected
         runtime.tellsOfSuccess = LockMetrics.areCollected || logger.logLevel <= .debug
         maximumNamesPerLock = configuration.maximumNamesPerLock
-        client = try LockClient(configuration: configuration, nodes: identities.count, logger: logger, runtime: runtime)
+        client = try LockClient(
+            configuration: configuration, nodes: nodes.nodes.count, logger: logger, runtime: runtime)
     }
 
     /// For tests: other nodes, another clock.
@@ -95,7 +96,8 @@ public final class RedisLocks: Service, Sendable {
     /// file may serve, and is mentioned in the log: see `docs/guarantees.md`.
     ///
     /// Not needed before the first lock, but useful at start-up, as it finds configuration errors early. A minority of
-    /// nodes that cannot serve is tolerated, and only logged.
+    /// nodes that cannot serve is tolerated, and only logged; so is a shard of a Cluster that is away. Under the failover guard it
+    /// also counts the replicas.
     ///
     /// - Throws: ``LockError/Code/misconfigured``, ``LockError/Code/quorumUnreachable``, ``LockError/Code/closed``.
     public func connect() async throws(LockError) {
@@ -152,8 +154,8 @@ public final class RedisLocks: Service, Sendable {
     /// not reentrant: to ask for a name inside its own body is an error.
     ///
     /// - Parameters:
-    ///   - name: 1 to 512 bytes of UTF-8 without control characters and braces, not ending in `:fence`, and not beginning with
-    ///     `redis-locks:`; the Redis key of the lock is this name.
+    ///   - name: 1 to 512 bytes of UTF-8 without control characters, not ending in `:fence`, and not beginning with
+    ///     `redis-locks:`; the Redis key of the lock is this name. Braces may enclose one hash tag, as in `seat:{hall}:A12`.
     ///   - ttl: how long a crashed holder blocks others; ``Configuration/ttl`` by default.
     ///   - wait: how long to wait for it; ``Configuration/wait`` by default.
     ///   - release: whether to wait for the servers' answer to the release; see ``ReleaseMode``.
@@ -295,6 +297,7 @@ public final class RedisLocks: Service, Sendable {
 
     /// Tells new nodes that they are new, so that they vote at once instead of waiting until everything that they might have
     /// forgotten has expired: writes the restart guard's record (`redis-locks:boot`) to each, overriding a quarantine.
+    /// Under the failover guard it ends the pause of each master; call it when their replicas are online.
     ///
     /// For the set-up of a fleet that has never granted a lock: once, and never at each start. A fleet that has lost all its data
     /// looks new, and would let a second holder in beside the first, even with the same token. On a server that has restarted without its data, or has replaced

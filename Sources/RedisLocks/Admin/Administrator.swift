@@ -26,9 +26,19 @@ struct Administrator {
             await beginQuarantine(at: zip(answering, records).filter { $1.needsNewBootRecord }.map(\.0))
         }
         // What a minority lacks is told to the log by the nodes themselves.
-        guard let reports = tooFew(answers) else { return }
+        guard let reports = tooFew(answers) else { return try await checkReplicas() }
         if areRefusals(answers) { throw .refusedByNodes(reports) }
         throw LockError(.quorumUnreachable, "Too few lock nodes can be reached; check that they run.", nodes: reports)
+    }
+
+    private func checkReplicas() async throws(LockError) {
+        guard client.engine.runtime.hasFailoverGuard else { return }
+        let answers = try await ask(.checkReplicas, of: [0], within: connectTimeout * 2)
+        guard let reports = tooFew(answers) else { return }
+        if areRefusals(answers) { throw .refusedByNodes(reports) }
+        let known = await client.engine.withNodes { nodes, done in done(nodes.guardStatus(of: [])) }
+        let reason = known??.sentence(for: reports[0].outcome) ?? "the failover guard could not read its master."
+        throw LockError(.quorumUnreachable, "No lock can be granted: \(reason)", nodes: reports)
     }
 
     func status(of name: String) async throws(LockError) -> LockStatus {
@@ -89,11 +99,16 @@ struct Administrator {
                 metadata)
         case (.to(let top), let timeout)?:
             // It takes no name: one that is free again may have been somebody else's meanwhile.
-            let request: NodeRequest =
+            // In a Cluster each name may have a sequence of its own; elsewhere all but the first are refused.
+            let requests: [NodeRequest] =
                 quorum.size == 1
-                ? .raise(terms.names[0], top: top) : .propose(namelessAcquire(top: top), for: terms.names)
-            let responses = (try? await ask(request, of: Array(quorum.nodes), within: timeout))?.responses ?? []
-            metadata["confirmations"] = "\(responses.count { $0.failure == nil })"
+                ? terms.names.map { .raise($0, top: top) } : [.propose(namelessAcquire(top: top), for: terms.names)]
+            var confirmations = 0
+            for request in requests {
+                let responses = (try? await ask(request, of: Array(quorum.nodes), within: timeout))?.responses ?? []
+                confirmations = max(confirmations, responses.count { $0.failure == nil })
+            }
+            metadata["confirmations"] = "\(confirmations)"
             metadata["fencing_token"] = "\(top)"
             client.observer.log(.warning, "Fencing tokens raised", metadata)
         }
@@ -211,10 +226,12 @@ extension LockStatus.Node {
     fileprivate init(label: String, response: NodeResponse, guardTime: Duration?) {
         switch response {
         case .reply(.inspected(let inspection)):
+            let pauses = [guardTime.flatMap(inspection.quarantine), inspection.guardStatus?.pause]
             self.init(
                 node: label,
                 state: inspection.isHeld ? .held(remaining: inspection.remaining.map { .milliseconds($0) }) : .free,
-                fence: inspection.fence, quarantine: guardTime.flatMap { inspection.quarantine(guardTime: $0) })
+                fence: inspection.fence, quarantine: pauses.compactMap(\.self).filter { $0 > .zero }.max(),
+                replication: inspection.guardStatus?.replication)
         case .reply:
             self.init(node: label, state: .unknown("answered something else than was asked"), fence: nil)
         case .failure(let failure):

@@ -34,7 +34,8 @@ struct RedisNodeAdmin {
                 values.append(.null)
                 continue
             }
-            if index == 2, complaint?.deniesCommand == true {
+            // In a Cluster another shard may have the slot of the boot record.
+            if index == 2, let complaint, complaint.deniesCommand || Redirection(complaint) != nil {
                 values.append(.array([.null, .null, .null]))
                 continue
             }
@@ -44,7 +45,7 @@ struct RedisNodeAdmin {
             }
         }
         guard let inspection = ScriptReply.inspection(values, runID: facts.runID, isDurable: node.isDurable) else {
-            return .failure(NodeFailure(.ambiguous, .refused("answered something else than was asked")))
+            return .failure(.nonsense)
         }
         return .reply(.inspected(inspection))
     }
@@ -62,7 +63,7 @@ struct RedisNodeAdmin {
     /// Refused where the sequence is further already.
     func raiseSequence(of name: LockName, to top: Int64) {
         let key = Keyspace.sequenceKey(of: name, isCluster: facts.isCluster)
-        finish(with: RedisCommand("XADD", key, "MAXLEN", "0", "\(top / 1000)-\(top % 1000)", "", "")) { value in
+        finish(with: RedisCommand("XADD", key, "MAXLEN", "0", Keyspace.sequenceID(of: top), "", "")) { value in
             if case .bulk = value { .raised } else { nil }
         }
     }
@@ -71,16 +72,16 @@ struct RedisNodeAdmin {
     ///
     /// Not by a lone DEL: one that the network delivers late, after it was told as failed, would take the name from the next
     /// holder.
-    func breakLock(_ name: LockName) {
+    func breakLock(_ name: LockName, isAsking: Bool) {
         var get = RedisCommand(verb: "GET")
         get.append(bytes: name.bytes)
-        node.connection.submit(get, deadline: deadline) { result in
+        node.connection.submit(isAsking ? [.asking, get] : [get], deadline: deadline) { results in
+            let result = results[results.count - 1]
             guard case .success(.bulk(let owner)) = result else {
                 return completion(node.response(to: result) { $0.isNull ? .released(0) : nil })
             }
-            node.release(by: ExclusivePrimitive().release([name], value: owner), deadline: deadline) { response, _ in
-                completion(response)
-            }
+            let call = ExclusivePrimitive().release([name], value: owner)
+            node.release(by: call, isAsking: isAsking, deadline: deadline) { response, _ in completion(response) }
         }
     }
 
@@ -113,7 +114,9 @@ struct RedisNodeAdmin {
                 return completion(
                     .failure(NodeFailure(.notApplied, .refused("answered something else than was asked"))))
             }
-            if let key = found.first?.string { return completion(.reply(.holdsTokens(key))) }
+            if let key = found.compactMap(\.string).first(where: { !$0.hasPrefix(Keyspace.termsPrefix) }) {
+                return completion(.reply(.holdsTokens(key)))
+            }
             guard runID == facts.runID else {
                 return completion(
                     .failure(NodeFailure(.notApplied, .unreachable("restarted while it was looked at; try again"))))
@@ -124,6 +127,8 @@ struct RedisNodeAdmin {
     }
 
     private func writeBootRecord(of runID: String) {
+        // It has no restart guard, and one slot for the record.
+        guard !facts.isCluster else { return completion(.reply(.initialized)) }
         // Should the server restart right now, the record names a process that is gone, and the node abstains.
         finish(with: RedisCommand("HSET", Keyspace.bootKey, "rid", runID, "since", "0")) { value in
             if case .integer = value { .initialized } else { nil }

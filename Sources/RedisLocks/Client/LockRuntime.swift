@@ -19,6 +19,8 @@ package struct LockRuntime: Sendable {
     package var makeGenerator: @Sendable () -> any RandomNumberGenerator
     /// Whether other processes may want the same names, so that this one pauses for them now and then.
     package var hasRivals = true
+    /// Whether the nodes are under the failover guard.
+    package var hasFailoverGuard = false
     /// Whether grants tell how each node did: for metrics, and for tests.
     package var timesNodes = true
     /// Whether anybody hears of what goes well in the background: renewals, and releases that nobody waits for. There may be

@@ -33,7 +33,7 @@ struct LeaseRepair {
         switch outcome {
         // It may well grant the same a moment later.
         case .heldByOther, .timedOut, .unreachable: missing.insert(node)
-        case .won, .refused, .quarantined, .clockSkewed, .notNeeded: break
+        case .won, .refused, .quarantined, .clockSkewed, .unreplicated, .notNeeded: break
         }
     }
 

@@ -67,6 +67,9 @@ final class ClientTracking {
     /// Finds silence within three eighths of the wait, which leaves time to connect and to ask.
     func checkSilence(within wait: Duration, until end: Instant) { subscriber.probe(every: wait / 8, until: end) }
 
+    /// The master has moved.
+    func reconnect(because reason: RedisError) { subscriber.reconnect(because: reason) }
+
     func closeNow() {
         onChange = nil
         onEvent = nil

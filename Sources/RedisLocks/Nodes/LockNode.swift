@@ -42,8 +42,28 @@ package protocol LockNode: AnyObject {
     /// Whether the server keeps what it acknowledged, whatever happens: `appendfsync always`.
     var isDurable: Bool { get }
 
+    /// What the failover guard last read of the master that has this name, or of any; `nil` without the guard.
+    func guardStatus(of name: LockName?) -> GuardStatus?
+
     /// Lets requests that were sent finish until `deadline`, then closes. `completion` is called exactly once.
     func close(deadline: Instant, completion: @escaping () -> Void)
+}
+
+/// A node that is one master at a time, and may be a shard of a Cluster.
+package protocol MasterNode: LockNode {
+    typealias Completion = (NodeResponse, ClockReading?) -> Void
+
+    /// `nil` before it has said so.
+    var isCluster: Bool? { get }
+
+    /// - Parameter isAsking: whether the request follows a Cluster's `ASK`; only for one name's extend, release or break.
+    func send(_ request: NodeRequest, isAsking: Bool, deadline: Instant, completion: @escaping Completion)
+}
+
+extension MasterNode {
+    package func send(_ request: NodeRequest, deadline: Instant, completion: @escaping Completion) {
+        send(request, isAsking: false, deadline: deadline, completion: completion)
+    }
 }
 
 /// What a watched node tells.
@@ -69,6 +89,7 @@ extension LockNode {
 /// A node that keeps its connection in any case, and tells nothing of its own accord.
 extension LockNode {
     package func hurry() {}
+    package func guardStatus(of name: LockName?) -> GuardStatus? { nil }
     package var isWanted: () -> Bool {
         get { { true } }
         set {}
@@ -94,4 +115,8 @@ package enum NodeEvent: Sendable, Equatable {
     case watchFailed(String)
     /// It does now, after a failure.
     case watchRecovered
+    /// The failover guard has found another term, other replicas, or less of a pause.
+    case guardStatus(GuardStatus)
+    /// Too few replicas have confirmed a batch of writes of this master.
+    case unconfirmed(String?)
 }

@@ -4,11 +4,13 @@ import Synchronization
 /// Which of a client's nodes this is, checked as far as possible without asking it.
 struct NodeIdentity: Sendable {
     let index: Int
-    let url: RedisURL
+    var url: RedisURL
     let isDurable: Bool
     /// Whether there is no other one.
     let isAlone: Bool
     let processes: ServerProcesses
+    /// Whether this is one master of that node, which is a Cluster.
+    var isShard = false
 }
 
 /// Which server process is behind which node: two names of one server would let it vote twice.

@@ -7,6 +7,8 @@ package enum NodeRequest: Sendable, Equatable {
     case raise(LockName, top: Int64)
     /// The same for one of several nodes: an ACQUIRE that takes no name, and raises the lanes of these.
     case propose(AcquireRequest, for: [LockName])
+    /// In a Cluster: lets the sequence of these names, of one hash tag, go on behind `top`. Answers as `extend` does.
+    case align(names: [LockName], owner: OwnerID, top: Int64)
     /// Reads a name, and the last token, unless `tokens` is `nil`: no script.
     case inspect(LockName, tokens: TokenStore?)
     /// Reads whether somebody holds a name, so that a watched node tells when that changes.
@@ -19,6 +21,8 @@ package enum NodeRequest: Sendable, Equatable {
     case initialize(isForced: Bool)
     /// Connects, logs in and probes, if that has not happened yet.
     case ping
+    /// Answers `pong` if the failover guard has what it needs.
+    case checkReplicas
 }
 
 /// The arguments of ACQUIRE. Times in ms.
@@ -35,6 +39,8 @@ package struct AcquireRequest: Sendable, Equatable {
     /// Whether the node is to tell when the names change, if it can. No argument of the script.
     package var isTracked: Bool
     package var kind: LeaseKind = .exclusive
+    /// Under the failover guard: only a master in this term grants, and only after its pause.
+    package var term: Term?
 
     package init(
         names: [LockName], owner: OwnerID, ttl: Int64, block: Int64 = 1, top: Int64 = 0, guardTime: Int64 = 0,

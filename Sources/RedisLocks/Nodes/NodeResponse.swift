@@ -17,6 +17,8 @@ package enum NodeReply: Sendable, Equatable {
     case free
     /// ACQUIRE -1: ms.
     case quarantined(remaining: Int64)
+    /// ACQUIRE -2: the master is in another term than the request names.
+    case otherTerm
     /// The sequence goes on behind that token.
     case raised
     /// EXTEND 0.
@@ -44,6 +46,7 @@ package struct Inspection: Sendable, Equatable {
     package var since: Int64?
     /// The node's wall clock.
     package var now: Int64
+    package var guardStatus: GuardStatus?
 
     package init(isHeld: Bool, remaining: Int64?, fence: Int64?, since: Int64? = nil, now: Int64 = 0) {
         self.isHeld = isHeld
@@ -76,6 +79,12 @@ package struct NodeFailure: Sendable, Equatable, Error {
 
     package var effect: Effect
     package var outcome: NodeReport.Outcome
+    /// What a Cluster wants instead.
+    package var redirection: Redirection?
+    /// Whether an acquire that may have been applied can be sent again under the same owner value.
+    package var mayRepeat = true
+
+    static let nonsense = NodeFailure(.ambiguous, .refused("answered something else than was asked"))
 
     package init(_ effect: Effect, _ outcome: NodeReport.Outcome) {
         self.effect = effect
@@ -85,5 +94,6 @@ package struct NodeFailure: Sendable, Equatable, Error {
     /// A server's error reply.
     package init(_ error: RedisServerError) {
         self.init(Effect(error.outcome), .refused(error.message))
+        redirection = Redirection(error)
     }
 }

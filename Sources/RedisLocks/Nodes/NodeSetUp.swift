@@ -5,6 +5,7 @@ struct NodeSetUp: Sendable {
     private let identity: NodeIdentity
     private let allowsEviction: Bool
     private let needsRunID: Bool
+    private let isGuarded: Bool
     private let facts: FactsCell
 
     /// The scripts' commands, tried on a missing key: some users may take locks, but not renew or release them.
@@ -13,15 +14,17 @@ struct NodeSetUp: Sendable {
     ]
 
     /// - Parameter facts: gets what the server says of itself.
-    init(_ identity: NodeIdentity, configuration: RedisLocks.Configuration, facts: FactsCell) {
+    init(_ identity: NodeIdentity, configuration: RedisLocks.Configuration, isGuarded: Bool, facts: FactsCell) {
         self.identity = identity
         self.facts = facts
+        self.isGuarded = isGuarded
         allowsEviction = configuration.unsafeAllowEviction
         needsRunID = !identity.isAlone || configuration.restartGuard == .on
     }
 
     var preamble: RedisPreamble {
-        let loads = LeaseKind.allCases.flatMap(\.primitive.scripts).map(\.loadCommand)
+        let loads = LeaseKind.allCases.map(\.primitive)
+            .flatMap { $0.scripts + (isGuarded ? [$0.guardedAcquire] : []) }.map(\.loadCommand)
         return RedisPreamble(commands: ServerFacts.commands + Self.probes + loads) { verdict(on: $0) }
     }
 

@@ -4,9 +4,7 @@ import Reactor
 /// A lock node that is a Redis server, over one connection.
 ///
 /// Must be closed; its connection keeps it alive until then.
-final class RedisLockNode: LockNode {
-    typealias Completion = (NodeResponse, ClockReading?) -> Void
-
+final class RedisLockNode: MasterNode {
     let label: String
     var onEvent: ((NodeEvent) -> Void)?
 
@@ -14,7 +12,14 @@ final class RedisLockNode: LockNode {
 
     let connection: RedisConnection
     let server = FactsCell()
+    private(set) var isCluster: Bool?
+    /// For its replicas.
+    let querier: RedisQuerier
+    private let sentinel: SentinelDiscovery?
+    private let identity: NodeIdentity
+    private let isGuarded: Bool
     private let reactor: Reactor
+    private var readySince: Instant
     private var roleChecked: Instant
     private var wasReady = false
     private var toldCaveats: [String] = []
@@ -22,7 +27,6 @@ final class RedisLockNode: LockNode {
     private var toldRefusal: String?
     /// Why there has been no connection since the last one; `nil` while there is one, or nobody needs it.
     private var trouble: String?
-    private let url: RedisURL
     private let connectionConfiguration: RedisConfiguration
     /// How long a release may stay unanswered. One that cleans up waits for a connection as long as the ttl, but not for an answer.
     private let releasePatience: Duration
@@ -34,119 +38,77 @@ final class RedisLockNode: LockNode {
     /// server answers so, we ask for its role this often.
     private static let roleInterval: Duration = .seconds(5)
 
-    /// - Throws: what ``check(_:configuration:)`` would have refused.
+    /// A master whose writes are not confirmed is looked for anew at most this often.
+    private static let successorInterval: Duration = .seconds(1)
+
+    /// - Throws: what ``NodeFactory`` would have refused.
     init(
-        _ identity: NodeIdentity, configuration: RedisLocks.Configuration, reactor: Reactor,
-        lookup: @escaping Resolver.Lookup
+        _ identity: NodeIdentity, configuration: RedisLocks.Configuration, connection settings: RedisConfiguration,
+        isGuarded: Bool, reactor: Reactor
     ) throws(RedisError) {
+        self.identity = identity
+        self.isGuarded = isGuarded
         self.reactor = reactor
         label = "\(identity.url)"
         isDurable = identity.isDurable
-        roleChecked = reactor.now
-        let preamble = NodeSetUp(identity, configuration: configuration, facts: server).preamble
-        url = identity.url
-        var connectionConfiguration = Self.connectionConfiguration(configuration)
-        connectionConfiguration.lookup = lookup
-        connectionConfiguration.endpoints = FixedEndpoint(identity.url)
-        // While one of several servers gets its part, the others work.
-        if !identity.isAlone { connectionConfiguration.earlyWriteSize = 1 << 16 }
-        self.connectionConfiguration = connectionConfiguration
-        releasePatience = max(connectionConfiguration.stallBound, configuration.nodeTimeout ?? .zero)
+        (roleChecked, readySince) = (reactor.now, reactor.now)
+        querier = RedisQuerier(identity.url, configuration: settings, reactor: reactor)
+        sentinel = SentinelDiscovery(identity.url, configuration: settings, reactor: reactor)
+        var settings = settings
+        settings.endpoints = sentinel ?? FixedEndpoint(identity.url)
+        connectionConfiguration = settings
+        releasePatience = max(settings.stallBound, configuration.nodeTimeout ?? .zero)
+        let preamble = NodeSetUp(identity, configuration: configuration, isGuarded: isGuarded, facts: server).preamble
         connection = try RedisConnection(
-            url: identity.url, configuration: connectionConfiguration, reactor: reactor, preamble: preamble)
+            url: identity.url, configuration: settings, reactor: reactor, preamble: preamble)
         connection.onHealthChange = { health in self.healthChanged(health) }
-    }
-
-    /// Checks what can be checked without a connection.
-    static func check(
-        _ nodes: LockNodes, configuration: RedisLocks.Configuration
-    ) throws(LockError) -> [NodeIdentity] {
-        var identities: [NodeIdentity] = []
-        let processes = ServerProcesses()
-        do throws(RedisError) {
-            for (index, node) in nodes.nodes.enumerated() {
-                let url = try RedisURL(node.url)
-                try url.checkCredentials(for: connectionConfiguration(configuration))
-                if let twin = identities.first(where: { $0.url.location == url.location }) {
-                    throw RedisError(
-                        .invalidURL,
-                        "Nodes \(twin.index + 1) and \(index + 1) are both \(url.location); a quorum needs different servers."
-                    )
-                }
-                identities.append(
-                    NodeIdentity(
-                        index: index, url: url, isDurable: node.isDurable, isAlone: nodes.nodes.count == 1,
-                        processes: processes))
-            }
-            try connectionConfiguration(configuration).validate()
-        } catch {
-            throw LockError(.misconfigured, error.message)
+        sentinel?.onSwitch = { reason in
+            self.connection.reconnect(because: reason)
+            self.watch?.reconnect(because: reason)
         }
-        return identities
-    }
-
-    /// A node whose settings have passed ``check(_:configuration:)``.
-    static func checked(
-        _ identity: NodeIdentity, configuration: RedisLocks.Configuration, reactor: Reactor,
-        lookup: @escaping Resolver.Lookup = Resolver.systemLookup
-    ) -> RedisLockNode {
-        do {
-            return try RedisLockNode(
-                identity, configuration: configuration, reactor: reactor, lookup: lookup)
-        } catch {
-            preconditionFailure("Settings that were checked are refused: \(error)")
-        }
-    }
-
-    private static func connectionConfiguration(
-        _ configuration: RedisLocks.Configuration
-    ) -> RedisConfiguration {
-        var result = RedisConfiguration()
-        result.connectTimeout = configuration.connectTimeout
-        result.clientName = configuration.clientName
-        result.credentials = configuration.credentials.map(RedisLocks.Credentials.forConnections)
-        result.unsafeAllowPlaintextPasswords = configuration.unsafeAllowPlaintextPasswords
-        // One command for each waiter and each lease, and some to spare: the waiters' limit is the one that users meet.
-        result.maximumPending = configuration.maximumWaiters * 2 + 65_536
-        return result
     }
 
     // MARK: Requests
 
-    func send(_ request: NodeRequest, deadline: Instant, completion: @escaping (NodeResponse, ClockReading?) -> Void) {
+    func send(_ request: NodeRequest, isAsking: Bool, deadline: Instant, completion: @escaping Completion) {
         var admin: RedisNodeAdmin { RedisNodeAdmin(node: self, deadline: deadline) { completion($0, nil) } }
         switch request {
         case .acquire(let request): acquire(request, lanesOf: request.names, deadline: deadline, completion)
         case .propose(let request, let names): acquire(request, lanesOf: names, deadline: deadline, completion)
         case .extend(let names, let owner, let ttl, let kind):
-            let call = kind.primitive.extend(names, owner: owner, ttl: ttl)
+            var call = kind.primitive.extend(names, owner: owner, ttl: ttl)
+            call.isAsking = isAsking
             run(call, deadline: deadline, decode: ScriptReply.extend, completion)
         case .release(let names, let owner, let kind):
-            release(by: kind.primitive.release(names, owner: owner), deadline: deadline, completion)
+            release(by: kind.primitive.release(names, owner: owner), isAsking: isAsking, deadline: deadline, completion)
+        case .align(let names, let owner, let top):
+            let call = ExclusivePrimitive().align(names, owner: owner, top: top)
+            run(call, deadline: deadline, decode: ScriptReply.extend, completion)
         case .look(let name): look(at: name, deadline: deadline) { completion($0, nil) }
-        case .ping: ping(deadline: deadline, completion)
+        case .ping, .checkReplicas: ping(deadline: deadline, completion)
         case .raise(let name, let top): admin.raiseSequence(of: name, to: top)
         case .inspect(let name, let tokens): admin.inspect(name, tokens: tokens)
         case .findTokens: admin.findTokens()
         case .initialize(let isForced): admin.initialize(isForced: isForced)
-        case .breakLock(let name): admin.breakLock(name)
+        case .breakLock(let name): admin.breakLock(name, isAsking: isAsking)
         }
     }
 
     private func acquire(
         _ request: AcquireRequest, lanesOf names: [LockName], deadline: Instant, _ completion: @escaping Completion
     ) {
-        // Two names may share a slot by chance; then the server would not refuse them.
-        if request.names.count > 1, server.facts.isCluster {
-            let refusal = NodeFailure(.permanent, .refused("CROSSSLOT A Redis Cluster locks one name at a time"))
-            return reactor.atEndOfTurn { completion(.failure(refusal), nil) }
+        var call = request.kind.primitive.acquire(request, lanesOf: names, on: server)
+        if let term = request.term {
+            call = call.wrapped(in: request.kind.primitive.guardedAcquire, adding: [term.id, "\(term.pauseEnd)"])
         }
         run(
-            request.kind.primitive.acquire(request, lanesOf: names, on: server), deadline: deadline,
-            trackedKeys: request.isTracked ? request.names.map(\.bytes) : [], decode: ScriptReply.acquire, completion)
+            call, deadline: deadline, trackedKeys: request.isTracked ? request.names.map(\.bytes) : [],
+            decode: ScriptReply.acquire, completion)
     }
 
-    func release(by call: RedisScriptCall, deadline: Instant, _ completion: @escaping Completion) {
+    func release(by call: RedisScriptCall, isAsking: Bool, deadline: Instant, _ completion: @escaping Completion) {
+        var call = call
+        call.isAsking = isAsking
         run(call, deadline: deadline, patience: releasePatience, decode: ScriptReply.release, completion)
     }
 
@@ -199,6 +161,18 @@ final class RedisLockNode: LockNode {
 
     func hurry() { connection.hurry() }
 
+    /// The server may have been replaced without knowing it: a master that is cut off never says `READONLY`.
+    func lookForSuccessor() {
+        if let sentinel { return sentinel.refresh() }
+        // A shard's successor is in the slot map. Any other address may lead to it by now.
+        guard !identity.isShard, reactor.now - readySince >= Self.successorInterval else { return }
+        let reason = RedisError(.connectionLost, "The replicas of \(connection.location) did not confirm.")
+        reactor.atEndOfTurn {
+            self.connection.replaceConnection(because: reason)
+            self.watch?.reconnect(because: reason)
+        }
+    }
+
     var isWanted: () -> Bool {
         get { connection.isWanted }
         set { connection.isWanted = newValue }
@@ -223,7 +197,7 @@ final class RedisLockNode: LockNode {
         let watch: ClientTracking
         do throws(RedisError) {
             watch = try ClientTracking(
-                url, configuration: connectionConfiguration, commands: connection, reactor: reactor)
+                identity.url, configuration: connectionConfiguration, commands: connection, reactor: reactor)
         } catch {
             onEvent?(.watchFailed(error.message))
             return
@@ -237,10 +211,15 @@ final class RedisLockNode: LockNode {
     func close(deadline: Instant, completion: @escaping () -> Void) {
         watch?.closeNow()
         watch = nil
-        connection.close(deadline: deadline, completion: completion)
+        querier.closeNow()
+        connection.close(deadline: deadline) {
+            self.sentinel?.closeNow()
+            completion()
+        }
     }
 
     private func healthChanged(_ health: RedisHealth) {
+        if server.isKnown { isCluster = server.facts.isCluster }
         if health == .ready { watch?.commandsAreReady() } else { watch?.commandsAreGone() }
         if case .backingOff(_, let error) = health {
             trouble = error.message
@@ -251,9 +230,9 @@ final class RedisLockNode: LockNode {
         case .ready:
             wasReady = true
             toldRefusal = nil
-            roleChecked = reactor.now
+            (roleChecked, readySince) = (reactor.now, reactor.now)
             onEvent?(.connected)
-            let caveats = server.facts.caveats
+            let caveats = server.facts.caveats(isGuarded: isGuarded)
             for caveat in caveats where !toldCaveats.contains(caveat) { onEvent?(.caveat(caveat)) }
             toldCaveats = caveats
         case .refused(let error): refused(error)
@@ -301,8 +280,9 @@ final class RedisLockNode: LockNode {
             return .failure(NodeFailure(error))
         case .success(let value):
             if let reply = decode(value) { return .reply(reply) }
-            return .failure(NodeFailure(.ambiguous, .refused("answered something else than was asked")))
+            return .failure(.nonsense)
         case .failure(let error):
+            sentinel?.refresh()
             return .failure(NodeFailure(NodeFailure.Effect(error.outcome), outcome(of: error)))
         }
     }

@@ -29,9 +29,12 @@ struct ServerFacts: Equatable {
     var isCluster: Bool { mode == "cluster" }
 
     /// What its operator should know, although it may serve.
-    var caveats: [String] {
+    func caveats(isGuarded: Bool) -> [String] {
         var caveats: [String] = []
-        if hasAppendOnlyFile == false {
+        if !isGuarded, let replicas = info["connected_slaves"], replicas != "0" {
+            caveats.append("has replicas: after a failover two may hold a lock, unless `failoverGuard` is set")
+        }
+        if hasAppendOnlyFile == false, !isGuarded {
             caveats.append("has no append-only file: a restart forgets locks that are held, and exclusion with them")
         }
         if info.eviction == .unknown {
@@ -50,7 +53,7 @@ struct ServerFacts: Equatable {
     /// - Parameter needsRunID: whether it is one of several, or under the restart guard.
     func flaw(allowsEviction: Bool, isDurable: Bool, needsRunID: Bool) -> String? {
         if mode == "sentinel" || info.role == "sentinel" {
-            return "is a Sentinel, which keeps no locks; use an address that always leads to the master"
+            return "is a Sentinel, which keeps no locks; write redis+sentinel://HOST:PORT/SERVICE to use its master"
         }
         if needsRunID && runID.isEmpty {
             return

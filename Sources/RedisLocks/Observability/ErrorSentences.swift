@@ -40,6 +40,17 @@ extension LockError {
             names: names, nodes: reports)
     }
 
+    static func unreachable(_ request: LockRequest, _ reports: [NodeReport], of nodes: NodeGroup, waited: Duration)
+        -> LockError
+    {
+        let names = request.terms.nameStrings
+        guard let reason = nodes.guardStatus(of: request.terms.names)?.sentence(for: reports[0].outcome) else {
+            return unreachable(names, reports, waited: waited)
+        }
+        return LockError(
+            .quorumUnreachable, "The lock \(names.quoted) was not granted: \(reason)", names: names, nodes: reports)
+    }
+
     static func unreachable(_ names: [String], _ reports: [NodeReport], waited: Duration) -> LockError {
         if let abstention = abstention(reports) {
             return LockError(
@@ -81,7 +92,7 @@ extension LockError {
             switch report.outcome {
             case .quarantined(let remaining): quarantined.append((report.node, remaining))
             case .clockSkewed: skewed.append(report.node)
-            case .unreachable, .timedOut, .refused: unreachable += 1
+            case .unreachable, .timedOut, .refused, .unreplicated: unreachable += 1
             case .won, .heldByOther, .notNeeded: break
             }
         }
@@ -114,8 +125,6 @@ extension LockError {
             } else if ["NOPERM", "can't run this command", "ACL failure in script"].contains(where: reason.contains) {
                 "The server, or its user, may not do what locks need; give it the rights that \"Operations\" in the documentation lists. "
                     + reason
-            } else if reason.contains("CROSSSLOT") {
-                "A Redis Cluster can lock only one name at a time, and only with the restart guard off. \(reason)"
             } else {
                 "The server refuses to serve as a lock node, and will until a setting is changed: \(reason)"
             }

@@ -126,6 +126,7 @@ extension NodeReport.Outcome {
         case .heldByOther: "held"
         case .quarantined: "quarantined"
         case .clockSkewed: "clock_skewed"
+        case .unreplicated: "unreplicated"
         case .refused: "refused"
         case .timedOut: "timed_out"
         case .unreachable: "unreachable"

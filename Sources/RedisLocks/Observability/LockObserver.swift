@@ -39,7 +39,9 @@ final class LockObserver: Sendable {
         // Ends with `finish()`, which the client's end calls; holds nothing that could keep the client alive. Detached: what
         // happens on the client's account is not part of the request, or under the locks, in which the client was made.
         Task.detached { [logger, metrics, untold] in
+            var failovers = FailoverObserver(logger: logger)
             for await event in stream {
+                if case .node(let node, let happening) = event { failovers.tell(happening, of: node) }
                 Self.tell(event, logger, metrics)
                 for (reason, count) in untold.take() { metrics.lost(reason).increment(by: count) }
             }
@@ -151,6 +153,7 @@ final class LockObserver: Sendable {
                 metadata: ["node": "\(node)", "reason": "\(reason)"])
         case .node(let node, .watchRecovered):
             logger.info("Lock node sends notifications again", metadata: ["node": "\(node)"])
+        case .node(_, .guardStatus), .node(_, .unconfirmed): break
         case .renewed(let names, let lag, let took):
             metrics.renewed.increment()
             metrics.renewalLag.recordNanoseconds(lag.nanoseconds)

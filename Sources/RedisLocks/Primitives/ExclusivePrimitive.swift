@@ -5,9 +5,12 @@ struct ExclusivePrimitive: LockPrimitive {
     private static let acquire = RedisScript(source: LockScripts.acquire)
     private static let extend = RedisScript(source: LockScripts.extend)
     private static let release = RedisScript(source: LockScripts.release)
+    private static let align = RedisScript(source: LockScripts.align)
+    private static let guardedAcquire = RedisScript(source: LockScripts.term + LockScripts.acquire)
 
     var allowsHandOff: Bool { true }
     var scripts: [RedisScript] { [Self.acquire, Self.extend, Self.release] }
+    var guardedAcquire: RedisScript { Self.guardedAcquire }
 
     func acquire(_ request: AcquireRequest, lanesOf names: [LockName], on server: FactsCell) -> RedisScriptCall {
         RedisScriptCall(Self.acquire, keys: request.names.count + 2) { command in
@@ -36,6 +39,16 @@ struct ExclusivePrimitive: LockPrimitive {
             for name in names { command.append(bytes: name.bytes) }
             command.append(bytes: owner.bytes)
             command.append(ttl)
+        }
+    }
+
+    func align(_ names: [LockName], owner: OwnerID, top: Int64) -> RedisScriptCall {
+        RedisScriptCall(Self.align, keys: names.count + 1) { command in
+            for name in names { command.append(bytes: name.bytes) }
+            command.append(Keyspace.fenceKey(of: names[0]))
+            command.append(bytes: owner.bytes)
+            command.append(Keyspace.sequenceID(of: top))
+            command.append(Keyspace.sequenceExpiry)
         }
     }
 

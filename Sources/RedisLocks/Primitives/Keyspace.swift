@@ -31,9 +31,18 @@ package enum Keyspace {
     }
 
     /// A key in the same cluster slot as the name, which the braces see to.
-    package static func fenceKey(of name: LockName) -> String { "{\(name.string)}\(fenceSuffix)" }
+    package static func fenceKey(of name: LockName) -> String {
+        "{\(String(decoding: name.tag, as: UTF8.self))}\(fenceSuffix)"
+    }
 
-    /// In a Redis Cluster each name has a sequence of its own: a script may not use keys of different slots.
+    /// The id of a sequence's entry that stands for a token.
+    static func sequenceID(of token: Int64) -> String { "\(token / 1000)-\(token % 1000)" }
+
+    /// Where the failover guard keeps the ends of pauses. In a Cluster, the least number that gives a slot of the shard.
+    static func termsKey(_ number: Int?) -> String { "\(termsPrefix)\(number.map { ":\($0)" } ?? "")}\(fenceSuffix)" }
+    static let termsPrefix = "{redis-locks:terms"
+
+    /// In a Redis Cluster each hash tag has a sequence of its own: a script may not use keys of different slots.
     static func sequenceKey(of name: LockName, isCluster: Bool) -> String {
         isCluster ? fenceKey(of: name) : sequenceKey
     }

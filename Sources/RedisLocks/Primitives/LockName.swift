@@ -1,3 +1,5 @@
+import Hiredis
+
 /// A name that can be locked, checked. Compared by its bytes: `String` would merge names that Redis keeps apart.
 package struct LockName: Hashable, Sendable {
     package let bytes: [UInt8]
@@ -17,7 +19,7 @@ package struct LockName: Hashable, Sendable {
         throw LockError(
             .misconfigured,
             "The lock name \(Self.quoted(name)) \(reason); use 1 to \(Self.maximumLength) bytes of UTF-8 without control "
-                + "characters or braces.",
+                + "characters, with braces only around one hash tag.",
             names: [name]
         )
     }
@@ -32,16 +34,24 @@ package struct LockName: Hashable, Sendable {
 
     package var string: String { String(decoding: bytes, as: UTF8.self) }
 
+    /// What decides its slot in a Cluster: the part in braces, or else all of it.
+    package var tag: ArraySlice<UInt8> { HashSlot.tag(of: bytes) }
+
     private static func flaw(of bytes: [UInt8]) -> String? {
         if bytes.isEmpty { return "is empty" }
         if bytes.count > maximumLength { return "has \(bytes.count) bytes" }
-        var before: UInt8 = 0
+        var (before, braces) = (UInt8(0), 0)
         for byte in bytes {
             // All of C0, DEL, and C1, which UTF-8 writes as C2 80 to C2 9F.
             let isControl = byte < 0x20 || byte == 0x7F || (before == 0xC2 && byte < 0xA0)
             if isControl { return "has a control character" }
-            if byte == UInt8(ascii: "{") || byte == UInt8(ascii: "}") { return "has a brace" }
+            if byte == UInt8(ascii: "{") || byte == UInt8(ascii: "}") { braces += 1 }
             before = byte
+        }
+        if braces > 0 {
+            let tag = HashSlot.tag(of: bytes)
+            if braces != 2 || tag.count == bytes.count { return "has a brace that encloses no single hash tag" }
+            if tag.starts(with: "redis-locks:".utf8) { return "has a hash tag of the library's own keys" }
         }
         if bytes.reversed().starts(with: Keyspace.fenceSuffix.utf8.reversed()) {
             return "ends in \":fence\", as the keys of fencing tokens do"

@@ -10,6 +10,9 @@ protocol LockPrimitive: Sendable {
     /// Loaded on each new connection.
     var scripts: [RedisScript] { get }
 
+    /// The script of ``acquire(_:lanesOf:on:)`` behind TERM, for the failover guard.
+    var guardedAcquire: RedisScript { get }
+
     /// - Parameters:
     ///   - names: in whose lanes the request's tokens are proposed.
     ///   - server: is read each time the call is sent. An old run_id, which the boot record may still have, would let a restarted

@@ -3,6 +3,9 @@ package enum LockScripts {
     package static let acquire = source(PackageResources.acquire_lua)
     package static let extend = source(PackageResources.extend_lua)
     package static let release = source(PackageResources.release_lua)
+    static let align = source(PackageResources.align_lua)
+    static let term = source(PackageResources.term_lua)
+    static let recordTerm = source(PackageResources.record_term_lua)
 
     /// Lua and sorted sets count in doubles, which are exact up to 2^53.
     package static let greatestToken: Int64 = 9_007_199_254_740_990

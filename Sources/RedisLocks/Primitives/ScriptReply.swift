@@ -11,6 +11,7 @@ enum ScriptReply {
         case 2: return top(elements[1]).map { .passed(top: $0) }
         case 0: return .held(remaining: milliseconds < 0 ? nil : milliseconds)
         case -1: return .quarantined(remaining: max(milliseconds, 0))
+        case -2: return .otherTerm
         default: return nil
         }
     }

@@ -176,7 +176,7 @@ package struct AcquireRound {
     private mutating func resend(after failure: NodeFailure, at now: Instant) -> Action? {
         let isUncertain = failure.effect == .ambiguous || (resends > 0 && failure.effect == .notApplied)
         let limit = min(budgetEnd ?? now, firstSent + times.ttl)
-        guard quorum.size == 1, isUncertain, resends == 0 || now < limit else { return nil }
+        guard quorum.size == 1, isUncertain, failure.mayRepeat, resends == 0 || now < limit else { return nil }
         resends += 1
         votes[0] = .lost(failure.outcome, failure.effect)
         state = .awaitingResend

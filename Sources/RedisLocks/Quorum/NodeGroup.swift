@@ -139,6 +139,12 @@ final class NodeGroup {
         return quorum.nodes.map { NodeTiming(report: reports[$0], latency: latencies[$0]) }
     }
 
+    /// What the failover guard knows of these names' masters: of one that grants nothing, if there is one.
+    func guardStatus(of names: [LockName]) -> GuardStatus? {
+        let all = names.compactMap { nodes[0].guardStatus(of: $0) }
+        return all.first { $0.warning != nil } ?? all.first ?? nodes[0].guardStatus(of: nil)
+    }
+
     // MARK: Connections
 
     /// The first request may take as long as a connection attempt: ``onReady`` tells when that is over.

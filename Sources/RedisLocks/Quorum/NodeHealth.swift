@@ -38,7 +38,7 @@ struct NodeHealth {
         switch outcome {
         case .quarantined, .clockSkewed: states[node] = .abstaining(outcome)
         case .won, .heldByOther: states[node] = .voting
-        case .refused, .timedOut, .unreachable, .notNeeded: break
+        case .refused, .timedOut, .unreachable, .unreplicated, .notNeeded: break
         }
     }
 

@@ -35,14 +35,14 @@ struct WaitDiagnosis {
         let reports = nodes.reports(quorum.nodes.map { outcomes[$0] ?? absences[$0] })
         let (names, waited) = (request.terms.nameStrings, now - request.started)
         switch refusal {
-        case .unreachable: return .unreachable(names, reports, waited: waited)
+        case .unreachable: return .unreachable(request, reports, of: nodes, waited: waited)
         case .late: return .late(names, reports)
         case .tooFar(let roundTrip): return .tooFar(request.terms, reports, roundTrip: roundTrip)
         case .fencingUnavailable: return .noFencing(names, reports)
         case .misconfigured: return .refusedByNodes(reports, names: names)
         // Then the holder is not the obstacle.
         case .contended where quorum.isPrevented(by: reports.count { !$0.outcome.canVote }):
-            return .unreachable(names, reports, waited: waited)
+            return .unreachable(request, reports, of: nodes, waited: waited)
         case .contended: return .stillHeld(names, reports, waited: waited, heldHere: false)
         }
     }
@@ -61,7 +61,8 @@ struct WaitDiagnosis {
         }
         for (head, asked) in heads {
             if head.refusal == .unreachable {
-                return .unreachable(names, nodes.reports(head.quorum.nodes.map { head.outcomes[$0] }), waited: waited)
+                let reports = nodes.reports(head.quorum.nodes.map { head.outcomes[$0] })
+                return .unreachable(request, reports, of: nodes, waited: waited)
             }
             // The first in line has more time, and may not have been refused yet. To connect takes time as well: before
             // the first answer, silence says something only when it has lasted as long as a request may.
@@ -69,7 +70,9 @@ struct WaitDiagnosis {
                 nodes.state == .ready
                 ? nodes.quorum.isPrevented(by: nodes.health.silentCount(since: (asked ?? now) - timeout))
                 : waited >= timeout
-            if isCutOff { return .unreachable(names, nodes.reports(nodes.health.absences), waited: waited) }
+            if isCutOff {
+                return .unreachable(request, nodes.reports(nodes.health.absences), of: nodes, waited: waited)
+            }
         }
         return .stillHeld(names, [], waited: waited, heldHere: true)
     }
@@ -79,7 +82,7 @@ extension NodeReport.Outcome {
     fileprivate var canVote: Bool {
         switch self {
         case .won, .heldByOther, .notNeeded: true
-        case .quarantined, .clockSkewed, .refused, .timedOut, .unreachable: false
+        case .quarantined, .clockSkewed, .refused, .timedOut, .unreachable, .unreplicated: false
         }
     }
 }

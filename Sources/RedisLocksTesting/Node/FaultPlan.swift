@@ -87,8 +87,8 @@ extension NodeRequest {
         case .inspect, .look: .inspect
         case .breakLock: .breakLock
         case .findTokens, .initialize: .initialize
-        case .raise, .propose: .raise
-        case .ping: .ping
+        case .raise, .propose, .align: .raise
+        case .ping, .checkReplicas: .ping
         }
     }
 
@@ -123,7 +123,8 @@ extension NodeRequest {
         case .acquire(let request): request.names
         case .extend(let names, _, _, _), .release(let names, _, _), .propose(_, let names): names
         case .inspect(let name, _), .look(let name), .breakLock(let name), .raise(let name, _): [name]
-        case .findTokens, .initialize, .ping: []
+        case .align(let names, _, _): names
+        case .findTokens, .initialize, .ping, .checkReplicas: []
         }
     }
 }

@@ -30,9 +30,18 @@ extension InMemoryRedis {
             .reply(tokensKey(at: now).map(NodeReply.holdsTokens) ?? .pong)
         case .initialize(let isForced):
             .reply(initialize(isForced: isForced, at: now))
-        case .ping:
+        case .align(let names, let owner, let top):
+            .reply(align(names, owner: owner, top: top, at: now))
+        case .ping, .checkReplicas:
             .reply(.pong)
         }
+    }
+
+    /// ALIGN, with one sequence for all names.
+    private mutating func align(_ names: [LockName], owner: OwnerID, top: Int64, at now: WallTime) -> NodeReply {
+        guard names.allSatisfy({ entry($0.bytes, at: now)?.value == .string(owner.bytes) }) else { return .notOurs }
+        _ = raiseSequence(to: top, at: now)
+        return .extended
     }
 
     private func tokensKey(at now: WallTime) -> String? {

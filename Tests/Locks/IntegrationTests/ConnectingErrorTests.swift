@@ -104,15 +104,10 @@ struct ConnectingErrorTests {
 
     /// A client to which every host name is unknown.
     private func withoutNameService(_ url: String, _ configuration: RedisLocks.Configuration) throws -> RedisLocks {
-        let identities = try RedisLockNode.check(.node(url), configuration: configuration)
+        var factory = try NodeFactory(.node(url), configuration: configuration)
+        factory.connection.lookup = { Resolver.lookUp($0, asksNameService: false) }
         let reactor = try Reactor()
-        let runtime = LockRuntime(reactor: reactor, timers: reactor) {
-            identities.map {
-                RedisLockNode.checked(
-                    $0, configuration: configuration, reactor: reactor,
-                    lookup: { Resolver.lookUp($0, asksNameService: false) })
-            }
-        }
+        let runtime = LockRuntime(reactor: reactor, timers: reactor) { [factory] in factory.makeNodes(on: reactor) }
         let logger = Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() })
         return try RedisLocks(nodes: 1, configuration: configuration, logger: logger, runtime: runtime)
     }

@@ -157,7 +157,7 @@ struct LockTests {
         }
     }
 
-    @Test("A Redis Cluster of one shard locks one name at a time, and says so when it is asked for two")
+    @Test("A Redis Cluster of one shard locks one name, and names of two slots")
     func cluster() async throws {
         var options = RedisTestServer.Options()
         options.configuration = ["cluster-enabled yes", "cluster-port \(try LoopbackPort.findFree())"]
@@ -175,9 +175,9 @@ struct LockTests {
             try await lease.release()
             try await next.release()
             #expect(try server.command("EXISTS", "x") == "0")
-            let error = try await #require(throws: LockError.self) { _ = try await locks.acquire(["x", "y"]) }
-            #expect(error.code == .misconfigured)
-            #expect("\(error)".contains("only one name") && "\(error)".contains("CROSSSLOT"))
+            let both = try await locks.acquire(["x", "y"])
+            #expect(try server.command("DBSIZE") == "4", "two locks and their sequences")
+            try await both.release()
         }
     }
 

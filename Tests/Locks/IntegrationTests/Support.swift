@@ -52,7 +52,7 @@ extension LockEngine {
     /// How often the present connections handed bytes to their sockets.
     var writeCount: Int {
         (session?.context.nodes.nodes ?? []).reduce(0) {
-            $0 + (($1 as? RedisLockNode)?.connection.link?.writeCount ?? 0)
+            $0 + (((($1 as? ClusterNode)?.shards.seed ?? $1) as? RedisLockNode)?.connection.link?.writeCount ?? 0)
         }
     }
 }

@@ -52,7 +52,7 @@ struct LockNodesTests {
     func defaultPort() {
         // Only the check, and no client: that port may be somebody's.
         let error = #expect(throws: LockError.self) {
-            try RedisLockNode.check(.redlock(["redis://a", "redis://a:6379/3"]), configuration: .init())
+            try NodeFactory(.redlock(["redis://a", "redis://a:6379/3"]), configuration: .init())
         }
         #expect(error?.code == .misconfigured)
         #expect(error?.message.contains("a quorum needs different servers") == true)

@@ -1,0 +1,220 @@
+import Hiredis
+import Reactor
+
+/// A Redis Cluster as one node: divides each request among the masters that have its names. One that fails delays no other.
+package final class ClusterNode: LockNode {
+    package typealias Completion = MasterNode.Completion
+
+    package let label: String
+    package let isDurable: Bool
+    /// Called when it is closed.
+    var onClose: () -> Void = {}
+
+    /// How long the other masters are waited for, when one has answered a ping.
+    private static let grace: Duration = .milliseconds(250)
+
+    let shards: Shards
+    private let timers: any TimerScheduler
+    /// Whether a seed that is part of a Cluster has been asked for the others.
+    private var hasAskedSeed = false
+
+    /// - Parameter seed: a plain address, which may turn out to be no Cluster; then it gets all requests as they are.
+    package init(
+        label: String, isDurable: Bool = false, seed: (any MasterNode)? = nil, discovery: ClusterDiscovery,
+        timers: any TimerScheduler, makeShard: @escaping (RedisURL.Endpoint) -> any MasterNode
+    ) {
+        self.label = label
+        self.isDurable = isDurable
+        self.timers = timers
+        shards = Shards(seed: seed, discovery: discovery, timers: timers, makeShard: makeShard)
+    }
+
+    package func send(_ request: NodeRequest, deadline: Instant, completion: @escaping Completion) {
+        guard let seed = shards.seed else { return route(request, deadline, completion) }
+        switch seed.isCluster {
+        case false: seed.send(request, deadline: deadline, completion: completion)
+        case nil: greet(seed, with: request, deadline, completion)
+        case true where hasAskedSeed: route(request, deadline, completion)
+        case true:
+            hasAskedSeed = true
+            shards.refresh(by: timers.now + (deadline - timers.now) / 2) { _ in
+                self.route(request, deadline, completion)
+            }
+        }
+    }
+
+    /// The handshake will tell. Names of different tags must wait for that: they may share a slot, but not their tokens.
+    private func greet(
+        _ seed: any MasterNode, with request: NodeRequest, _ deadline: Instant, _ completion: @escaping Completion
+    ) {
+        let mustWait = if case .acquire(let request) = request { request.names.count > 1 } else { false }
+        seed.send(mustWait ? .ping : request, deadline: deadline) { [self] response, reading in
+            let isUnspent = mustWait || request == .ping || response.failure?.effect == .notApplied
+            if isUnspent, timers.now < deadline, seed.isCluster == true || mustWait && seed.isCluster == false {
+                return send(request, deadline: deadline, completion: completion)
+            }
+            guard mustWait else { return completion(response, reading) }
+            let failure = response.failure ?? NodeFailure(.notApplied, .timedOut)
+            completion(
+                .failure(NodeFailure(failure.effect == .permanent ? .permanent : .notApplied, failure.outcome)), nil)
+        }
+    }
+
+    // MARK: Requests for names
+
+    private func route(_ request: NodeRequest, _ deadline: Instant, _ completion: @escaping Completion) {
+        switch request {
+        case .acquire(let acquire) where acquire.guardTime == 0 && !acquire.names.isEmpty:
+            guard acquire.names.contains(where: { $0.tag != acquire.names[0].tag }) else {
+                return send(request, for: acquire.names[0], deadline, completion)
+            }
+            SpanningAcquire(acquire, timers: timers, deadline: deadline) { request, name, deadline, answer in
+                self.send(request, for: name, deadline) { response, _ in answer(response) }
+            } completion: {
+                completion($0, nil)
+            }.takeNext()
+        case .acquire, .propose:
+            _ = timers.schedule(at: timers.now) {
+                completion(.failure(NodeFailure(.permanent, .refused(Self.noRestartGuard))), nil)
+            }
+        // One key each: only such a script can follow its key while a slot is moved.
+        case .extend(let names, let owner, let ttl, let kind):
+            sendEach(
+                names, { .extend(names: [$0], owner: owner, ttl: ttl, kind: kind) }, Self.extended, deadline, completion
+            )
+        case .release(let names, let owner, let kind):
+            sendEach(names, { .release(names: [$0], owner: owner, kind: kind) }, Self.released, deadline, completion)
+        case .align(let names, _, _): send(request, for: names[0], deadline, completion)
+        case .raise(let name, _), .inspect(let name, _), .look(let name), .breakLock(let name):
+            send(request, for: name, deadline, completion)
+        case .ping, .checkReplicas: broadcast(request, needsAll: false, deadline, completion)
+        case .findTokens, .initialize: broadcast(request, needsAll: true, deadline, completion)
+        }
+    }
+
+    static let noRestartGuard =
+        "A Redis Cluster has no restart guard; leave `restartGuard` as it is, and set `failoverGuard`, which covers restarts."
+
+    private func send(
+        _ request: NodeRequest, for name: LockName, _ deadline: Instant, _ completion: @escaping Completion
+    ) {
+        SlotRequest(request, for: name, shards, timers: timers, deadline: deadline, completion: completion).start()
+    }
+
+    private func sendEach(
+        _ names: [LockName], _ request: (LockName) -> NodeRequest,
+        _ combine: @escaping ([NodeResponse]) -> NodeResponse,
+        _ deadline: Instant, _ completion: @escaping Completion
+    ) {
+        guard names.count > 1 else { return send(request(names[0]), for: names[0], deadline, completion) }
+        var answers: [NodeResponse] = []
+        for name in names {
+            send(request(name), for: name, deadline) { response, _ in
+                answers.append(response)
+                if answers.count == names.count { completion(combine(answers), nil) }
+            }
+        }
+    }
+
+    /// To lose one name is to lose the lease.
+    private static func extended(_ answers: [NodeResponse]) -> NodeResponse {
+        answers.first { $0 == .reply(.notOurs) } ?? answers.first { $0 != .reply(.extended) } ?? .reply(.extended)
+    }
+
+    private static func released(_ answers: [NodeResponse]) -> NodeResponse {
+        let counts = answers.compactMap { if case .reply(.released(let count)) = $0 { count } else { nil } }
+        let failures = answers.compactMap(\.failure)
+        guard let failure = failures.first(where: { $0.effect == .ambiguous }) ?? failures.first else {
+            return .reply(.released(counts.reduce(0) { $0 + min($1, 1) }))
+        }
+        // A repetition will not find the names that are released.
+        return .failure(counts.isEmpty ? failure : NodeFailure(.ambiguous, failure.outcome))
+    }
+
+    // MARK: Requests for all masters
+
+    private func broadcast(
+        _ request: NodeRequest, needsAll: Bool, _ deadline: Instant, _ completion: @escaping Completion
+    ) {
+        guard needsAll && shards.seed == nil || shards.masters.isEmpty else {
+            return ask(shards.masters, request, needsAll: needsAll, deadline, completion)
+        }
+        shards.refresh(by: deadline) { [self] failure in
+            guard failure == nil, !shards.masters.isEmpty else {
+                let empty = NodeFailure(.notApplied, .refused("no server of the Cluster serves any slot"))
+                return completion(.failure(failure ?? empty), nil)
+            }
+            ask(shards.masters, request, needsAll: needsAll, deadline, completion)
+        }
+    }
+
+    /// Unless all are needed, one master that answers is enough, and only a refusal for good counts against it.
+    private func ask(
+        _ masters: [any MasterNode], _ request: NodeRequest, needsAll: Bool, _ deadline: Instant,
+        _ completion: @escaping Completion
+    ) {
+        var (answers, clock) = ([NodeResponse](), ClockReading?.none)
+        let finish = {
+            let refusal = answers.first { $0.failure?.effect == .permanent }
+            let objection = answers.first { $0 != .reply(.pong) && $0 != .reply(.initialized) }
+            completion(refusal ?? (needsAll ? objection : answers.first { $0.failure == nil }) ?? answers[0], clock)
+        }
+        var finishEarly: ((()) -> Void)?
+        for master in masters {
+            master.send(request, deadline: deadline) { [self] response, reading in
+                answers.append(response)
+                clock = shards.filter(reading, of: master) ?? clock
+                if response.failure != nil, let address = shards.address(of: master) {
+                    shards.discovery.refresh(suspecting: address)
+                }
+                if answers.count == masters.count { return finishEarly?(()) ?? finish() }
+                guard !needsAll, response.failure == nil, finishEarly == nil else { return }
+                finishEarly = timers.once(by: min(timers.now + Self.grace, deadline), or: ()) { finish() }
+            }
+        }
+    }
+
+    // MARK: The rest is the shards'
+
+    package var onEvent: ((NodeEvent) -> Void)? {
+        get { shards.onEvent }
+        set { shards.onEvent = newValue }
+    }
+
+    package var onChange: ((NodeChange) -> Void)? {
+        get { shards.onChange }
+        set { shards.onChange = newValue }
+    }
+
+    package var isWanted: () -> Bool {
+        get { shards.isWanted }
+        set { shards.isWanted = newValue }
+    }
+
+    /// The shortest: a slow shard must not make the engine stop asking the others.
+    package var roundTrip: RoundTrip? {
+        shards.seed?.roundTrip ?? shards.all.compactMap(\.roundTrip).min { $0.recent < $1.recent }
+    }
+
+    package func isWatching(_ name: LockName) -> Bool { master(of: name)?.isWatching(name) ?? false }
+
+    package func guardStatus(of name: LockName?) -> GuardStatus? {
+        (name.flatMap(master) ?? shards.all.first)?.guardStatus(of: name)
+    }
+
+    private func master(of name: LockName) -> (any MasterNode)? {
+        shards.seed ?? shards.master(of: HashSlot.of(name.bytes))
+    }
+
+    package func hurry() { for node in shards.all { node.hurry() } }
+    package func setWatched(_ isWatched: Bool) { shards.isWatched = isWatched }
+
+    package func checkSilence(within wait: Duration, until end: Instant) {
+        for node in shards.all { node.checkSilence(within: wait, until: end) }
+    }
+
+    package func close(deadline: Instant, completion: @escaping () -> Void) {
+        shards.close(deadline: deadline, completion: completion)
+        onClose()
+    }
+}

@@ -1,0 +1,121 @@
+import Hiredis
+import Reactor
+
+/// The masters of a Cluster, each a node of its own that is made when it is first needed.
+///
+/// A plain address is the seed: it gets all requests, unless and until it turns out to be one of several shards.
+final class Shards {
+    let discovery: ClusterDiscovery
+    private(set) var seed: (any MasterNode)?
+    private(set) var isClosed = false
+
+    var onEvent: ((NodeEvent) -> Void)?
+    var onChange: ((NodeChange) -> Void)?
+    var isWanted: () -> Bool = { false }
+    var isWatched = false {
+        didSet { for node in all { node.setWatched(isWatched) } }
+    }
+
+    /// For the answers that a former master still owes.
+    private static let farewell: Duration = .milliseconds(100)
+
+    private let timers: any TimerScheduler
+    private let makeShard: (RedisURL.Endpoint) -> any MasterNode
+    private var shards: [(address: RedisURL.Endpoint, node: any MasterNode)] = []
+    /// The engine follows one clock for each node, and would take those of several shards for one that jumps.
+    private weak var timekeeper: (any MasterNode)?
+
+    init(
+        seed: (any MasterNode)?, discovery: ClusterDiscovery, timers: any TimerScheduler,
+        makeShard: @escaping (RedisURL.Endpoint) -> any MasterNode
+    ) {
+        self.seed = seed
+        self.discovery = discovery
+        self.timers = timers
+        self.makeShard = makeShard
+        if let seed { observe(seed, at: nil) }
+        discovery.onChange = { [weak self] in self?.mapChanged() }
+    }
+
+    /// Those that have been made.
+    var all: [any MasterNode] { seed.map { [$0] } ?? shards.map(\.node) }
+
+    /// Those of the map.
+    var masters: [any MasterNode] { seed.map { [$0] } ?? (discovery.map?.masters ?? []).compactMap(node) }
+
+    func master(of slot: Int) -> (any MasterNode)? { seed ?? discovery.map?.master(of: slot).flatMap(node) }
+
+    /// `nil` once this is closed.
+    func node(at address: RedisURL.Endpoint) -> (any MasterNode)? {
+        if let known = shards.first(where: { $0.address == address }) { return known.node }
+        guard !isClosed else { return nil }
+        let node = makeShard(address)
+        shards.append((address, node))
+        observe(node, at: address)
+        if isWatched { node.setWatched(true) }
+        return node
+    }
+
+    func address(of node: any MasterNode) -> RedisURL.Endpoint? { shards.first { $0.node === node }?.address }
+
+    /// `reading`, if it is of the one clock that the engine is told of.
+    func filter(_ reading: ClockReading?, of node: any MasterNode) -> ClockReading? {
+        guard reading != nil else { return nil }
+        if timekeeper !== node, !all.contains(where: { $0 === timekeeper }) { timekeeper = node }
+        return timekeeper === node ? reading : nil
+    }
+
+    /// Asks for the map, and answers by `deadline`: with why there is no new one, or with `nil`.
+    func refresh(by deadline: Instant, completion: @escaping (NodeFailure?) -> Void) {
+        let answer = timers.once(by: deadline, or: NodeFailure(.notApplied, .timedOut), completion)
+        discovery.refresh { [timers] error in
+            let failure = error.map {
+                $0.isPermanent
+                    ? NodeFailure(.permanent, .refused($0.message)) : NodeFailure(.notApplied, .unreachable($0.message))
+            }
+            guard self.isClosed else { return answer(failure) }
+            _ = timers.schedule(at: timers.now) { answer(failure) }
+        }
+    }
+
+    private func observe(_ node: any MasterNode, at address: RedisURL.Endpoint?) {
+        node.isWanted = { [weak self] in self?.isWanted() ?? false }
+        node.onChange = { [weak self] in self?.onChange?($0) }
+        node.onEvent = { [weak self, weak node] event in
+            self?.onEvent?(event)
+            switch event {
+            // A seed that is refused may be a replica of the Cluster.
+            case .disconnected where address != nil, .refused where node?.isCluster == true:
+                self?.discovery.refresh(suspecting: address)
+            default: break
+            }
+        }
+    }
+
+    /// What waits for a former master fails as not sent, and is routed anew.
+    private func mapChanged() {
+        let masters = discovery.map?.masters ?? []
+        let former = (seed.take().map { [$0] } ?? []) + shards.filter { !masters.contains($0.address) }.map(\.node)
+        shards.removeAll { !masters.contains($0.address) }
+        for node in former {
+            (node.onChange, node.onEvent) = (nil, nil)
+            node.close(deadline: timers.now + Self.farewell) {}
+        }
+        // Whoever waits has registered with a master that may not have the name any more.
+        onChange?(.emptied)
+    }
+
+    func close(deadline: Instant, completion: @escaping () -> Void) {
+        isClosed = true
+        (onChange, isWanted) = (nil, { false })
+        discovery.close()
+        var open = all.count
+        guard open > 0 else { return completion() }
+        for node in all {
+            node.close(deadline: deadline) {
+                open -= 1
+                if open == 0 { completion() }
+            }
+        }
+    }
+}

@@ -1,0 +1,78 @@
+import Reactor
+
+/// Takes names of several hash tags, which no script can do at once: tag by tag, and then aligns their tokens.
+///
+/// All clients take tags in the same order, so that of two who want the same names one gets all.
+final class SpanningAcquire {
+    /// Sends a request whose keys have the tag of that name.
+    typealias Send = (NodeRequest, LockName, _ deadline: Instant, @escaping (NodeResponse) -> Void) -> Void
+
+    private let request: AcquireRequest
+    private let groups: [[LockName]]
+    private let timers: any TimerScheduler
+    private let deadline: Instant
+    private let send: Send
+    private let completion: (NodeResponse) -> Void
+    /// The last token that each group has got, as far as they are taken.
+    private var tops: [Int64] = []
+
+    init(
+        _ request: AcquireRequest, timers: any TimerScheduler, deadline: Instant, send: @escaping Send,
+        completion: @escaping (NodeResponse) -> Void
+    ) {
+        self.request = request
+        self.timers = timers
+        self.deadline = deadline
+        self.send = send
+        self.completion = completion
+        groups = Dictionary(grouping: request.names, by: \.tag)
+            .sorted { $0.key.lexicographicallyPrecedes($1.key) }.map(\.value)
+    }
+
+    /// Only names that are held are tracked: our own release of the others would wake us.
+    func takeNext(isTracked: Bool = false) {
+        guard tops.count < groups.count else { return align() }
+        var part = request
+        (part.names, part.isTracked) = (groups[tops.count], isTracked)
+        send(.acquire(part), part.names[0], deadline) { [self] response in
+            switch response {
+            case .reply(.granted(let top)):
+                tops.append(top)
+                takeNext()
+            case .reply(.held) where request.isTracked && !isTracked: takeNext(isTracked: true)
+            default: giveUp(response)
+            }
+        }
+    }
+
+    /// The block below the greatest token is above all that any of the names had. Their next holders must be above it, too.
+    private func align() {
+        let top = tops.max() ?? 0
+        let behind = groups.indices.filter { tops[$0] < top }
+        guard !behind.isEmpty else { return completion(.reply(.granted(top: top))) }
+        var answers: [NodeResponse] = []
+        for names in behind.map({ groups[$0] }) {
+            send(.align(names: names, owner: request.owner, top: top), names[0], deadline) { [self] response in
+                answers.append(response)
+                guard answers.count == behind.count else { return }
+                guard let odd = answers.first(where: { $0 != .reply(.extended) }) else {
+                    return completion(.reply(.granted(top: top)))
+                }
+                // A name was lost already: it is worth another attempt at once.
+                giveUp(odd == .reply(.notOurs) ? .reply(.held(remaining: 0)) : odd)
+            }
+        }
+    }
+
+    /// No name stays held while another is waited for.
+    private func giveUp(_ response: NodeResponse) {
+        for name in groups[..<tops.count].joined() {
+            let release = NodeRequest.release(names: [name], owner: request.owner, kind: request.kind)
+            send(release, name, timers.now + .milliseconds(request.ttl)) { _ in }
+        }
+        guard var failure = response.failure else { return completion(response) }
+        // One of these releases could arrive behind a repetition, and take a name from its holder.
+        failure.mayRepeat = false
+        completion(.failure(failure))
+    }
+}

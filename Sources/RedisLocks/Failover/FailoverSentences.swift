@@ -1,0 +1,42 @@
+/// Why the failover guard grants nothing, what to do, and what that costs.
+extension GuardStatus {
+    private var master: String { "\(replication.master) (term \(replication.term.prefix(8)))" }
+
+    /// `nil` if the guard is not what has kept that node from voting.
+    func sentence(for outcome: NodeReport.Outcome) -> String? {
+        switch outcome {
+        case .unreplicated(let confirmed, _): shortage(confirmed)
+        case .quarantined(let remaining) where pause > .zero: pausing(remaining)
+        default: nil
+        }
+    }
+
+    /// What its operator should know; `nil` when all is well.
+    var warning: String? {
+        if lacksReplicas { return shortage(replication.replicas) }
+        return pause > .zero ? pausing(pause) : nil
+    }
+
+    /// A client cannot tell a lone new master from an old one that is cut off.
+    var caveat: String? {
+        guard replication.replicas == 1, replication.neededConfirmations == 1 else { return nil }
+        return
+            "\(replication.master) has one replica, so nothing is granted or renewed while either server is away; add a "
+            + "second, or set `failoverGuard` to `.unsafePauseOnly`, which lets a master that is cut off grant beside its "
+            + "successor."
+    }
+
+    private func shortage(_ confirmed: Int) -> String {
+        let needed = replication.neededConfirmations
+        return
+            "the failover guard needs \(needed) \(needed == 1 ? "replica" : "replicas") of \(master) to confirm, and "
+            + "\(confirmed) did; bring replicas up (two let any one server fail), or for a master that never has one set "
+            + "`failoverGuard` to `.on(replicas: 0)`, which grants nothing for \(fullPause.inSeconds) after each restart."
+    }
+
+    private func pausing(_ remaining: Duration) -> String {
+        "\(master) is new, promoted or restarted, and may lack locks that are held, so it grants none for another "
+            + "\(remaining.inSeconds); wait (a lower `maximumTTL` shortens such pauses), or run `redislock init` if these "
+            + "servers have never granted a lock."
+    }
+}

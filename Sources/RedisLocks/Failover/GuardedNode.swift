@@ -1,0 +1,178 @@
+import Hiredis
+import Reactor
+
+/// A master under the failover guard: its grants and renewals are confirmed by replicas, and name the term that may grant.
+package final class GuardedNode: MasterNode {
+    package var onEvent: ((NodeEvent) -> Void)?
+
+    private let node: any MasterNode
+    private let master: any ReplicatedMaster
+    private let rules: TermRules
+    private let confirmer: Confirmer
+    private let terms: TermKeeper
+
+    /// - Parameter timeout: for each request that finds out the term.
+    package init(
+        _ node: any MasterNode, _ master: any ReplicatedMaster, rules: TermRules, timeout: Duration,
+        timers: any TimerScheduler, turns: any TurnScheduler
+    ) {
+        self.node = node
+        self.master = master
+        self.rules = rules
+        confirmer = Confirmer(master, needed: rules.confirmations, timers: timers, turns: turns)
+        terms = TermKeeper(master, confirmer: confirmer, rules: rules, timers: timers, timeout: timeout)
+        terms.onStatus = { [weak self] in self?.onEvent?(.guardStatus($0)) }
+        confirmer.onShortage = { [weak self] in
+            self?.master.suspect()
+            self?.onEvent?(.unconfirmed(self?.terms.status?.replication.master))
+        }
+        node.onEvent = { [weak self] event in
+            self?.onEvent?(event)
+            // Not within the handshake's own call: requests that waited for the connection come first.
+            if event == .connected { turns.afterTurn { self?.terms.inquire() } }
+        }
+    }
+
+    package func send(_ request: NodeRequest, isAsking: Bool, deadline: Instant, completion: @escaping Completion) {
+        let skew = rules.clockSkew.milliseconds
+        switch request {
+        case .acquire(var request):
+            request.ttl += skew
+            acquire(request, deadline: deadline, completion)
+        case .extend(let names, let owner, let ttl, let kind):
+            write(.extend(names: names, owner: owner, ttl: ttl + skew, kind: kind), isAsking, deadline, completion)
+        case .raise, .align: write(request, isAsking, deadline, completion)
+        case .ping: ping(deadline: deadline, completion)
+        case .checkReplicas: checkReplicas(deadline: deadline) { completion($0, nil) }
+        case .inspect: inspect(request, deadline: deadline) { completion($0, nil) }
+        case .initialize: initialize(request, deadline: deadline) { completion($0, nil) }
+        case .release, .look, .breakLock, .findTokens, .propose:
+            node.send(request, isAsking: isAsking, deadline: deadline, completion: completion)
+        }
+    }
+
+    private func write(
+        _ request: NodeRequest, _ isAsking: Bool, _ deadline: Instant, _ completion: @escaping Completion
+    ) {
+        var reading: ClockReading?
+        confirmer.confirm(by: deadline) { answer in
+            node.send(request, isAsking: isAsking, deadline: deadline) {
+                reading = $1
+                answer($0)
+            }
+        } completion: {
+            completion($0, reading)
+        }
+    }
+
+    private func acquire(_ request: AcquireRequest, deadline: Instant, _ completion: @escaping Completion) {
+        terms.withTerm(by: deadline) { [self] result in
+            var request = request
+            switch result {
+            case .success(let term): request.term = term
+            case .failure(let failure):
+                if case .unreplicated = failure.outcome { master.suspect() }
+                return completion(.failure(failure), nil)
+            }
+            write(.acquire(request), false, deadline) { [self] response, reading in
+                guard response == .reply(.otherTerm), let term = request.term else {
+                    return completion(response, reading)
+                }
+                terms.forget(term.id)
+                acquire(request, deadline: deadline, completion)
+            }
+        }
+    }
+
+    // MARK: For operators
+
+    /// The first lock must not have to wait for the term. Why there is none is for that lock to tell.
+    private func ping(deadline: Instant, _ completion: @escaping Completion) {
+        node.send(.ping, deadline: deadline) { [self] response, reading in
+            guard response.failure == nil else { return completion(response, reading) }
+            terms.withTerm(by: deadline) { _ in completion(response, reading) }
+        }
+    }
+
+    private func checkReplicas(deadline: Instant, _ completion: @escaping (NodeResponse) -> Void) {
+        terms.inquire(by: deadline) { [self] result in
+            if case .failure(let failure) = result { return completion(.failure(failure)) }
+            guard let status = terms.status, status.lacksReplicas else { return completion(.reply(.pong)) }
+            let outcome = NodeReport.Outcome.unreplicated(
+                confirmed: status.replication.replicas, needed: rules.confirmations)
+            completion(.failure(NodeFailure(.notApplied, outcome)))
+        }
+    }
+
+    private func inspect(_ request: NodeRequest, deadline: Instant, _ completion: @escaping (NodeResponse) -> Void) {
+        terms.inquire(by: deadline) { [self] result in
+            // Without its term, that a name is free there says nothing.
+            if case .failure(let failure) = result, terms.status == nil || failure.effect == .permanent {
+                return completion(.failure(failure))
+            }
+            node.send(request, deadline: deadline) { [self] (response: NodeResponse) in
+                guard case .reply(.inspected(var inspection)) = response else { return completion(response) }
+                inspection.guardStatus = terms.status
+                completion(.reply(.inspected(inspection)))
+            }
+        }
+    }
+
+    /// A group that has never granted a lock lacks none.
+    private func initialize(_ request: NodeRequest, deadline: Instant, _ completion: @escaping (NodeResponse) -> Void) {
+        master.readMaster(deadline: deadline) { [self] result in
+            let term: Term
+            switch result {
+            case .success(let reading): term = Term(id: reading.term, pauseEnd: 0)
+            case .failure(let failure): return completion(.failure(failure))
+            }
+            node.send(request, deadline: deadline) { [self] (response: NodeResponse) in
+                guard response == .reply(.initialized) else { return completion(response) }
+                endPause(of: term, deadline: deadline, completion)
+            }
+        }
+    }
+
+    private func endPause(of term: Term, deadline: Instant, _ completion: @escaping (NodeResponse) -> Void) {
+        master.record(term, deadline: deadline) { [self] result in
+            switch result {
+            case .success(nil):
+                completion(.failure(NodeFailure(.notApplied, .unreachable("its master has just changed; try again"))))
+            case .failure(let failure): completion(.failure(failure))
+            case .success:
+                // The first may have been under way before.
+                terms.inquire(by: deadline) { _ in
+                    self.terms.inquire(by: deadline) { _ in completion(.reply(.initialized)) }
+                }
+            }
+        }
+    }
+
+    // MARK: The rest is the node's
+
+    package var label: String { node.label }
+    package var isDurable: Bool { node.isDurable }
+    package var isCluster: Bool? { node.isCluster }
+    package var roundTrip: RoundTrip? { node.roundTrip }
+
+    package var isWanted: () -> Bool {
+        get { node.isWanted }
+        set { (node.isWanted, terms.isWanted) = (newValue, newValue) }
+    }
+
+    package var onChange: ((NodeChange) -> Void)? {
+        get { node.onChange }
+        set { node.onChange = newValue }
+    }
+
+    package func guardStatus(of name: LockName?) -> GuardStatus? { terms.status }
+    package func hurry() { node.hurry() }
+    package func setWatched(_ isWatched: Bool) { node.setWatched(isWatched) }
+    package func isWatching(_ name: LockName) -> Bool { node.isWatching(name) }
+    package func checkSilence(within wait: Duration, until end: Instant) { node.checkSilence(within: wait, until: end) }
+
+    package func close(deadline: Instant, completion: @escaping () -> Void) {
+        terms.close()
+        node.close(deadline: deadline, completion: completion)
+    }
+}

@@ -1,0 +1,186 @@
+import Hiredis
+import Reactor
+
+/// The failover guard's commands, on the connection of one ``RedisLockNode``.
+final class RedisReplicatedMaster: ReplicatedMaster {
+    private static let recordScript = RedisScript(source: LockScripts.recordTerm)
+    /// An idle server looks at its blocked clients ten times a second.
+    private static let waitMargin: Duration = .milliseconds(500)
+
+    private let node: RedisLockNode
+    private let reactor: Reactor
+    private let needsWait: Bool
+    private let serves: (_ slot: Int) -> Bool
+    /// Where to begin the search for a key of this shard: behind those whose slots are being moved.
+    private var firstKeyNumber = 0
+
+    /// - Parameter serves: whether this server has the slot, should it be one of a Cluster.
+    init(_ node: RedisLockNode, needsWait: Bool, reactor: Reactor, serves: @escaping (_ slot: Int) -> Bool) {
+        self.node = node
+        self.reactor = reactor
+        self.needsWait = needsWait
+        self.serves = serves
+    }
+
+    var connectionNumber: UInt64 { node.connection.generation }
+
+    func suspect() { node.lookForSuccessor() }
+
+    func waitForReplicas(_ count: Int, timeout: Duration, completion: @escaping (Result<Int, NodeFailure>) -> Void) {
+        let wait = RedisCommand("WAIT", "\(count)", "\(timeout.milliseconds)")
+        let deadline = reactor.now + timeout + Self.waitMargin + (node.roundTrip?.recent ?? .zero) * 2
+        node.connection.submit(wait, deadline: deadline) { [self] result in
+            completion(reply(result).flatMap { $0.integer.map { .success(Int($0)) } ?? .failure(.nonsense) })
+        }
+    }
+
+    func writeProbe(deadline: Instant, completion: @escaping (NodeResponse) -> Void) {
+        let key = termsKey
+        node.connection.submit(RedisCommand("HSET", key.name, "probe", ""), deadline: deadline) { [self] result in
+            completion(response(to: result, key: key.number))
+        }
+    }
+
+    func record(_ term: Term, deadline: Instant, completion: @escaping (Result<Term?, NodeFailure>) -> Void) {
+        let key = termsKey
+        let call = RedisScriptCall(Self.recordScript, keys: [key.name], arguments: [term.id, "\(term.pauseEnd)"])
+        node.connection.evaluate(call, deadline: deadline) { [self] result in
+            let explained = result.map { $0.serverError.map { .error(Self.recordScript.explained($0)) } ?? $0 }
+            completion(reply(explained, key: key.number).map { Self.time($0).map { Term(id: term.id, pauseEnd: $0) } })
+        }
+    }
+
+    // MARK: Reading
+
+    func readMaster(deadline: Instant, completion: @escaping (Result<MasterReading, NodeFailure>) -> Void) {
+        // Only the handshake tells whether it is a Cluster, and so where the terms are.
+        guard node.isCluster != nil else {
+            return node.send(.ping, deadline: deadline) { [self] (response: NodeResponse) in
+                if let failure = response.failure { return completion(.failure(failure)) }
+                readMaster(deadline: deadline, completion: completion)
+            }
+        }
+        let key = termsKey
+        // WAIT is tried, as a group that is known needs none before its first grant.
+        let commands =
+            ["replication", "server", "stats"].map { RedisCommand("INFO", $0) } + [
+                RedisCommand("CLIENT", "LIST", "TYPE", "replica"), RedisCommand("HGETALL", key.name),
+                RedisCommand("TIME"),
+            ] + (needsWait ? [RedisCommand("WAIT", "0", "1")] : [])
+        node.connection.submit(commands, deadline: deadline) { [self] results in
+            // A replica refuses some of the rest.
+            if ServerInfo([(try? results[0].get()) ?? .null]).role == "slave" {
+                return completion(.failure(leaveReplica()))
+            }
+            var replies: [RedisValue] = []
+            for (index, result) in results.enumerated() {
+                // Without CLIENT LIST, a term that nobody has met pauses in full.
+                switch index == 3 ? .success((try? result.get()) ?? .null) : reply(result, key: key.number) {
+                case .success(let value): replies.append(value)
+                case .failure(let failure) where index == 6 && failure.effect == .permanent:
+                    return completion(.failure(withoutWait(failure)))
+                case .failure(let failure): return completion(.failure(failure))
+                }
+            }
+            completion(reading(in: replies))
+        }
+    }
+
+    private func leaveReplica() -> NodeFailure {
+        let error = RedisError(.connectionLost, "\(node.connection.location) is a replica now.")
+        node.connection.replaceConnection(because: error)
+        return NodeFailure(.notApplied, .unreachable(error.message))
+    }
+
+    private func withoutWait(_ failure: NodeFailure) -> NodeFailure {
+        let reason =
+            "\(node.connection.location) refuses WAIT, which the failover guard needs (\(failure.outcome.phrase)); allow it, "
+            + "or set `failoverGuard` to `.unsafePauseOnly`, which lets a master that is cut off grant beside its successor."
+        return NodeFailure(.permanent, .refused(reason))
+    }
+
+    private func reading(in replies: [RedisValue]) -> Result<MasterReading, NodeFailure> {
+        let (info, address) = (ServerInfo(replies[..<3]), node.connection.location)
+        guard let term = info["master_replid"], let now = ScriptReply.time(replies[5]) else {
+            let reason = "\(address) does not report master_replid in INFO, by which the failover guard knows a master."
+            return .failure(NodeFailure(.permanent, .refused(reason)))
+        }
+        var reading = MasterReading(address: address, term: term, now: now / 1000)
+        let record = replies[4].array ?? []
+        for place in stride(from: 0, to: record.count - 1, by: 2) {
+            if record[place].string == term { reading.pauseEnd = Self.time(record[place + 1]) }
+            if record[place].string == info["master_replid2"] {
+                reading.predecessorPauseEnd = Self.time(record[place + 1])
+            }
+        }
+        reading.replicas = Self.onlineReplicas(in: info)
+        // A replica that is still loading may have two connections.
+        let ages = Self.linkAges(in: replies[3])
+        if ages.count == reading.replicas.count { reading.linkAges = ages }
+        reading.uptime = Self.uptime(in: info)
+        reading.fullResyncs = info["sync_full"].flatMap { Int($0) }
+        reading.partialResyncs = info["sync_partial_ok"].flatMap { Int($0) } ?? 0
+        return .success(reading)
+    }
+
+    func readReplica(at address: RedisURL.Endpoint, completion: @escaping (ReplicaReading?) -> Void) {
+        node.querier.ask(address, ["replication", "server"].map { RedisCommand("INFO", $0) }) { result in
+            let info = ServerInfo((try? result.get()) ?? [])
+            guard info.role == "slave", let term = info["master_replid"] else { return completion(nil) }
+            completion(ReplicaReading(term: term, uptime: Self.uptime(in: info)))
+        }
+    }
+
+    /// `slave0:ip=10.0.0.2,port=6379,state=online,offset=14,lag=0`
+    private static func onlineReplicas(in info: ServerInfo) -> [RedisURL.Endpoint] {
+        let count = min(max(info["connected_slaves"].flatMap { Int($0) } ?? 0, 0), 1024)
+        return (0..<count).compactMap { info["slave\($0)"]?.split(separator: ",") }.compactMap { fields in
+            guard fields.contains("state=online") else { return nil }
+            return RedisURL.Endpoint(
+                host: value("ip", in: fields) ?? "", port: value("port", in: fields).flatMap { Int($0) })
+                ?? .tcp(host: "", port: 0)
+        }
+    }
+
+    private static func linkAges(in list: RedisValue) -> [Duration] {
+        (list.string ?? "").split(whereSeparator: \.isNewline).compactMap { line in
+            value("age", in: line.split(separator: " ")).flatMap { Int32($0) }.map { .seconds($0) }
+        }
+    }
+
+    private static func value(_ name: String, in fields: [Substring]) -> Substring? {
+        fields.first { $0.hasPrefix("\(name)=") }?.dropFirst(name.count + 1)
+    }
+
+    private static func uptime(in info: ServerInfo) -> Duration {
+        .seconds(info["uptime_in_seconds"].flatMap { Int32($0) } ?? 0)
+    }
+
+    /// In ms, and small enough to calculate with.
+    private static func time(_ value: RedisValue) -> Int64? {
+        value.integer.flatMap { (0..<1 << 46).contains($0) ? $0 : nil }
+    }
+
+    // MARK: Replies
+
+    /// Each shard keeps its own terms, so that none depends on another. Should the slot move, the record is made anew.
+    private var termsKey: (name: String, number: Int) {
+        guard node.isCluster == true else { return (Keyspace.termsKey(nil), 0) }
+        let numbers = firstKeyNumber..<firstKeyNumber + HashSlot.count * 16
+        let number = numbers.first { serves(HashSlot.of(Array(Keyspace.termsKey($0).utf8))) } ?? firstKeyNumber
+        return (Keyspace.termsKey(number), number)
+    }
+
+    private func response(to result: Result<RedisValue, RedisError>, key: Int?) -> NodeResponse {
+        let response = node.response(to: result) { _ in .pong }
+        switch (response.failure?.redirection, key) {
+        case (.moved, let key?), (.ask, let key?): firstKeyNumber = max(firstKeyNumber, key + 1)
+        default: break
+        }
+        return response
+    }
+
+    private func reply(_ result: Result<RedisValue, RedisError>, key: Int? = nil) -> Result<RedisValue, NodeFailure> {
+        response(to: result, key: key).failure.map(Result.failure) ?? result.mapError { _ in .nonsense }
+    }
+}

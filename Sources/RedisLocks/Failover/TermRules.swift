@@ -1,0 +1,79 @@
+/// The failover guard's numbers, and when a term may begin to grant. `docs/failover.md` says why that is enough.
+package struct TermRules: Sendable, Equatable {
+    /// How many replicas make a majority with their master. Never counted at the server: one that is cut off counts none.
+    package let confirmations: Int
+    /// With more, two masters could both be confirmed; `nil` where none needs to be.
+    package let mostReplicas: Int?
+    /// After so long, all leases have ended that were granted before.
+    package let pause: Duration
+    /// Keys outlive their leases by this much: they expire at an instant, which a replica's clock may reach earlier.
+    package let clockSkew: Duration
+    /// Whether the addresses that a master tells of its replicas can be reached: not so behind a managed endpoint.
+    package let asksReplicas: Bool
+
+    /// Servers count whole seconds, by their clock's boundaries.
+    private static let rounding: Duration = .seconds(1)
+
+    /// `nil` when the guard is off.
+    ///
+    /// - Parameters:
+    ///   - configuration: checked.
+    ///   - isDiscovered: whether the URL is one of Sentinels or of a Cluster.
+    package init?(_ configuration: RedisLocks.Configuration, isDiscovered: Bool) {
+        switch configuration.failoverGuard.mode {
+        case .automatic where isDiscovered: (confirmations, mostReplicas) = (1, 2)
+        case .automatic, .off: return nil
+        case .on(let replicas): (confirmations, mostReplicas) = ((replicas + 1) / 2, (replicas + 1) / 2 * 2)
+        case .pauseOnly: (confirmations, mostReplicas) = (0, nil)
+        }
+        pause = configuration.longestLeaseWithMargin
+        clockSkew = configuration.maximumClockSkew
+        asksReplicas = isDiscovered
+    }
+
+    /// Whether replicas could show that the pause is needless.
+    func mayInherit(_ master: MasterReading) -> Bool {
+        asksReplicas && confirmations > 0 && master.predecessorPauseEnd != nil
+    }
+
+    /// - Parameters:
+    ///   - master: read after a write of its term was confirmed, and after the replicas.
+    ///   - replicas: those that answered.
+    func pauseEnd(of master: MasterReading, replicas: [ReplicaReading]) -> Int64 {
+        let own = master.now + max(pause - timeFollowed(master), .zero).milliseconds
+        guard let inherited = master.predecessorPauseEnd, lacksNothing(master, replicas) else { return own }
+        return min(inherited, own)
+    }
+
+    /// For how long a majority has followed this term at least. Since then no other master can have been confirmed.
+    private func timeFollowed(_ master: MasterReading) -> Duration {
+        let (ages, place) = (master.linkAges.sorted(by: >), max(confirmations, 1) - 1)
+        return ages.indices.contains(place) ? max(ages[place] - Self.rounding, .zero) : .zero
+    }
+
+    /// One server of any majority has confirmed each live lease. If none of them has restarted, it still had that lease when it
+    /// began to follow; and a replica resynchronizes partially only if it was not ahead.
+    private func lacksNothing(_ master: MasterReading, _ replicas: [ReplicaReading]) -> Bool {
+        let witnesses = replicas.count { $0.term == master.term && hasOutlivedLeases($0.uptime) }
+        return confirmations > 0 && witnesses >= confirmations && hasOutlivedLeases(master.uptime)
+            && master.fullResyncs == 0 && master.partialResyncs >= confirmations
+    }
+
+    private func hasOutlivedLeases(_ uptime: Duration) -> Bool { uptime - Self.rounding >= pause }
+
+    /// Why that master must not be used until somebody changes a setting.
+    func flaw(of master: MasterReading) -> NodeFailure? {
+        guard let mostReplicas, master.replicas.count > mostReplicas else { return nil }
+        let count = master.replicas.count
+        let reason =
+            "\(master.address) has \(count) \(count == 1 ? "replica" : "replicas"), more than the failover guard counts "
+            + "on; set `failoverGuard` to `.on(replicas: \(count))` in every process."
+        return NodeFailure(.permanent, .refused(reason))
+    }
+
+    /// Why no write of that master can be confirmed now.
+    func shortage(at master: MasterReading) -> NodeFailure? {
+        guard master.replicas.count < confirmations else { return nil }
+        return NodeFailure(.notApplied, .unreplicated(confirmed: master.replicas.count, needed: confirmations))
+    }
+}

@@ -1,0 +1,103 @@
+import Hiredis
+import Reactor
+
+/// Checks what can be checked of a client's nodes without a connection, and then puts each together from its parts.
+struct NodeFactory: Sendable {
+    let identities: [NodeIdentity]
+    /// `nil` without the failover guard.
+    let rules: TermRules?
+    var connection = RedisConfiguration()
+    private let configuration: RedisLocks.Configuration
+
+    init(_ nodes: LockNodes, configuration: RedisLocks.Configuration) throws(LockError) {
+        self.configuration = configuration
+        connection.connectTimeout = configuration.connectTimeout
+        connection.clientName = configuration.clientName
+        connection.credentials = configuration.credentials.map(RedisLocks.Credentials.forConnections)
+        connection.unsafeAllowPlaintextPasswords = configuration.unsafeAllowPlaintextPasswords
+        // One command for each waiter and each lease, and some to spare: the waiters' limit is the one that users meet.
+        connection.maximumPending = configuration.maximumWaiters * 2 + 65_536
+        // While one of several servers gets its part, the others work.
+        if nodes.nodes.count > 1 { connection.earlyWriteSize = 1 << 16 }
+        do throws(RedisError) {
+            identities = try Self.identities(of: nodes, connection)
+            try connection.validate()
+        } catch {
+            throw LockError(.misconfigured, error.message)
+        }
+        rules = TermRules(configuration, isDiscovered: identities.contains { $0.url.topology != .server })
+        if identities.count > 1, rules != nil || identities.contains(where: { $0.url.topology != .server }) {
+            throw LockError(
+                .misconfigured,
+                "Redlock's nodes are single servers without replicas; name Sentinels or a Cluster as the only node, and set "
+                    + "`failoverGuard` only for one node.")
+        }
+        if identities.first?.url.topology == .cluster, configuration.restartGuard == .on {
+            throw LockError(.misconfigured, ClusterNode.noRestartGuard)
+        }
+    }
+
+    private static func identities(of nodes: LockNodes, _ connection: RedisConfiguration) throws(RedisError)
+        -> [NodeIdentity]
+    {
+        var identities: [NodeIdentity] = []
+        let processes = ServerProcesses()
+        for (index, node) in nodes.nodes.enumerated() {
+            let url = try nodes.url(of: node)
+            try url.checkSeeds(for: connection)
+            if let twin = identities.first(where: { $0.url.location == url.location }) {
+                throw RedisError(
+                    .invalidURL,
+                    "Nodes \(twin.index + 1) and \(index + 1) are both \(url.location); a quorum needs different servers."
+                )
+            }
+            identities.append(
+                NodeIdentity(
+                    index: index, url: url, isDurable: node.isDurable, isAlone: nodes.nodes.count == 1,
+                    processes: processes))
+        }
+        return identities
+    }
+
+    /// On the reactor.
+    func makeNodes(on reactor: Reactor) -> [any LockNode] {
+        identities.map { identity in
+            if case .sentinel = identity.url.topology { return master(identity, on: reactor) }
+            return identity.isAlone ? cluster(identity, on: reactor) : master(identity, on: reactor)
+        }
+    }
+
+    private func cluster(_ identity: NodeIdentity, on reactor: Reactor) -> ClusterNode {
+        let url = identity.url
+        let querier = RedisQuerier(url, configuration: connection, reactor: reactor)
+        let discovery = ClusterDiscovery(url, querier: querier, reactor: reactor)
+        let node = ClusterNode(
+            label: "\(url)", isDurable: identity.isDurable,
+            seed: url.topology == .server ? master(identity, on: reactor) : nil, discovery: discovery, timers: reactor
+        ) { address in
+            var shard = identity
+            (shard.url, shard.isShard) = (url.at(address), true)
+            return master(shard, on: reactor) { [weak discovery] in discovery?.map?.master(of: $0) == address }
+        }
+        node.onClose = querier.closeNow
+        return node
+    }
+
+    private func master(
+        _ identity: NodeIdentity, on reactor: Reactor, serves: @escaping (_ slot: Int) -> Bool = { _ in true }
+    ) -> any MasterNode {
+        let node: RedisLockNode
+        do {
+            node = try RedisLockNode(
+                identity, configuration: configuration, connection: connection, isGuarded: rules != nil,
+                reactor: reactor)
+        } catch {
+            preconditionFailure("Settings that were checked are refused: \(error)")
+        }
+        guard let rules else { return node }
+        let replicated = RedisReplicatedMaster(
+            node, needsWait: rules.confirmations > 0, reactor: reactor, serves: serves)
+        return GuardedNode(
+            node, replicated, rules: rules, timeout: configuration.connectTimeout, timers: reactor, turns: reactor)
+    }
+}

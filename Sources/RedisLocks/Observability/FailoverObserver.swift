@@ -1,0 +1,48 @@
+import Logging
+import Metrics
+
+/// Logs and measures what the failover guard finds. Belongs to the task that tells the engine's events.
+struct FailoverObserver {
+    let logger: Logger
+    /// What was told last of each master, by its address.
+    private var known: [String: GuardStatus] = [:]
+
+    init(logger: Logger) { self.logger = logger }
+
+    mutating func tell(_ event: NodeEvent, of node: String) {
+        switch event {
+        case .guardStatus(let status): tell(status, of: node)
+        case .unconfirmed(let master):
+            Counter(label: "redis_locks_unconfirmed_total", dimensions: [("node", node), ("master", master ?? "")])
+                .increment()
+        default: break
+        }
+    }
+
+    private mutating func tell(_ status: GuardStatus, of node: String) {
+        let replication = status.replication
+        let before = known.updateValue(status, forKey: replication.master)
+        let dimensions = [("node", node), ("master", replication.master)]
+        let isNewTerm = before?.replication.term != replication.term
+        if isNewTerm { Counter(label: "redis_locks_terms_total", dimensions: dimensions).increment() }
+        // The digits that errors show.
+        Gauge(label: "redis_locks_term", dimensions: dimensions).record(
+            Int64(replication.term.prefix(8), radix: 16) ?? 0)
+        Gauge(label: "redis_locks_replicas", dimensions: dimensions).record(replication.replicas)
+        Gauge(label: "redis_locks_pause_seconds", dimensions: dimensions).record(status.pause.seconds)
+
+        // A pause is read every second, and told at its beginning and its end.
+        guard before?.replication != replication || (before?.pause == .zero) != (status.pause == .zero) else { return }
+        var metadata: Logger.Metadata = [
+            "node": "\(node)", "master": "\(replication.master)", "term": "\(replication.term)",
+            "replicas": "\(replication.replicas)",
+        ]
+        if let warning = status.warning {
+            metadata["reason"] = "\(warning)"
+            return logger.warning("The failover guard grants no locks", metadata: metadata)
+        }
+        metadata["caveat"] = status.caveat.map { "\($0)" }
+        logger.log(
+            level: status.caveat == nil ? .info : .warning, "The failover guard grants locks", metadata: metadata)
+    }
+}

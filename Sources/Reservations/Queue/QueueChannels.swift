@@ -1,36 +1,23 @@
 import Hiredis
 import Logging
-import Reactor
 import Synchronization
 
-/// The subscriptions, on the Reactor that they belong to.
-actor QueueChannels {
-    private nonisolated let reactor: Reactor
-    private let url: RedisURL
-    private let configuration: RedisConfiguration
-    private var subscriber: RedisSubscriber?
-    private var isClosed = false
+/// The subscriptions to what the owners of lines announce.
+final class QueueChannels: Sendable {
+    private let router: RedisRouter
     private let logger: Logger
     /// Whether the server's refusal was logged.
     private let isRefused = Mutex(false)
 
-    nonisolated var unownedExecutor: UnownedSerialExecutor { reactor.asUnownedSerialExecutor() }
-
-    init(url: RedisURL, configuration: RedisConfiguration, reactor: Reactor, logger: Logger) {
+    init(router: RedisRouter, logger: Logger) {
+        self.router = router
         self.logger = logger
-        self.url = url
-        self.configuration = configuration
-        self.reactor = reactor
     }
 
-    func announcements(on channel: String) -> AsyncStream<QueueProgress> {
+    func announcements(on channel: String) async -> AsyncStream<QueueProgress> {
         let (stream, continuation) = AsyncStream.makeStream(
             of: QueueProgress.self, bufferingPolicy: .bufferingNewest(64))
-        guard let subscriber = connected() else {
-            continuation.finish()
-            return stream
-        }
-        let id = subscriber.subscribe(to: channel) { [weak self] event in
+        let id = await router.subscribe(to: channel) { [weak self] event in
             switch event {
             case .message(let payload):
                 if let progress = payload.string.flatMap(QueueProgress.init(payload:)) { continuation.yield(progress) }
@@ -41,15 +28,16 @@ actor QueueChannels {
             case .subscribed: self?.isRefused.withLock { $0 = false }
             }
         }
-        continuation.onTermination = { [weak self] _ in
-            guard let self else { return }
-            self.reactor.execute { self.assumeIsolated { $0.subscriber?.unsubscribe(id) } }
+        guard let id else {
+            continuation.finish()
+            return stream
         }
+        continuation.onTermination = { [weak router] _ in router?.unsubscribe(id) }
         return stream
     }
 
     /// Logs one refusal for all channels, until one works again.
-    private nonisolated func refused(_ error: RedisError) {
+    private func refused(_ error: RedisError) {
         let isNew = isRefused.withLock { isRefused in
             defer { isRefused = true }
             return !isRefused
@@ -58,23 +46,6 @@ actor QueueChannels {
         logger.error(
             "The queue's server refuses to announce how far lines are served: waiting buyers are notified late",
             metadata: ["error": "\(error.message)"])
-    }
-
-    private func connected() -> RedisSubscriber? {
-        guard !isClosed else { return nil }
-        if subscriber == nil {
-            // The URL was checked when the client was made.
-            subscriber = try? RedisSubscriber(
-                url: url, configuration: configuration, reactor: reactor, preamble: .masterOnly)
-        }
-        return subscriber
-    }
-
-    func replaceConnection(because reason: RedisError) { subscriber?.replaceConnection(because: reason) }
-
-    func close() {
-        isClosed = true
-        subscriber?.closeNow()
     }
 }
 

@@ -4,7 +4,7 @@ import Reactor
 import RedisLocks
 import Synchronization
 
-/// A queue on Redis Streams (Redis 6.2 or newer): one stream for each partition, on one server.
+/// A queue on Redis Streams (Redis 6.2 or newer): one stream for each partition. A Cluster spreads them over its shards.
 ///
 /// The store is the authority, not this queue: if Redis loses its data, buyers wait longer and may change places, but
 /// no request is lost. An append-only file makes that rare. There are no consumer groups: the position of a partition
@@ -28,19 +28,17 @@ public final class RedisStreamQueue: ReservationQueue {
         public init() {}
     }
 
-    private let url: RedisURL
     private let configuration: Configuration
     private let reactor: Reactor
-    private let client: RedisClient
+    private let router: RedisRouter
     private let channels: QueueChannels
-    /// `nil` when it was closed.
-    private let readers = Mutex<[Int: RedisClient]?>([:])
-    private let clock = Mutex(ServerClock())
+    /// By partition: in a Cluster each may have another server.
+    private let clocks = Mutex<[Int: ServerClock]>([:])
 
     /// Makes a queue. It connects with the first request; ``close()`` ends it.
     ///
     /// - Parameters:
-    ///   - url: such as `redis://localhost:6379`.
+    ///   - url: such as `redis://localhost:6379`, or one of Sentinels or of a Cluster, as for `LockNodes`.
     ///   - configuration: see ``Configuration``.
     ///   - logger: logs when the server refuses announcements; without them buyers are answered late.
     /// - Throws: ``QueueError/Code/misconfigured`` for a URL or a configuration that cannot work.
@@ -61,16 +59,14 @@ public final class RedisStreamQueue: ReservationQueue {
             throw QueueError(.misconfigured, "No queue can be made: \(error); raise the limit of open files.")
         }
         do throws(RedisError) {
-            self.url = try RedisURL(url)
-            client = try RedisClient(
-                url: self.url, configuration: Self.connection(configuration), preamble: .queue(warning: logger),
+            router = try RedisRouter(
+                url: RedisURL(url), configuration: Self.connection(configuration), preamble: .queue(warning: logger),
                 reactor: reactor)
         } catch {
             reactor.stop()
             throw QueueError(.misconfigured, error.message)
         }
-        channels = QueueChannels(
-            url: self.url, configuration: Self.connection(configuration), reactor: reactor, logger: logger)
+        channels = QueueChannels(router: router, logger: logger)
     }
 
     private static func connection(_ configuration: Configuration) -> RedisConfiguration {
@@ -96,7 +92,8 @@ public final class RedisStreamQueue: ReservationQueue {
         let entries = requests.map {
             RedisCommand("XADD", key, "*", "c", $0.name.caller, "k", $0.name.key, "n", "\($0.number)")
         }
-        guard let now = try await pipeline(entries + [RedisCommand("TIME")]).last.flatMap(Self.time) else {
+        guard let now = try await pipeline(entries + [RedisCommand("TIME")], of: partition).last.flatMap(Self.time)
+        else {
             throw .nonsense
         }
         // A request that is appended again has an earlier entry, which says only when its caller was here first.
@@ -123,14 +120,9 @@ public final class RedisStreamQueue: ReservationQueue {
         let command = RedisCommand(
             "XREAD", "COUNT", "\(min(max(limit, 1), Self.maximumRead))", "BLOCK", "\(Int64(wait / .milliseconds(1)))",
             "STREAMS", key(partition), "\(position)")
-        let reply: RedisValue
-        do throws(RedisError) {
-            reply = try await reader(of: partition).command(command, timeout: wait + configuration.timeout)
-        } catch {
-            throw QueueError(error, reading: key(partition))
-        }
+        let reply = try await read(command, of: partition, blocksFor: wait)
         if reply.isNull { return (nil, []) }
-        if let error = reply.serverError { throw await refused(error) }
+        if let error = reply.serverError { throw QueueError(error) }
         guard let streams = reply.array, streams.count == 1, let stream = streams[0].array, stream.count == 2,
             let entries = stream[1].array
         else { throw .nonsense }
@@ -150,30 +142,22 @@ public final class RedisStreamQueue: ReservationQueue {
         return QueueEntry(position: position, request: RequestName(caller: caller, key: key), number: number)
     }
 
-    /// Makes it under the lock, so that ``close()`` finds all readers.
-    private func reader(of partition: Int) throws(RedisError) -> RedisClient {
-        try readers.withLock { (readers) throws(RedisError) in
-            guard let all = readers else { throw RedisError(.closed, "The queue was closed.") }
-            if let known = all[partition] { return known }
-            let made = try RedisClient(
-                url: url, configuration: Self.connection(configuration), preamble: .masterOnly, reactor: reactor)
-            readers?[partition] = made
-            return made
-        }
+    /// The reply may be an error. A command that blocks has a connection of its partition's.
+    private func read(_ command: RedisCommand, of partition: Int, blocksFor wait: Duration? = nil)
+        async throws(QueueError) -> RedisValue
+    {
+        let timeout = (wait ?? .zero) + configuration.timeout
+        let results = await router.pipeline(
+            [command], key: key(partition), lane: wait.map { _ in partition }, timeout: timeout)
+        return try results[0].mapError { QueueError($0, reading: key(partition)) }.get()
     }
 
     /// See ``ReservationQueue/lastPosition(of:)``.
     public func lastPosition(of partition: Int) async throws(QueueError) -> QueuePosition? {
-        let reply: RedisValue
-        do throws(RedisError) {
-            reply = try await client.command(
-                RedisCommand("XINFO", "STREAM", key(partition)), timeout: configuration.timeout)
-        } catch {
-            throw QueueError(error, reading: key(partition))
-        }
+        let reply = try await read(RedisCommand("XINFO", "STREAM", key(partition)), of: partition)
         if let error = reply.serverError {
             if error.message.contains("no such key") { return nil }
-            throw await refused(error)
+            throw QueueError(error)
         }
         guard let fields = reply.array, let name = fields.firstIndex(where: { $0.string == "last-generated-id" }),
             fields.indices.contains(name + 1), let position = fields[name + 1].string.flatMap(QueuePosition.init)
@@ -194,16 +178,18 @@ public final class RedisStreamQueue: ReservationQueue {
             for request in decided { gone.append(Self.member(request)) }
             commands.append(gone)
         }
-        _ = try await pipeline(commands)
+        _ = try await pipeline(commands, of: partition)
     }
 
     /// See ``ReservationQueue/bury(_:of:reason:)``: in the stream `{PREFIX PARTITION}:dead`.
     public func bury(_ request: RequestName, of partition: Int, reason: String) async throws(QueueError) {
-        _ = try await pipeline([
-            RedisCommand(
-                "XADD", "\(key(partition)):dead", "MAXLEN", "~", "10000", "*", "c", request.caller, "k", request.key,
-                "reason", reason)
-        ])
+        _ = try await pipeline(
+            [
+                RedisCommand(
+                    "XADD", "\(key(partition)):dead", "MAXLEN", "~", "10000", "*", "c", request.caller, "k",
+                    request.key,
+                    "reason", reason)
+            ], of: partition)
     }
 
     // MARK: Announcements
@@ -211,9 +197,10 @@ public final class RedisStreamQueue: ReservationQueue {
     /// See ``ReservationQueue/announce(_:of:)``.
     public func announce(_ progress: QueueProgress, of partition: Int) async throws(QueueError) {
         let microseconds = Int64(progress.took / .microseconds(1))
-        _ = try await pipeline([
-            RedisCommand("PUBLISH", channel(partition), "\(progress.served) \(progress.decided) \(microseconds)")
-        ])
+        _ = try await pipeline(
+            [
+                RedisCommand("PUBLISH", channel(partition), "\(progress.served) \(progress.decided) \(microseconds)")
+            ], of: partition)
     }
 
     /// See ``ReservationQueue/announcements(of:)``.
@@ -226,10 +213,10 @@ public final class RedisStreamQueue: ReservationQueue {
     /// See ``ReservationQueue/touch(_:in:)``.
     public func touch(_ requests: [RequestName], in partition: Int) async throws(QueueError) {
         guard !requests.isEmpty else { return }
-        let now = try await time()
-        let connection = await client.generation
+        let now = try await time(of: partition)
+        let connection = await router.connectionNumber(for: key(partition))
         // When this process comes to own the line, it must see that the clock has jumped before.
-        clock.withLock { clock in
+        withClock(of: partition) { clock in
             clock.begin(now, at: .now)
             clock.note(connection: connection, at: .now)
         }
@@ -247,9 +234,10 @@ public final class RedisStreamQueue: ReservationQueue {
         // Requests that left, or were decided while they were touched, would stay forever. `silence` is at most a day.
         let forgotten = RedisCommand(
             "ZREMRANGEBYSCORE", presenceKey(partition), "-inf", "(\(now - Self.presenceKept)")
-        _ = try await pipeline([
-            command, forgotten, RedisCommand("PEXPIRE", presenceKey(partition), "\(Self.presenceKept)"),
-        ])
+        _ = try await pipeline(
+            [
+                command, forgotten, RedisCommand("PEXPIRE", presenceKey(partition), "\(Self.presenceKept)"),
+            ], of: partition)
     }
 
     /// Two days, in milliseconds.
@@ -262,7 +250,7 @@ public final class RedisStreamQueue: ReservationQueue {
         let positions = entries.map(\.position.major)
         guard let oldest = positions.min(), let newest = positions.max() else { return [] }
         // The usual case: all entries are too new for silence, so the server need not be asked.
-        if let now = clock.withLock({ $0.estimate(at: .now, within: silence / 4) }),
+        if let now = withClock(of: partition, { $0.estimate(at: .now, within: silence / 4) }),
             oldest > UInt64(clamping: now - Int64(silence / .milliseconds(2))),
             newest <= UInt64(clamping: now + Int64(silence / .milliseconds(4)))
         {
@@ -271,12 +259,12 @@ public final class RedisStreamQueue: ReservationQueue {
         var command = RedisCommand(verb: "ZMSCORE")
         command.append(presenceKey(partition))
         for entry in entries { command.append(Self.member(entry.request)) }
-        let replies = try await pipeline([RedisCommand("TIME"), command])
+        let replies = try await pipeline([RedisCommand("TIME"), command], of: partition)
         guard replies.count == 2, let now = Self.time(replies[0]), let scores = replies[1].array,
             scores.count == entries.count
         else { throw .nonsense }
-        let connection = await client.generation
-        let isSteady = clock.withLock { clock in
+        let connection = await router.connectionNumber(for: key(partition))
+        let isSteady = withClock(of: partition) { clock in
             clock.note(connection: connection, at: .now)
             clock.note(now, at: .now, tolerance: silence / 2)
             return clock.isSteady(for: silence, at: .now)
@@ -302,8 +290,10 @@ public final class RedisStreamQueue: ReservationQueue {
     }
 
     /// The server's clock, by which its entries are numbered, in milliseconds.
-    private func time() async throws(QueueError) -> Int64 {
-        guard let now = try await pipeline([RedisCommand("TIME")]).first.flatMap(Self.time) else { throw .nonsense }
+    private func time(of partition: Int) async throws(QueueError) -> Int64 {
+        guard let now = try await pipeline([RedisCommand("TIME")], of: partition).first.flatMap(Self.time) else {
+            throw .nonsense
+        }
         return now
     }
 
@@ -327,38 +317,25 @@ public final class RedisStreamQueue: ReservationQueue {
 
     private func channel(_ partition: Int) -> String { "\(key(partition)):served" }
 
-    private func pipeline(_ commands: [RedisCommand]) async throws(QueueError) -> [RedisValue] {
+    private func withClock<Value: Sendable>(of partition: Int, _ body: (inout ServerClock) -> Value) -> Value {
+        clocks.withLock { body(&$0[partition, default: ServerClock()]) }
+    }
+
+    private func pipeline(_ commands: [RedisCommand], of partition: Int) async throws(QueueError) -> [RedisValue] {
         var replies: [RedisValue] = []
-        for result in await client.pipeline(commands, timeout: configuration.timeout) {
+        for result in await router.pipeline(commands, key: key(partition), timeout: configuration.timeout) {
             switch result {
             case .failure(let error): throw QueueError(error)
-            case .success(.error(let error)): throw await refused(error)
+            case .success(.error(let error)): throw QueueError(error)
             case .success(let reply): replies.append(reply)
             }
         }
         return replies
     }
 
-    /// Leaves a server that says it is a replica. After a failover, the same address may lead to the new master; on the old one, reading
-    /// and listening go on without an error, and find nothing any more.
-    private func refused(_ error: RedisServerError) async -> QueueError {
-        guard error.isOfReplica else { return QueueError(error) }
-        let reason = RedisError(.connectionLost, "The queue's server is a replica: \(error.message)")
-        let readers = readers.withLock { Array(($0 ?? [:]).values) }
-        for client in readers + [client] { await client.replaceConnection(because: reason) }
-        await channels.replaceConnection(because: reason)
-        return QueueError(error)
-    }
-
     /// See ``ReservationQueue/close()``.
     public func close() async {
-        let readers = readers.withLock { readers in
-            defer { readers = nil }
-            return (readers ?? [:]).map(\.value)
-        }
-        for reader in readers { await reader.close(timeout: .zero) }
-        await channels.close()
-        await client.close(timeout: configuration.timeout)
+        await router.close(timeout: configuration.timeout)
         await reactor.stopAndWait()
     }
 }

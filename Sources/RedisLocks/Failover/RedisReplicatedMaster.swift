@@ -106,10 +106,11 @@ final class RedisReplicatedMaster: ReplicatedMaster {
             return .failure(NodeFailure(.permanent, .refused(reason)))
         }
         var reading = MasterReading(address: address, term: term, now: now / 1000)
+        reading.predecessor = info["master_replid2"] ?? ""
         let record = replies[4].array ?? []
         for place in stride(from: 0, to: record.count - 1, by: 2) {
             if record[place].string == term { reading.pauseEnd = Self.time(record[place + 1]) }
-            if record[place].string == info["master_replid2"] {
+            if record[place].string == reading.predecessor {
                 reading.predecessorPauseEnd = Self.time(record[place + 1])
             }
         }
@@ -119,7 +120,6 @@ final class RedisReplicatedMaster: ReplicatedMaster {
         if ages.count == reading.replicas.count { reading.linkAges = ages }
         reading.uptime = Self.uptime(in: info)
         reading.fullResyncs = info["sync_full"].flatMap { Int($0) }
-        reading.partialResyncs = info["sync_partial_ok"].flatMap { Int($0) } ?? 0
         return .success(reading)
     }
 
@@ -127,7 +127,8 @@ final class RedisReplicatedMaster: ReplicatedMaster {
         node.querier.ask(address, ["replication", "server"].map { RedisCommand("INFO", $0) }) { result in
             let info = ServerInfo((try? result.get()) ?? [])
             guard info.role == "slave", let term = info["master_replid"] else { return completion(nil) }
-            completion(ReplicaReading(term: term, uptime: Self.uptime(in: info)))
+            completion(
+                ReplicaReading(term: term, predecessor: info["master_replid2"] ?? "", uptime: Self.uptime(in: info)))
         }
     }
 

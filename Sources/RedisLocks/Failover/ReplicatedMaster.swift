@@ -45,9 +45,11 @@ package struct Term: Sendable, Equatable {
 package struct MasterReading: Sendable, Equatable {
     package var address: String
     package var term: String
+    /// `master_replid2`: the term that it followed until its promotion.
+    package var predecessor = ""
     /// Its clock in ms, read after all else.
     package var now: Int64
-    /// The ends of the pauses that are recorded for this term, and for the one that it followed as a replica.
+    /// The ends of the pauses that are recorded for this term, and for its predecessor.
     package var pauseEnd: Int64?
     package var predecessorPauseEnd: Int64?
     /// Those that are online.
@@ -56,9 +58,8 @@ package struct MasterReading: Sendable, Equatable {
     package var linkAges: [Duration] = []
     /// In whole seconds.
     package var uptime = Duration.zero
-    /// Since its process started; `nil` where it does not say.
+    /// How many it has served since its process started; `nil` where it does not say.
     package var fullResyncs: Int?
-    package var partialResyncs = 0
 
     package init(address: String, term: String, now: Int64) {
         self.address = address
@@ -70,11 +71,14 @@ package struct MasterReading: Sendable, Equatable {
 /// What a replica says of itself.
 package struct ReplicaReading: Sendable, Equatable {
     package var term: String
+    /// `master_replid2`: the term that it followed before, if it went on from there by a partial resynchronization.
+    package var predecessor: String
     /// In whole seconds.
     package var uptime: Duration
 
-    package init(term: String, uptime: Duration) {
+    package init(term: String, predecessor: String, uptime: Duration) {
         self.term = term
+        self.predecessor = predecessor
         self.uptime = uptime
     }
 }

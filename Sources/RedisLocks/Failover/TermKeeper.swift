@@ -60,7 +60,7 @@ final class TermKeeper {
         if term?.id == id { term = nil }
     }
 
-    /// Also for each new connection: what spares a pause can be seen only until the former master resynchronizes.
+    /// Also for each new connection: what spares a pause can be seen only until a server resynchronizes in full.
     func inquire() {
         guard waiting == nil else { return }
         waiting = []

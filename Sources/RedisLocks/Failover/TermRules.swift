@@ -51,12 +51,15 @@ package struct TermRules: Sendable, Equatable {
         return ages.indices.contains(place) ? max(ages[place] - Self.rounding, .zero) : .zero
     }
 
-    /// One server of any majority has confirmed each live lease. If none of them has restarted, it still had that lease when it
-    /// began to follow; and a replica resynchronizes partially only if it was not ahead.
+    /// One server of any majority has confirmed each live lease. If none of them has restarted or loaded another's data, it still
+    /// had that lease when it began to follow; and a replica resynchronizes partially only if it was not ahead.
     private func lacksNothing(_ master: MasterReading, _ replicas: [ReplicaReading]) -> Bool {
-        let witnesses = replicas.count { $0.term == master.term && hasOutlivedLeases($0.uptime) }
+        let witnesses = replicas.count {
+            $0.term == master.term && $0.predecessor == master.predecessor && hasOutlivedLeases($0.uptime)
+        }
+        // A replica that was pointed at this server before its promotion has loaded its data, and kept the term.
         return confirmations > 0 && witnesses >= confirmations && hasOutlivedLeases(master.uptime)
-            && master.fullResyncs == 0 && master.partialResyncs >= confirmations
+            && master.fullResyncs == 0
     }
 
     private func hasOutlivedLeases(_ uptime: Duration) -> Bool { uptime - Self.rounding >= pause }

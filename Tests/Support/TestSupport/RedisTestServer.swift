@@ -43,6 +43,7 @@ package final class RedisTestServer: Sendable {
     package let folder: String
     private let supervisor: ProcessSupervisor
     private let client = Mutex<RESPClient?>(nil)
+    private let isPaused = Atomic(false)
 
     /// How often another port is tried when someone else takes the one that was found free.
     private static let portAttempts = 20
@@ -121,6 +122,9 @@ package final class RedisTestServer: Sendable {
 
     /// The server's process id; 0 while none runs. To look at, not to signal: use the functions below.
     package var processIdentifier: pid_t { supervisor.child }
+
+    /// It runs and is not paused.
+    package var isAnswering: Bool { supervisor.child != 0 && !isPaused.load(ordering: .relaxed) }
 
     /// What the server has logged since it was last started.
     package var log: String { (try? POSIX.readFile("\(folder)/log")) ?? "" }
@@ -219,11 +223,13 @@ package final class RedisTestServer: Sendable {
     /// SIGSTOP: connections stay open and nobody answers.
     package func pause() throws {
         try supervisor.signal("STOP")
+        isPaused.store(true, ordering: .relaxed)
     }
 
     /// SIGCONT.
     package func resume() throws {
         try supervisor.signal("CONT")
+        isPaused.store(false, ordering: .relaxed)
     }
 
     /// Kills the server and removes its folder, once. Happens by itself when the object goes away.
@@ -234,6 +240,7 @@ package final class RedisTestServer: Sendable {
 
     private func end(with signal: String) throws {
         client.withLock { $0 = nil }
+        isPaused.store(false, ordering: .relaxed)
         guard supervisor.child != 0 else { return }
         try supervisor.signal(signal)
         // A paused process hears SIGTERM only when it is woken.

@@ -1,0 +1,76 @@
+import Testing
+
+@testable import Hiredis
+
+@Suite("Sentinel and Cluster: URLs, slots and redirections")
+struct TopologyTests {
+    private static func tcp(_ host: String, _ port: Int) -> RedisURL.Endpoint { .tcp(host: host, port: port) }
+
+    @Test("A URL of Sentinels has their addresses and credentials apart from the master's")
+    func sentinel() throws {
+        let url = try RedisURL(
+            "redis+sentinel://app:one@a, [::1]:5,a/my%2Fmaster/3?sentinel_username=watcher&sentinel_password=two")
+        #expect(url.seeds == [Self.tcp("a", 26379), Self.tcp("::1", 5)])
+        #expect(url.description == "redis+sentinel://***@a:26379,[::1]:5/my/master/3")
+        #expect((url.user, url.password, url.database) == ("app", "one", 3))
+        let sentinels = url.ofSentinels
+        #expect((sentinels.user, sentinels.password, sentinels.database) == ("watcher", "two", 0))
+    }
+
+    @Test("A URL of a Cluster has any number of seeds, and a comma may be in its password")
+    func cluster() throws {
+        let url = try RedisURL("valkey+cluster://:a,b@one,two:7000/0")
+        #expect(url.topology == .cluster && url.password == "a,b")
+        #expect(url.description == "redis+cluster://***@one:6379,two:7000")
+    }
+
+    @Test(
+        "A URL that cannot work is refused with what to write, and without its secret",
+        arguments: [
+            ("redis+sentinel://:secret@a", "names no service"), ("redis+sentinel://:secret@/m", "has no host"),
+            ("redis+sentinel://a/m?sentinel_username=secret", "no sentinel_password"),
+            ("redis://a?sentinel_password=secret", "write redis+sentinel://"),
+            ("redis+cluster://:secret@a/1", "only 0"), ("redis+cluster://a,b:secret", "port"),
+            ("redis+ring://:secret@a", "unknown scheme"),
+        ])
+    func refused(text: String, advice: String) throws {
+        let error = try #require(throws: RedisError.self) { try RedisURL(text) }
+        #expect(error.message.contains(advice) && !error.message.contains("secret"))
+    }
+
+    @Test(
+        "No password goes to a seed on another machine in the clear",
+        arguments: [
+            "redis+cluster://:p@localhost,far.invalid", "redis+sentinel://localhost,far.invalid/m?sentinel_password=p",
+        ])
+    func plaintext(text: String) throws {
+        let error = try #require(throws: RedisError.self) { try RedisURL(text).checkSeeds(for: RedisConfiguration()) }
+        #expect(error.code == .insecureCredentials)
+    }
+
+    @Test(
+        "Keys have the slots that Redis gives them",
+        arguments: [("123456789", 12739), ("foo", 12182), ("a{foo}{b}", 12182), ("foo{}{bar}", 8363), ("", 0)])
+    func slots(key: String, slot: Int) { #expect(HashSlot.of(Array(key.utf8)) == slot) }
+
+    @Test("Redirections name their target, and those that make no sense are none")
+    func redirections() {
+        let read = { Redirection(RedisServerError($0 as String)) }
+        #expect(read("MOVED 5 ::1:7000") == .moved(slot: 5, to: Self.tcp("::1", 7000)))
+        #expect(read("ASK 0 :7001") == .ask(slot: 0, at: Self.tcp("", 7001)))
+        #expect(Self.tcp("", 7001).relative(to: Self.tcp("a", 1)) == Self.tcp("a", 7001))
+        #expect(["MOVED 16384 a:1", "MOVED 1 a:0", "ASK a:1", "ERR no"].compactMap(read).isEmpty)
+    }
+
+    @Test("A slot map has the master of each range, and refuses ranges beyond the slots")
+    func map() throws {
+        func range(_ first: Int64, _ last: Int64, _ ports: Int64...) -> RedisValue {
+            .array([.integer(first), .integer(last)] + ports.map { .array([.null, .integer($0)]) })
+        }
+        let teller = Self.tcp("seed", 1)
+        let map = try #require(SlotMap(.array([range(10, 16383, 2, 4), range(0, 8, 3), range(9, 9, 0)]), from: teller))
+        #expect([8, 9, 10].map(map.master) == [Self.tcp("seed", 3), nil, Self.tcp("seed", 2)])
+        #expect(map.replicas == [Self.tcp("seed", 4)])
+        #expect(SlotMap(.array([range(0, 16384, 2)]), from: teller) == nil)
+    }
+}

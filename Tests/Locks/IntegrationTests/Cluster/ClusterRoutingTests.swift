@@ -1,0 +1,177 @@
+import RedisLocks
+import TestSupport
+import Testing
+
+@Suite("A Cluster: routing, and names of several slots", .timeLimit(.minutes(5)))
+struct ClusterRoutingTests {
+    @Test("Each name is locked on its shard, by whichever address the client knows the Cluster")
+    func addresses() async throws {
+        try await RedisTestCluster.with(.init(replicas: 1)) { cluster in
+            let (master, replica) = (cluster.shards[0][0], cluster.shards[1][1])
+            let dead = "redis+cluster://127.0.0.1:\(try LoopbackPort.findFree()),\(replica.address)"
+            for nodes in [
+                LockNodes.cluster(cluster.url), .cluster(master.url), .cluster(dead), .node(cluster.url),
+                .node(master.url), .node(replica.url),
+            ] {
+                try await RedisLocks.with(nodes, configuration: .unguarded) { locks in
+                    for name in try cluster.namesOnAllShards() {
+                        let lease = try #require(try await locks.acquireIfAvailable(name))
+                        #expect(try cluster.isHeld(name))
+                        try await lease.release()
+                        #expect(try !cluster.isHeld(name))
+                    }
+                }
+            }
+        }
+    }
+
+    @Test("Status, break and init reach the shard that has the name")
+    func operators() async throws {
+        try await withShards { cluster, locks in
+            #expect(try await locks.initializeNodes().map(\.outcome) == [.initialized])
+            for name in try cluster.namesOnAllShards() {
+                let lease = try await locks.acquire(name)
+                let status = try await locks.status(of: name)
+                #expect(status.isHeld == true && status.nodes[0].fence == lease.fencingToken)
+                #expect(try await locks.breakLock(name))
+                #expect(try await locks.status(of: name).isHeld == false)
+                await #expect(throws: LockError.self) { try await lease.release() }
+            }
+            let again = try await locks.initializeNodes()[0].outcome
+            if case .refused = again {} else { Issue.record("Servers that have granted locks were \(again).") }
+        }
+    }
+
+    @Test("Names of one hash tag take one script, and share their tokens")
+    func oneTag() async throws {
+        try await withShards { cluster, locks in
+            try await locks.connect()
+            let master = try cluster.master(of: "hall")
+            try master.command("CONFIG", "RESETSTAT")
+            let lease = try await locks.acquire(["seat:{hall}:1", "seat:{hall}:2"])
+            #expect(try master.commandCounts()["evalsha"] == 1)
+            #expect(try await locks.status(of: "hall").nodes[0].fence == lease.fencingToken)
+            try await lease.release()
+            #expect(try master.command("KEYS", "*").contains("{hall}:fence") && !cluster.isHeld("seat:{hall}:2"))
+        }
+    }
+
+    @Test("A lease over several slots has a token above each name's last one, and below each name's next")
+    func tokens() async throws {
+        try await withShards { cluster, locks in
+            let names = try cluster.namesOnAllShards()
+            try cluster.master(of: names[1]).command("XADD", "{\(names[1])}:fence", "\(farAhead / 1000)-0", "", "")
+            let all = try await locks.acquire(names, ttl: .seconds(50))
+            #expect(all.fencingToken > farAhead)
+            #expect(try names.allSatisfy(cluster.isHeld))
+            try await all.release()
+            for name in names {
+                #expect(try await locks.withLock(name) { $0.fencingToken } > all.fencingToken)
+            }
+        }
+    }
+
+    @Test("Who waits for several slots holds none meanwhile, and is woken by the shard that had the last")
+    func waiting() async throws {
+        try await withShards { cluster, locks in
+            let names = try cluster.namesOnAllShards().sorted()
+            try await RedisLocks.with(.cluster(cluster.url), configuration: .unguarded) { other in
+                let blocker = try await other.acquire(names[2])
+                async let waiting = locks.acquire(names, wait: .patient)
+                try await cluster.waitForWaiter(on: names[2])
+                try await other.withLock(names[0], wait: .patient) { _ in }
+                let expiry = blocker.deadline
+                try await blocker.release()
+                let lease = try await waiting
+                #expect(ContinuousClock.now < expiry - .seconds(20) && lease.fencingToken > blocker.fencingToken)
+                try await lease.release()
+            }
+        }
+    }
+
+    @Test("To lose one name of several slots is to lose the lease")
+    func oneLost() async throws {
+        var configuration = RedisLocks.Configuration.unguarded
+        configuration.nodeTimeout = .milliseconds(2500)
+        try await withShards(configuration) { cluster, locks in
+            let names = try cluster.namesOnAllShards()
+            let lease = try await locks.acquire(names, ttl: .seconds(9), wait: .patient)
+            try cluster.master(of: names[1]).command("DEL", names[1])
+            #expect(await lease.lost() == .taken)
+        }
+    }
+
+    @Test("A shard that stands still delays no other's renewals, and a lock that needs it leaves nothing on the others")
+    func shardDown() async throws {
+        var configuration = RedisLocks.Configuration.unguarded
+        configuration.nodeTimeout = .milliseconds(2500)
+        try await withShards(configuration) { cluster, locks in
+            let names = try cluster.namesOnAllShards().sorted()
+            let shard = try cluster.shard(of: names[2])
+            let stalled = try await locks.acquire(
+                cluster.name(onShard: shard, "other"), ttl: .seconds(9), wait: .patient)
+            let healthy = try await locks.acquire(
+                cluster.name(onShard: (shard + 1) % 3, "other"), ttl: .seconds(9), wait: .patient)
+            let masters = try names.map(cluster.master(of:))
+            try masters[2].pause()
+            let error = await #expect(throws: LockError.self) { try await locks.acquire(names, wait: .zero) }
+            #expect(error?.code == .quorumUnreachable)
+            try await waitUntil("the other names are free", within: .seconds(30)) {
+                try (0..<2).allSatisfy { try masters[$0].command("EXISTS", names[$0]) == "0" }
+            }
+            #expect(await stalled.lost() == .expired)
+            #expect(healthy.isValid)
+            try masters[2].resume()
+            try await healthy.release()
+            try await locks.withLock(names, wait: .patient) { _ in }
+        }
+    }
+
+    @Test("A server that is no Cluster, and the restart guard in one, are refused with what to do")
+    func refusals() async throws {
+        try await RedisTestServer.with { server in
+            let error = await #expect(throws: LockError.self) {
+                try await RedisLocks.with(.cluster(server.url), configuration: .unguarded) { try await $0.connect() }
+            }
+            #expect(error?.code == .misconfigured && error?.message.contains("is no Redis Cluster") == true)
+            var configuration = RedisLocks.Configuration()
+            configuration.restartGuard = .on
+            let refusal = #expect(throws: LockError.self) {
+                try RedisLocks(.cluster(server.url), configuration: configuration)
+            }
+            #expect(refusal?.message.contains("`failoverGuard`") == true)
+        }
+    }
+
+    @Test("The user of the manual can take guarded locks over several slots, and follow them when they move")
+    func user() async throws {
+        let rules = try ["redis.md": "ACL SETUSER locks reset ", "failover.md": "ACL SETUSER locks +"]
+            .sorted { $0.key > $1.key }.map { page, start in
+                let lines = try readText(sourceFolder(above: #filePath) + "/../docs/\(page)").split(separator: "\n")
+                return try #require(lines.first { $0.hasPrefix(start) }).replacing("PASSWORD", with: "secret")
+            }
+        try await RedisTestCluster.with(.init(replicas: 1)) { cluster in
+            for server in cluster.servers {
+                for rule in rules {
+                    #expect(try server.send(rule.split(separator: " ").map(String.init)) == .text("OK"))
+                }
+                try server.command("ACL", "SETUSER", "locks", "+scan")
+            }
+            var configuration = RedisLocks.Configuration.patient
+            configuration.failoverGuard = .on(replicas: 1)
+            let url = cluster.url.replacing("://", with: "://locks:secret@")
+            try await RedisLocks.with(.cluster(url), configuration: configuration) { locks in
+                #expect(try await locks.initializeNodes(force: true).map(\.outcome) == [.initialized])
+                let names = try cluster.namesOnAllShards("seat:a")
+                let lease = try await locks.acquire(names)
+                #expect(try await locks.status(of: names[2]).nodes[0].replication?.replicas == 1)
+                let move = try cluster.beginMove(cluster.slot(of: names[0]), to: cluster.master(ofShard: 1))
+                try cluster.moveKeys(move)
+                try await lease.release()
+                try await cluster.finishMove(move)
+                #expect(try !names.contains(where: cluster.isHeld))
+            }
+            for server in cluster.servers { #expect(try server.send(["ACL", "LOG"]) == .array([])) }
+        }
+    }
+}

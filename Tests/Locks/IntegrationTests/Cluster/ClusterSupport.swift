@@ -1,0 +1,35 @@
+import RedisLocks
+import TestSupport
+
+extension RedisLocks.Configuration {
+    static var unguarded: RedisLocks.Configuration {
+        var configuration = patient
+        configuration.failoverGuard = .unsafeOff
+        return configuration
+    }
+}
+
+/// A Cluster without replicas, and a client of it without the guard.
+func withShards(
+    _ configuration: RedisLocks.Configuration = .unguarded, server: RedisTestServer.Options = .init(),
+    _ body: (RedisTestCluster, RedisLocks) async throws -> Void
+) async throws {
+    try await RedisTestCluster.with(.init(server: server)) { cluster in
+        try await RedisLocks.with(.cluster(cluster.url), configuration: configuration) { try await body(cluster, $0) }
+    }
+}
+
+extension RedisTestCluster {
+    func namesOnAllShards(_ stem: String = "name") throws -> [String] {
+        try shards.indices.map { try name(onShard: $0, stem) }
+    }
+
+    func isHeld(_ name: String) throws -> Bool { try master(of: name).command("EXISTS", name) == "1" }
+
+    /// Returns when the master of the name has registered it for somebody who waits.
+    func waitForWaiter(on name: String) async throws {
+        try await waitUntil("\(name) is tracked") {
+            try !master(of: name).command("INFO", "stats").contains("tracking_total_keys:0")
+        }
+    }
+}

@@ -40,7 +40,7 @@ extension RedisTestCluster {
             }
         }
         try await gossip(until: "all servers know who has slot \(move.slot)") {
-            try servers.filter(\.isAnswering).allSatisfy {
+            servers.filter(\.isAnswering).allSatisfy {
                 (try? Self.owner(of: move.slot, in: layout(seenBy: $0))) === move.target
             }
         }

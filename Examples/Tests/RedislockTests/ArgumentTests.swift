@@ -31,7 +31,7 @@ struct ArgumentTests {
             (["run", "--node", node, "--key", "k", "--wait", "9000h", "--", "true"], "a year"),
             (["run", "--node", node, "--key", "k", "--maximum-hold", "3s", "--", "true"], "at least --ttl"),
             (["run", "--node", node, "--key", "k", "--nope", "--", "true"], "--nope"),
-            (["run", "--node", node, "--key", "{k}", "--", "true"], "{"),
+            (["run", "--node", node, "--key", "{k", "--", "true"], "{"),
             (["run", "--node", node, "--key", "a", "--key", "b", "--", "true"], "--key was given 2 times"),
             (["run", "--node", node, "--key", "", "--", "true"], "is empty"),
             (["run", "--node", node, "--node", node, "--key", "k", "--", "true"], "different servers"),

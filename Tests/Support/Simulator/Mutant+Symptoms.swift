@@ -30,6 +30,33 @@ extension Mutant {
         case .blamesNodes, .blamesHolder: [.blamedWrongly]
         case .handOffTimeIgnored: [.handedOffTooLate]
         case .releaseAtMajorityOnly: [.keyAfterRelease]
+        case .grantUnconfirmed, .renewalUnconfirmed, .connectedReplicasConfirm, .noPause, .pauseBeforeConfirmation,
+            .pauseFromOldestLink, .inheritsNoPause, .inheritsWithoutRecord, .inheritsWithoutConfirmations,
+            .oneWitnessTooFew, .witnessOfAnyPredecessor, .witnessUptimeIgnored, .masterUptimeIgnored,
+            .fullResyncsIgnored, .grantWithoutSkew, .renewalWithoutSkew, .oneNameRenewsAll:
+            [.overlappingLeases]
+        case .streamsNotRaised: [.invertedTokens]
+        case .askingForgotten: [.lostInVain]
+        }
+    }
+
+    /// Where a mistake of the failover guard or of a Cluster's router shows; `nil` for those of the engine.
+    package var scenario: FailoverScenario? {
+        switch self {
+        case .grantUnconfirmed, .renewalUnconfirmed, .connectedReplicasConfirm: .isolatedMaster
+        case .noPause: .laggingReplica
+        case .pauseBeforeConfirmation, .pauseFromOldestLink: .lateMajority
+        case .inheritsNoPause, .inheritsWithoutRecord: .secondFailover
+        case .inheritsWithoutConfirmations: .pauseOnly
+        case .oneWitnessTooFew: .minorityOfWitnesses
+        case .witnessOfAnyPredecessor: .resyncFromDemotedMaster
+        case .witnessUptimeIgnored: .restartedWitness
+        case .masterUptimeIgnored: .restartedSuccessor
+        case .fullResyncsIgnored: .resyncBeforePromotion
+        case .grantWithoutSkew, .renewalWithoutSkew: .cleanFailover
+        case .streamsNotRaised, .askingForgotten: .movingSlots
+        case .oneNameRenewsAll: .shardFailover
+        default: nil
         }
     }
 }

@@ -78,6 +78,59 @@ package enum Mutant: String, CaseIterable, Sendable {
     /// Proposes tokens by an old look at the nodes' clocks, as if its own had not run ahead since.
     case driftSinceReadingIgnored
 
+    // MARK: The failover guard's rule 1
+
+    /// A grant counts although no replica has confirmed it.
+    case grantUnconfirmed
+    /// A renewal counts although no replica has confirmed it.
+    case renewalUnconfirmed
+    /// Needs no more confirmations than the master counts replicas.
+    case connectedReplicasConfirm
+
+    // MARK: Rule 2
+
+    /// A new term grants at once.
+    case noPause
+    /// The pause begins when a client meets the term, whoever follows it.
+    case pauseBeforeConfirmation
+    /// The pause begins when the first replica follows, instead of a majority.
+    case pauseFromOldestLink
+
+    // MARK: Rule 3
+
+    /// A term that lacks nothing grants at once, although its predecessor was still pausing.
+    case inheritsNoPause
+    /// A predecessor without a record is taken for one without a pause.
+    case inheritsWithoutRecord
+    /// A term inherits although grants need no confirmation.
+    case inheritsWithoutConfirmations
+    /// The witnesses and their master need not be a majority.
+    case oneWitnessTooFew
+    /// A replica is a witness, however it came to this term.
+    case witnessOfAnyPredecessor
+    /// A replica is a witness although it has just restarted.
+    case witnessUptimeIgnored
+    /// A master inherits although it has just restarted.
+    case masterUptimeIgnored
+    /// A master inherits although a replica has loaded its data.
+    case fullResyncsIgnored
+
+    // MARK: Rule 4
+
+    /// The keys of a grant live for the ttl only.
+    case grantWithoutSkew
+    /// The keys of a renewal live for the ttl only.
+    case renewalWithoutSkew
+
+    // MARK: Cluster
+
+    /// A lease over several hash tags gets the greatest token, and leaves the other streams behind.
+    case streamsNotRaised
+    /// Follows `ASK` without saying `ASKING`.
+    case askingForgotten
+    /// A lease over several shards is renewed when one of its names is.
+    case oneNameRenewsAll
+
     /// The one that is in effect. Guard: set between schedules, by whoever runs them, one at a time.
     nonisolated(unsafe) package static var current: Mutant?
 

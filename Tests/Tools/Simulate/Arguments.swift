@@ -7,6 +7,9 @@ struct Arguments {
     var schedules: UInt64?
     var minutes: Double?
     var mutant: Mutant?
+    /// Empty for the simulation of servers without replicas.
+    var scenarios: [FailoverScenario] = []
+    var isGuarded = true
     var isMutantTable = false
     var isTraced = false
     var isDigestOnly = false
@@ -24,6 +27,7 @@ struct Arguments {
         while let word = words.popFirst() {
             switch word {
             case "--mutants": isMutantTable = true
+            case "--unguarded": isGuarded = false
             case "--trace": isTraced = true
             case "--digest": isDigestOnly = true
             default:
@@ -32,6 +36,11 @@ struct Arguments {
                 }
                 try read(word, value)
             }
+        }
+        if scenarios.isEmpty, let scenario = mutant?.scenario { scenarios = [scenario] }
+        guard isGuarded || !scenarios.isEmpty else { throw Mistake(sentence: "--unguarded needs --scenario") }
+        guard scenarios.isEmpty || options == SimulationOptions() else {
+            throw Mistake(sentence: "--regime, --without, --clients and --operations do not apply to a scenario")
         }
     }
 
@@ -58,6 +67,12 @@ struct Arguments {
                 throw Mistake(sentence: "--mutant is one of \(Mutant.allCases.map(\.rawValue).joined(separator: ", "))")
             }
             self.mutant = mutant
+        case "--scenario":
+            scenarios = FailoverScenario.allCases.filter { value == "all" || value == $0.rawValue }
+            guard !scenarios.isEmpty else {
+                let names = FailoverScenario.allCases.map(\.rawValue).joined(separator: ", ")
+                throw Mistake(sentence: "--scenario is all, or one of \(names)")
+            }
         case "--without": try readFaults(value)
         default: throw Mistake(sentence: "\(word) is unknown")
         }

@@ -10,6 +10,8 @@ struct Check {
     /// The same for the shipped code as for the mutants: otherwise a mistake would be missed that is said to be caught.
     private static let seeds: Range<UInt64> = 1..<20_001
     private static let repeatedSeeds: Range<UInt64> = 1..<1001
+    private static let failoverSeeds = 1..<FailoverSession.schedules + 1
+    private static let randomFailoverSeeds: Range<UInt64> = 1..<1001
 
     func run(corpus: SimulationCorpus) async -> Bool {
         var (passed, failed) = (0, 0)
@@ -39,11 +41,32 @@ struct Check {
         ]
         expect(digests[0] == digests[1], "the same seeds do the same")
 
-        for mutant in Mutant.allCases {
+        for mutant in Mutant.allCases where mutant.scenario == nil {
             let totals = await SimulationCampaign().run(seeds: Self.seeds, with: mutant, on: reactor)
             expect(totals.failureCount > 0, "the mutant \(mutant.rawValue) is caught (schedule \(totals.schedules))")
         }
+        await checkFailover(expect)
         print("\(passed) passed, \(failed) failed")
         return failed == 0
+    }
+
+    private func checkFailover(_ expect: (Bool, String) -> Void) async {
+        for scenario in FailoverScenario.allCases {
+            let campaign = FailoverCampaign(scenario)
+            let seeds = scenario == .random ? Self.randomFailoverSeeds : Self.failoverSeeds
+            let totals = await campaign.run(seeds: seeds, on: reactor)
+            expect(totals.failure == nil, "nothing is violated in \(totals.schedules) schedules of \(scenario)")
+            if let failure = totals.failure { await session.failover.explain(failure, of: campaign) }
+        }
+        for scenario in FailoverScenario.harmful {
+            let totals = await FailoverCampaign(scenario, isGuarded: false).run(seeds: Self.failoverSeeds, on: reactor)
+            expect(
+                totals.failure != nil, "without the guard, \(scenario) has two holders (schedule \(totals.schedules))")
+        }
+        for mutant in Mutant.allCases {
+            guard let scenario = mutant.scenario else { continue }
+            let totals = await FailoverCampaign(scenario, mutant: mutant).run(seeds: Self.failoverSeeds, on: reactor)
+            expect(totals.failure != nil, "the mutant \(mutant.rawValue) is caught (schedule \(totals.schedules))")
+        }
     }
 }

@@ -1,3 +1,4 @@
+import HistoryChecking
 import Reactor
 import RedisLocks
 import Simulator
@@ -21,6 +22,8 @@ struct Session {
         self.reactor = reactor
     }
 
+    var failover: FailoverSession { FailoverSession(arguments: arguments, reactor: reactor) }
+
     private var seeds: Range<UInt64> {
         let count = arguments.schedules ?? (arguments.minutes == nil ? 2000 : UInt64(Int.max) / 2)
         return arguments.firstSeed..<arguments.firstSeed + count
@@ -29,6 +32,7 @@ struct Session {
     /// Returns whether all is well.
     func run() async -> Bool {
         if arguments.isMutantTable { return await tabulateMutants() }
+        if !arguments.scenarios.isEmpty { return await failover.run(arguments.scenarios) }
         if let mutant = arguments.mutant { return await look(for: mutant) }
         if arguments.isTraced, seeds.count == 1 { return await replay() }
         return await search()
@@ -126,18 +130,28 @@ struct Session {
     private func tabulateMutants() async -> Bool {
         var isComplete = true
         for mutant in Mutant.allCases {
-            let totals = await search(for: mutant)
-            let name = mutant.rawValue + String(repeating: " ", count: max(0, 24 - mutant.rawValue.count))
-            if let failure = totals.failures.first {
-                let kinds = Set(failure.violations.map(\.kind.rawValue)).sorted()
-                print(
-                    "\(name) caught in schedule \(totals.schedules): \(kinds.joined(separator: ", ")), \(failure.regime)"
-                )
+            let (schedules, finding) = await finding(of: mutant)
+            let name = mutant.rawValue + String(repeating: " ", count: max(0, 28 - mutant.rawValue.count))
+            if let finding {
+                print("\(name) caught in schedule \(schedules): \(finding)")
             } else {
                 isComplete = false
-                print("\(name) NOT caught in \(totals.schedules) schedules")
+                print("\(name) NOT caught in \(schedules) schedules")
             }
         }
         return isComplete
+    }
+
+    /// What was violated, and where; `nil` if nothing was.
+    private func finding(of mutant: Mutant) async -> (schedules: Int, finding: String?) {
+        func kinds(_ violations: [Violation]) -> String {
+            Set(violations.map(\.kind.rawValue)).sorted().joined(separator: ", ")
+        }
+        guard let scenario = mutant.scenario else {
+            let totals = await search(for: mutant)
+            return (totals.schedules, totals.failures.first.map { "\(kinds($0.violations)), \($0.regime)" })
+        }
+        let totals = await FailoverCampaign(scenario, mutant: mutant).run(seeds: failover.seeds, on: reactor)
+        return (totals.schedules, totals.failure.map { "\(kinds($0.violations)), \(scenario)" })
     }
 }

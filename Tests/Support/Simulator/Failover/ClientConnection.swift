@@ -1,0 +1,67 @@
+import Reactor
+import RedisLocks
+
+/// A client's side of one connection to one server. Each call is answered once, by its deadline.
+final class ClientConnection {
+    let server: ReplicatingServer
+    /// Called when either side has ended it, before the calls that were open fail.
+    var onEnd: () -> Void = {}
+
+    private let client: ClientHost
+    private let session: ServerSession
+    private let up: Channel
+    private let down: Channel
+    /// What fails each open call, in the order of the calls.
+    private var open: [(id: Int, fail: (NodeFailure) -> Void)] = []
+    private var lastID = 0
+
+    init(from client: ClientHost, to server: ReplicatingServer) {
+        self.client = client
+        self.server = server
+        session = ServerSession(server)
+        up = Channel(client.network, from: client.host, to: server.host)
+        down = Channel(client.network, from: server.host, to: client.host)
+        session.onClose = { [weak self, down] in down.send { self?.end() } }
+        up.send(session.open)
+    }
+
+    /// `command` runs at the server, and replies then or later.
+    func call<Reply>(
+        by deadline: Instant,
+        _ command: @escaping (ServerSession, @escaping (Result<Reply, NodeFailure>) -> Void) -> Void,
+        completion: @escaping (Result<Reply, NodeFailure>) -> Void
+    ) {
+        lastID += 1
+        let id = lastID
+        let timer = client.schedule(at: deadline) { self.take(id)?(NodeFailure(.ambiguous, .timedOut)) }
+        let finish = { [client] (result: Result<Reply, NodeFailure>) in
+            client.cancel(timer)
+            completion(result)
+        }
+        open.append((id, { finish(.failure($0)) }))
+        up.send { [self] in
+            session.run { [self] in
+                command(session) { [self] result in
+                    down.send { if self.take(id) != nil { finish(result) } }
+                }
+            }
+        }
+    }
+
+    private func take(_ id: Int) -> ((NodeFailure) -> Void)? {
+        open.firstIndex { $0.id == id }.map { open.remove(at: $0).fail }
+    }
+
+    /// What was sent still arrives.
+    func end() {
+        let (calls, tell) = (open, onEnd)
+        (open, onEnd) = ([], {})
+        up.send(session.close)
+        tell()
+        client.afterTurn {
+            for call in calls { call.fail(NodeFailure(.ambiguous, .unreachable("the connection broke"))) }
+        }
+    }
+
+    func dismantle() { (open, onEnd) = ([], {}) }
+}

@@ -1,0 +1,52 @@
+/// What happens to a group or a Cluster in a schedule. All of it is within the failover guard's assumptions.
+///
+/// Chance hardly finds what needs five faults in one order, so most of these are scripts: see `FaultScript`.
+package enum FailoverScenario: String, CaseIterable, Sendable {
+    /// Crashes, restarts, cuts, stalls and promotions by chance, with one to four replicas.
+    case random
+    /// The master crashes, and its replicas have everything: no pause is needed.
+    case cleanFailover
+    /// The replica that is promoted lacks a lease.
+    case laggingReplica
+    /// The old master loses its replicas, but not its clients.
+    case isolatedMaster
+    /// The old master stands still, is replaced, and goes on.
+    case stalledMaster
+    /// The master restarts without a lease, and its replicas follow it.
+    case restartedMaster
+    /// The old master keeps its majority for longer than a pause after the promotion.
+    case lateMajority
+    /// A master that lacks a lease is replaced during its pause.
+    case secondFailover
+    /// A crash under `.unsafePauseOnly`.
+    case pauseOnly
+    /// Of four replicas, only one can tell that it was not ahead of the new master.
+    case minorityOfWitnesses
+    /// The replica that has the lease loses it by loading the data of the demoted master.
+    case resyncFromDemotedMaster
+    /// The replica that has the lease loses it by loading the data of the one that is about to be promoted.
+    case resyncBeforePromotion
+    /// The replica that has the lease restarts from a snapshot, and the other one is promoted.
+    case restartedWitness
+    /// The replica that has the lease restarts from a snapshot, and is promoted.
+    case restartedSuccessor
+    /// A Cluster moves slots under leases, at once or key by key, and nothing fails.
+    case movingSlots
+    /// A shard fails over under a lease that spans two.
+    case shardFailover
+
+    /// Those that end with two holders where the guard is off.
+    package static let harmful = allCases.filter { $0 != .movingSlots }
+
+    var isCluster: Bool { self == .movingSlots || self == .shardFailover }
+
+    /// One of these for each master.
+    var replicas: [Int] {
+        switch self {
+        case .random: [1, 2, 2, 2, 3, 4]
+        case .lateMajority: [2, 4]
+        case .minorityOfWitnesses: [4]
+        default: [2]
+        }
+    }
+}

@@ -1,0 +1,102 @@
+import HistoryChecking
+import Reactor
+import RedisLocks
+
+/// One schedule of a scenario: replicating servers, and clients whose guard and router are the ones that ship.
+///
+/// The scenario says what happens in which order; the seed decides latencies, clocks, gaps and what clients ask for.
+final class FailoverSimulation {
+    /// `maximumTTL`, and the ttl of all leases.
+    static let ttl = Int64.ms(2000)
+    /// The guard's, rounded up.
+    static let pause = Int64.ms(4100)
+
+    let loop: EventLoop
+    let network: VirtualNetwork
+    /// One, or the shards of a Cluster.
+    let groups: [ReplicaGroup]
+    let slots: SlotTable?
+    let log = FailoverTask.Log()
+    private(set) var violations: [Violation] = []
+
+    private let reactor: Reactor
+    private let configuration: RedisLocks.Configuration
+    private let terms: LockTerms
+    private var clients: [FailoverClient] = []
+    private var tasks: [FailoverTask] = []
+
+    init(_ scenario: FailoverScenario, seed: UInt64, isGuarded: Bool, on reactor: Reactor, isTraced: Bool) {
+        let loop = EventLoop(seed: seed, isTraced: isTraced)
+        let network = VirtualNetwork(loop)
+        let replicas = loop.random.pick(scenario.replicas)
+        var configuration = RedisLocks.Configuration()
+        (configuration.maximumTTL, configuration.ttl) = (.nanoseconds(Self.ttl), .nanoseconds(Self.ttl))
+        configuration.connectTimeout = .milliseconds(500)
+        configuration.failoverGuard =
+            !isGuarded ? .unsafeOff : scenario == .pauseOnly ? .unsafePauseOnly : .on(replicas: replicas)
+        let skew = configuration.maximumClockSkew.nanoseconds
+        groups = (scenario.isCluster ? ["s", "t"] : ["s"]).map {
+            ReplicaGroup($0, replicas: replicas, skew: skew, network)
+        }
+        slots = scenario.isCluster ? SlotTable(groups) : nil
+        do {
+            terms = try configuration.terms(names: [], ttl: nil, nodes: 1)
+        } catch {
+            preconditionFailure("A lock of the simulation cannot be configured: \(error)")
+        }
+        self.loop = loop
+        self.network = network
+        self.reactor = reactor
+        self.configuration = configuration
+    }
+
+    /// A new process with a task for each habit.
+    @discardableResult
+    func addClient(_ habits: [FailoverTask.Habit], pinned: ReplicatingServer? = nil) -> ClientHost {
+        let host = ClientHost(network, pinned: pinned)
+        let client = FailoverClient(host, groups: groups, slots: slots, configuration: configuration)
+        let engine = client.makeEngine(on: reactor)
+        for (index, habit) in habits.enumerated() {
+            let task = FailoverTask(
+                "c\(clients.count).\(index)", on: host, engine, terms: terms, habit: habit, log: log)
+            tasks.append(task)
+            task.begin()
+        }
+        clients.append(client)
+        return host
+    }
+
+    func announce(_ group: ReplicaGroup) {
+        group.announce()
+        for client in clients where loop.random.chance(700) { client.hearOfSwitch() }
+    }
+
+    func report(_ violation: Violation) { violations.append(violation) }
+
+    /// All faults end. Then everybody must be answered, and whoever waits long enough must get all names.
+    func finish() {
+        loop.log("all faults end")
+        network.heal()
+        for group in groups { group.heal() }
+        for client in clients { client.host.pinned = nil }
+        for task in tasks { task.stop() }
+        let patience = Self.pause * 3
+        addClient([FailoverTask.Habit(names: [Dataset.names], wait: patience...patience, hold: 0...0, repeats: false)])
+        let end = loop.now + patience * 2
+        while loop.now < end, !tasks.allSatisfy(\.isDone) { loop.run(for: .ms(200)) }
+        for task in tasks where !task.isDone {
+            report(Violation(.unanswered, "A task waits for ever.", operations: [task.operation]))
+        }
+        if let last = tasks.last?.operation, log.history.operations[last].token == nil {
+            report(Violation(.stuck, "Without faults, the lock cannot be had.", operations: [last]))
+        }
+        violations += log.history.check(inside: true)
+    }
+
+    func dismantle() {
+        for client in clients { client.dismantle() }
+        for server in groups.flatMap(\.servers) { server.crash() }
+        network.dismantle()
+        loop.dismantle()
+    }
+}

@@ -12,6 +12,8 @@ struct Client {
     let recorder: HistoryRecorder
     let wait: Wait
 
+    static let unguarded = "unsafe-no-failover-guard"
+
     init(_ arguments: Arguments) throws {
         name = try arguments.string("client")
         names = arguments.all("name")
@@ -25,6 +27,7 @@ struct Client {
         configuration.maximumTTL = try arguments.milliseconds("maximum-ttl", default: 2000)
         configuration.nodeTimeout = try arguments.milliseconds("node-timeout", default: 300)
         configuration.clientName = name
+        if arguments.isSet(Self.unguarded) { configuration.failoverGuard = .unsafeOff }
         self.configuration = configuration
         wait = .upTo(try arguments.milliseconds("wait", default: 60_000))
         let log = try LineFile(arguments.string("history"))

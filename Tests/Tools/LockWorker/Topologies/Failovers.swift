@@ -1,0 +1,129 @@
+import HistoryChecking
+import TestSupport
+
+/// Makes real Sentinels replace the master, again and again.
+///
+/// Replicas and Sentinels are the default user, and the workers another one. So a master can be cut off from the former,
+/// while it goes on serving the latter.
+struct Failovers: TopologyFaults {
+    private enum Fault: String, CaseIterable {
+        case killed = "masters killed"
+        case isolated = "masters isolated"
+        case stalled = "masters stalled"
+        case lagging = "masters killed with a lagging successor"
+    }
+
+    private let group: RedisTestGroup
+    private var generator: SeededGenerator
+    private var deck: [Fault] = []
+    private var spans: [ClosedRange<Int64>] = []
+
+    private static let password = "servers"
+
+    static var options: RedisTestGroup.Options {
+        var options = RedisTestGroup.Options(sentinels: 3)
+        options.server.password = password
+        options.server.users = ["worker on >workers ~* &* +@all"]
+        return options
+    }
+
+    init(_ group: RedisTestGroup, seed: UInt64) {
+        self.group = group
+        generator = SeededGenerator(seed: seed)
+    }
+
+    var url: String { "redis+sentinel://worker:workers@\(group.sentinelAddresses)/\(group.options.service)" }
+    var required: Set<String> { Set(Fault.allCases.map(\.rawValue)) }
+
+    func problems(in report: TopologyReport) -> [String] {
+        spans.allSatisfy { report.leases(during: $0).isEmpty } ? ["No lease was held during any failover."] : []
+    }
+
+    mutating func strike(_ workers: [SupervisedProcess]) async throws -> String {
+        if deck.isEmpty { deck = Fault.allCases.shuffled(using: &generator) }
+        let fault = deck.removeLast()
+        let master = try await settledMaster()
+        try await pause(500...1500)
+        // A holder that is stopped does not hear of the new master, and believes in its lease until the deadline.
+        let stopped = workers.shuffled(using: &generator).prefix(workers.count / 2)
+        let began = HistoryClock.system.now
+        try await begin(fault, at: master, stopping: stopped)
+        try await waitUntil("the Sentinels name another master") { namedMaster.map { $0 !== master } ?? false }
+        spans.append(began...HistoryClock.system.now)
+        try await pause(200...800)
+        for worker in stopped { try worker.resume() }
+        // The guard assumes that no replica returns to a deposed master.
+        try await waitUntil("the other replica follows the new master") { followers(of: namedMaster) > 0 }
+        try await mend(fault, at: master)
+        return fault.rawValue
+    }
+
+    private mutating func begin(
+        _ fault: Fault, at master: RedisTestServer, stopping workers: ArraySlice<SupervisedProcess>
+    ) async throws {
+        switch fault {
+        case .killed: try master.kill()
+        case .stalled: try master.pause()
+        case .isolated:
+            try admitDefaultUser(false, to: master)
+            try await pause(100...800)
+        case .lagging:
+            let replica = group.servers.filter { $0 !== master }[Int.random(in: 0...1, using: &generator)]
+            try replica.command("CONFIG", "SET", "replica-priority", "1", "masterauth", "wrong")
+            try replica.command("CLIENT", "KILL", "TYPE", "master")
+            try await pause(600...1200)
+            for worker in workers { try await worker.pause() }
+            try master.kill()
+            try replica.command("CONFIG", "SET", "masterauth", Self.password)
+            return
+        }
+        for worker in workers { try await worker.pause() }
+    }
+
+    private func mend(_ fault: Fault, at former: RedisTestServer) async throws {
+        switch fault {
+        case .stalled: try former.resume()
+        case .isolated: try admitDefaultUser(true, to: former)
+        case .killed, .lagging: try await RedisTestServer.blocking { try former.restart() }
+        }
+        _ = try await settledMaster()
+        for server in group.servers where fault == .lagging {
+            try server.command("CONFIG", "SET", "replica-priority", "100")
+            try server.command("CONFIG", "REWRITE")
+        }
+    }
+
+    /// Its connections are ended either way: a Sentinel authenticates only when it connects.
+    private func admitDefaultUser(_ isAdmitted: Bool, to server: RedisTestServer) throws {
+        try server.command("ACL", "SETUSER", "default", isAdmitted ? "on" : "off")
+        try server.command("CLIENT", "KILL", "USER", "default")
+    }
+
+    private mutating func pause(_ milliseconds: ClosedRange<Int>) async throws {
+        let duration = Duration.milliseconds(Int.random(in: milliseconds, using: &generator))
+        try await Task.sleep(for: duration)  // sleep: how long a fault lasts
+    }
+
+    /// The server on which all Sentinels agree.
+    private var namedMaster: RedisTestServer? {
+        let ports = Set(group.sentinels.map { (try? group.view(of: $0))?["port"] })
+        return group.servers.first { ports == ["\($0.port)"] }
+    }
+
+    /// None if it does not answer: a Sentinel ends all connections of a server whose role it changes.
+    private func followers(of master: RedisTestServer?) -> Int {
+        guard let master, master.isAnswering, let fields = try? master.info("replication") else { return 0 }
+        return fields.values.count { $0.split(separator: ",").contains("state=online") }
+    }
+
+    /// Asked anew each time, for on a busy machine Sentinels also replace a master unasked.
+    private func settledMaster() async throws -> RedisTestServer {
+        var settled = group.master
+        try await waitUntil("both replicas follow the master that the Sentinels name") {
+            guard let master = namedMaster, followers(of: master) == 2 else { return false }
+            settled = master
+            return true
+        }
+        return settled
+    }
+}

@@ -1,0 +1,116 @@
+import RedisLocks
+import TestSupport
+
+/// What is done to a topology, one fault after the other.
+protocol TopologyFaults {
+    var url: String { get }
+
+    /// Does one harm, and returns its name when all is mended.
+    mutating func strike(_ workers: [SupervisedProcess]) async throws -> String
+
+    /// The faults that a run must have had to prove something. It lasts until it has.
+    var required: Set<String> { get }
+
+    /// What else is wrong with a run.
+    func problems(in report: TopologyReport) -> [String]
+}
+
+/// Many processes contend for a few names while masters are replaced or slots move; then their leases are checked.
+struct TopologyTorture {
+    private let seconds: Int
+    private let processes: Int
+    private let seed: UInt64
+    private let isGuarded: Bool
+
+    /// A holder that is stopped still has its lease when Sentinels have named another master.
+    private static let ttl: Duration = .seconds(3)
+    static let names =
+        (1...6).map { "name-\($0)" } + ["hall", "stage", "foyer"].flatMap { ["{\($0)}:1", "{\($0)}:2"] }
+
+    init(_ arguments: Arguments) throws {
+        seconds = try arguments.number("seconds", default: 60)
+        processes = try arguments.number("processes", default: 6)
+        seed = UInt64(try arguments.number("seed", default: Int.random(in: 1...1_000_000)).magnitude)
+        isGuarded = !arguments.isSet(Client.unguarded)
+        guard seconds > 0, processes > 1 else {
+            throw TestSupportError("--seconds needs at least 1, and --processes at least 2.")
+        }
+    }
+
+    /// Returns whether all went as promised.
+    func failovers() async throws -> Bool {
+        print("a master, 2 replicas, 3 Sentinels, \(processes) processes, seed \(seed)")
+        return try await RedisTestGroup.with(Failovers.options) { group in
+            let faults = Failovers(group, seed: seed)
+            try await initialize(faults.url)
+            return try await run(faults)
+        }
+    }
+
+    /// Returns whether all went as promised.
+    func slotMoves() async throws -> Bool {
+        print("a Cluster of 3 masters with 2 replicas each, \(processes) processes, seed \(seed)")
+        return try await RedisTestCluster.with(.init(replicas: 2)) { cluster in
+            // First, for servers that have a stream of tokens are not new.
+            try await initialize(cluster.url)
+            return try await run(SlotMoves(cluster, seed: seed))
+        }
+    }
+
+    private func initialize(_ url: String) async throws {
+        try await RedisLocks.with(.node(url)) { locks in
+            for node in try await locks.initializeNodes() where node.outcome != .initialized {
+                throw TestSupportError("\(node)")
+            }
+        }
+    }
+
+    private func run(_ faults: some TopologyFaults) async throws -> Bool {
+        var faults = faults
+        return try await withTemporaryDirectory { folder in
+            let workers = try (0..<processes).map { try start($0, faults.url, folder) }
+            defer { for worker in workers { worker.close() } }
+            let began = ContinuousClock.now
+            var counts: [String: Int] = [:]
+            try await awaitGrants(to: workers, folder)
+            while began.duration(to: .now) < .seconds(seconds) || !faults.required.isSubset(of: counts.keys) {
+                counts[try await faults.strike(workers), default: 0] += 1
+                try await awaitGrants(to: workers, folder)
+            }
+            let lasted = began.duration(to: .now)
+            _ = try LineFile("\(folder)/stop")
+            for worker in workers where try await worker.waitForExit() != 0 {
+                throw TestSupportError("A worker failed: \(worker.output)")
+            }
+            let report = try TopologyReport(folder: folder, workers: processes)
+            let problems = report.history.check(inside: true).map { "\($0)" } + faults.problems(in: report)
+            print("\(lasted.components.seconds) s: \(report.summary(faults: counts))")
+            for problem in problems.prefix(20) { print("  \(problem)") }
+            print(problems.isEmpty ? "violations 0" : "VIOLATED \(problems.count) times")
+            return problems.isEmpty
+        }
+    }
+
+    /// Every process has recovered from the last fault, and the next one finds leases to harm.
+    private func awaitGrants(to workers: [SupervisedProcess], _ folder: String) async throws {
+        let grants = { (index: Int) in (try? readText("\(folder)/grants-\(index)"))?.utf8.count ?? 0 }
+        for (index, before) in workers.indices.map(grants).enumerated() {
+            do {
+                try await waitUntil("worker \(index) is granted a lock again") { grants(index) > before }
+            } catch {
+                let last = (try? readText("\(folder)/failures-\(index)"))?.split(separator: "\n").last
+                throw TestSupportError("\(error) Its last error: \(last ?? "none"). \(workers[index].output)")
+            }
+        }
+    }
+
+    private func start(_ index: Int, _ url: String, _ folder: String) throws -> SupervisedProcess {
+        var arguments = ["hold", "--node", url, "--client", "worker-\(index)", "--until", "\(folder)/stop"]
+        for name in Self.names { arguments += ["--name", name] }
+        for file in ["history", "grants", "failures"] { arguments += ["--\(file)", "\(folder)/\(file)-\(index)"] }
+        let ttl = "\(Int(Self.ttl / .milliseconds(1)))"
+        arguments += ["--first-id", "\(index * 100_000_000)", "--ttl", ttl, "--maximum-ttl", ttl, "--wait", "300"]
+        if !isGuarded { arguments.append("--\(Client.unguarded)") }
+        return try SupervisedProcess(SupervisedProcess.sibling("lock-worker"), arguments)
+    }
+}

@@ -80,6 +80,10 @@ struct RedisURLParser {
     ) throws(RedisError) -> RedisURL.SentinelService {
         let encoded = path.prefix { $0 != "/" }
         path = path.dropFirst(encoded.count + 1)
+        // The name is logged, and a password behind a mistyped ? would be part of it.
+        guard !encoded.contains("=") else {
+            throw .invalidURL("has = in the name of its service; begin parameters with ?, or write it as %3D")
+        }
         let name = try decode(encoded, "service")
         guard !name.isEmpty, name.utf8.allSatisfy({ $0 > 0x20 && $0 != 0x7F }) else {
             throw .invalidURL("names no service; write the name that Sentinel knows it by: redis+sentinel://host/NAME")

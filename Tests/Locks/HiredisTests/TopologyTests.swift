@@ -29,6 +29,7 @@ struct TopologyTests {
         arguments: [
             ("redis+sentinel://:secret@a", "names no service"), ("redis+sentinel://:secret@/m", "has no host"),
             ("redis+sentinel://a/m?sentinel_username=secret", "no sentinel_password"),
+            ("redis+sentinel://a/m&sentinel_password=secret", "begin parameters with ?"),
             ("redis://a?sentinel_password=secret", "write redis+sentinel://"),
             ("redis+cluster://:secret@a/1", "only 0"), ("redis+cluster://a,b:secret", "port"),
             ("redis+ring://:secret@a", "unknown scheme"),

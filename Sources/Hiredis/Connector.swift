@@ -117,10 +117,11 @@ final class Connector: LinkDelegate {
         backOff.reset()
         switch state {
         case .ready: replace(because: error)
-        case .connecting, .shakingHands, .backingOff:
+        case .resolving, .connecting, .shakingHands, .backingOff:
             currentLink?.close()
+            abandonQuestions()
             startAttempt()
-        case .idle, .resolving, .refused, .closed: break
+        case .idle, .refused, .closed: break
         }
     }
 

@@ -24,6 +24,26 @@ struct EndpointProviderTests {
         }
     }
 
+    private final class SilentEndpoint: EndpointProvider {
+        let questions = Mutex(0)
+
+        func endpoint(completion: @escaping (Result<RedisURL.Endpoint, RedisError>) -> Void) {
+            questions.withLock { $0 += 1 }
+        }
+    }
+
+    @Test("an attempt that has no connection yet begins anew when the server moves")
+    func movesMeanwhile() async throws {
+        let provider = SilentEndpoint()
+        let configuration = testConfiguration { ($0.endpoints, $0.connectTimeout) = (provider, .seconds(60)) }
+        try await withClient("redis://127.0.0.1:1", configuration) { client in
+            async let _ = client.failure(of: "PING")
+            try await waitUntil("the provider is asked") { provider.questions.withLock { $0 } == 1 }
+            await client.reconnect()
+            #expect(provider.questions.withLock { $0 } == 2)
+        }
+    }
+
     @Test("each new connection goes where the provider says then")
     func moves() async throws {
         try await FakePeer.with {
@@ -43,5 +63,11 @@ struct EndpointProviderTests {
                 }
             }
         }
+    }
+}
+
+extension RedisClient {
+    fileprivate func reconnect() {
+        connection.reconnect(because: RedisError(.connectionLost, "The server has moved."))
     }
 }

@@ -92,6 +92,9 @@ package final class ClusterDiscovery {
         guard !isClosed, let server = servers.first else { return finish(failure) }
         fetch(server) { result in
             switch result {
+            // A server that has left the Cluster knows no slots.
+            case .success(let fetched) where fetched.masters.isEmpty && servers.count > 1:
+                self.ask(servers.dropFirst(), after: failure)
             case .success(let fetched):
                 self.adopt(fetched)
                 self.finish(nil)

@@ -25,6 +25,21 @@ struct ClusterRoutingTests {
         }
     }
 
+    @Test("A seed that has left the Cluster, and knows no slots, does not keep the others from being asked")
+    func formerSeed() async throws {
+        var options = RedisTestServer.Options()
+        options.configuration = ["cluster-enabled yes", "cluster-port \(try LoopbackPort.findFree())"]
+        try await RedisTestServer.with(options) { former in
+            try await RedisTestCluster.with(.init()) { cluster in
+                let url = cluster.url.replacing("://", with: "://\(former.address),")
+                try await RedisLocks.with(.cluster(url), configuration: .unguarded) { locks in
+                    let outcomes = try await locks.initializeNodes().map(\.outcome)
+                    #expect(outcomes == [.initialized])
+                }
+            }
+        }
+    }
+
     @Test("Status, break and init reach the shard that has the name")
     func operators() async throws {
         try await withShards { cluster, locks in

@@ -167,7 +167,9 @@ final class RedisReplicatedMaster: ReplicatedMaster {
     /// Each shard keeps its own terms, so that none depends on another. Should the slot move, the record is made anew.
     private var termsKey: (name: String, number: Int) {
         guard node.isCluster == true else { return (Keyspace.termsKey(nil), 0) }
-        let numbers = firstKeyNumber..<firstKeyNumber + HashSlot.count * 16
+        // For a new master that is being given its first slot, the search would hold up the reactor in vain.
+        let tries = (0..<HashSlot.count).contains(where: serves) ? HashSlot.count * 16 : 0
+        let numbers = firstKeyNumber..<firstKeyNumber + tries
         let number = numbers.first { serves(HashSlot.of(Array(Keyspace.termsKey($0).utf8))) } ?? firstKeyNumber
         return (Keyspace.termsKey(number), number)
     }

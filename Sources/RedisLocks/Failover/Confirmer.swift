@@ -94,7 +94,10 @@ final class Confirmer {
     }
 
     private func shortage(_ count: Int) -> NodeResponse {
-        .failure(NodeFailure(.ambiguous, .unreplicated(confirmed: count, needed: needed)))
+        var failure = NodeFailure(.ambiguous, .unreplicated(confirmed: count, needed: needed))
+        // A repetition would meet the search for a successor, and report a lost connection instead of this.
+        failure.mayRepeat = false
+        return .failure(failure)
     }
 
     private func finish(_ write: Write, with response: NodeResponse) {

@@ -220,6 +220,30 @@ struct ObservabilityTests {
         }
     }
 
+    @Test("The failover guard shows its master's term, replicas and pause, and counts what was not confirmed")
+    func failoverGuard() async throws {
+        let metrics = Self.metrics
+        try await RedisTestGroup.with(.init(hasRelays: true)) { group in
+            let dimensions = [("node", "\(group.url)/0"), ("master", group.master.address)]
+            func gauge(_ name: String) -> Double? {
+                (try? metrics.expectGauge("redis_locks_\(name)", dimensions))?.lastValue
+            }
+            try await RedisLocks.with(.node(group.url), configuration: .guarded()) { locks in
+                try await locks.connect()
+                try await waitUntil("the pause is shown, by a task of its own") { gauge("pause_seconds") ?? 0 > 0 }
+                #expect(try gauge("term") == Int(group.master.term().prefix(8), radix: 16).map(Double.init))
+                #expect(gauge("replicas") == 2 && Self.count(metrics, "redis_locks_terms_total", dimensions) == 1)
+                try await locks.initialize()
+                try await waitUntil("it is over") { gauge("pause_seconds") == 0 }
+                try group.cut(.silent)
+                #expect(try await locks.attempt("job").attempt == .unconfirmed)
+                try await waitUntil("that is counted") {
+                    Self.count(metrics, "redis_locks_unconfirmed_total", dimensions) > 0
+                }
+            }
+        }
+    }
+
     @Test("A service that cannot work ends with the reason")
     func brokenService() async throws {
         var options = RedisTestServer.Options()

@@ -1,0 +1,64 @@
+import Reactor
+import TestSupport
+import Testing
+
+@testable import Hiredis
+
+#if TLS
+    @Suite("Encrypted connections to servers that were discovered", .timeLimit(.minutes(5)))
+    struct TLSTopologyTests {
+        private func options(names: String, _ configuration: [String] = []) -> RedisTestServer.Options {
+            var options = RedisTestServer.Options()
+            options.tls = RedisTestServer.TLS()
+            options.tls?.names = names
+            options.configuration = configuration
+            return options
+        }
+
+        /// What `SET` is answered, or why not.
+        private func write(to url: String) async throws -> Result<RedisValue, RedisError> {
+            let reactor = try Reactor(name: "test")
+            let router = try RedisRouter(
+                url: RedisURL(url), configuration: testConfiguration(), preamble: .none, reactor: reactor)
+            let replies = await router.pipeline([RedisCommand("SET", "a", "1")], key: "a", timeout: .seconds(20))
+            await router.close(timeout: .zero)
+            await reactor.stopAndWait()
+            return replies[0]
+        }
+
+        private func check(_ reply: Result<RedisValue, RedisError>, of server: RedisTestServer, _ isValid: Bool) throws
+        {
+            #expect(try server.command("EXISTS", "a") == (isValid ? "1" : "0"), "\(reply)")
+            #expect(isValid || "\(reply)".contains("certificate"), "\(reply)")
+        }
+
+        @Test("the master that a Sentinel names needs a certificate for that address", arguments: [true, false])
+        func sentinel(isValid: Bool) async throws {
+            try await RedisTestServer.with(options(names: isValid ? "IP:127.0.0.1" : "DNS:localhost")) { master in
+                var options = options(names: "DNS:localhost", ["sentinel monitor locks 127.0.0.1 \(master.tlsPort) 9"])
+                options.isSentinel = true
+                try await RedisTestServer.with(options) { sentinel in
+                    let authorities = "\(master.folder)/both.crt"
+                    try writeText(readText(master.authority) + readText(sentinel.authority), to: authorities)
+                    let url = "rediss+sentinel://localhost:\(sentinel.tlsPort)/locks?cacert=\(authorities)"
+                    try check(await write(to: url), of: master, isValid)
+                }
+            }
+        }
+
+        @Test("so does the master of a shard", arguments: [true, false])
+        func cluster(isValid: Bool) async throws {
+            let configuration = [
+                "cluster-enabled yes", "tls-cluster yes", "cluster-announce-ip 127.0.0.1",
+                "cluster-port \(try LoopbackPort.findFree())",
+            ]
+            let names = isValid ? "DNS:localhost,IP:127.0.0.1" : "DNS:localhost"
+            try await RedisTestServer.with(options(names: names, configuration)) { master in
+                try master.command("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
+                try await waitUntil("it serves") { try master.command("CLUSTER", "INFO").contains("cluster_state:ok") }
+                let url = "rediss+cluster://localhost:\(master.tlsPort)?cacert=\(master.authority)"
+                try check(await write(to: url), of: master, isValid)
+            }
+        }
+    }
+#endif

@@ -1,0 +1,116 @@
+import RedisLocks
+import TestSupport
+import Testing
+
+#if os(Linux)
+    /// One client stays with the first master. The other one comes after the promotion, and asks a Sentinel.
+    @Suite("Faults of a master with two replicas", .timeLimit(.minutes(5)))
+    struct FaultTableTests {
+        enum Fault: CaseIterable {
+            case crash, grantNotReplicated, laggingReplica, laggingReplicaAndSnapshot
+            case isolatedByReset, isolatedSilently, isolatedWithReplica, stall, emptyRestart
+
+            /// What the two clients get under the guard.
+            var guarded: [Attempt] {
+                switch self {
+                case .crash: [.granted, .held]
+                case .grantNotReplicated, .isolatedByReset, .isolatedSilently, .stall: [.unconfirmed, .granted]
+                case .laggingReplica, .laggingReplicaAndSnapshot, .isolatedWithReplica, .emptyRestart:
+                    [.granted, .paused]
+                }
+            }
+        }
+
+        @Test(
+            "Under the guard one holds the lock, and only a master that may lack it pauses", arguments: Fault.allCases)
+        func guarded(_ fault: Fault) async throws {
+            let result = try await Self.run(fault, .on(replicas: 2))
+            #expect(result.attempts == fault.guarded)
+            #expect(result.isPaused == fault.guarded.contains(.paused))
+        }
+
+        @Test("Without it two hold the lock, unless the promoted replica has it", arguments: Fault.allCases)
+        func unguarded(_ fault: Fault) async throws {
+            let result = try await Self.run(fault, .unsafeOff)
+            #expect(result.attempts == [.granted, fault == .crash ? .held : .granted])
+            #expect(result.holders == (fault == .crash ? 1 : 2))
+        }
+
+        private static func run(
+            _ fault: Fault, _ failoverGuard: RedisLocks.Configuration.FailoverGuard
+        ) async throws -> (attempts: [Attempt], holders: Int, isPaused: Bool) {
+            var options = RedisTestGroup.Options(hasRelays: true, hasClocks: true)
+            options.server.configuration = ["repl-timeout 3600"]
+            return try await RedisTestGroup.with(options) { group in
+                // They have been up for longer than a pause.
+                for clock in group.clocks { try clock.jump(by: .seconds(100)) }
+                let configuration = RedisLocks.Configuration.guarded(failoverGuard)
+                return try await RedisLocks.with(.node(group.url), configuration: configuration) { old in
+                    try await old.initialize()
+                    try await group.waitForReplicas()
+                    let first = try await strike(fault, group) { try await old.attempt("job") }
+                    try await group.waitForReplicas(fault == .emptyRestart ? 2 : 1)
+                    return try await group.master.withSentinel { sentinel in
+                        try await RedisLocks.with(.sentinel(sentinel.serviceURL), configuration: configuration) { new in
+                            let second = try await new.attempt("job")
+                            return (
+                                [first.attempt, second.attempt], [first, second].count { $0.lease?.isValid == true },
+                                try await new.status(of: "job").nodes[0].quarantine != nil
+                            )
+                        }
+                    }
+                }
+            }
+        }
+
+        /// Ends with a new term that a replica follows.
+        private static func strike<Result>(
+            _ fault: Fault, _ group: RedisTestGroup, attempt: () async throws -> Result
+        ) async throws -> Result {
+            let (master, successor, other) = (group.servers[0], group.servers[1], group.servers[2])
+            func cut(_ cut: ByteRelay.Cut, both: Bool) async throws {
+                if both { try group.cut(cut, [other]) }
+                // So the other one is not ahead by anything but the grant.
+                try await waitUntil("the successor has all") {
+                    let offset = try master.info("replication")["master_repl_offset"]
+                    return try successor.info("replication")["master_repl_offset"] == offset
+                }
+                try group.cut(cut, [successor])
+            }
+            let result: Result
+            switch fault {
+            case .crash:
+                result = try await attempt()
+                try await cut(.silent, both: true)
+                try master.kill()
+                try await group.promote(successor)
+            case .grantNotReplicated, .laggingReplica, .laggingReplicaAndSnapshot:
+                try other.command("SAVE")
+                try await cut(.silent, both: fault == .grantNotReplicated)
+                result = try await attempt()
+                try master.kill()
+                if fault == .laggingReplicaAndSnapshot { try other.restart() }
+                try await group.promote(successor)
+            case .isolatedByReset, .isolatedSilently:
+                try await cut(fault == .isolatedByReset ? .reset : .silent, both: true)
+                try await group.promote(successor)
+                result = try await attempt()
+            case .isolatedWithReplica:
+                try await cut(.reset, both: false)
+                try await group.promote(successor, followedBy: [])
+                result = try await attempt()
+                try await group.follow(other)
+            case .stall:
+                try await cut(.silent, both: true)
+                try master.pause()
+                try await group.promote(successor)
+                try master.resume()
+                result = try await attempt()
+            case .emptyRestart:
+                result = try await attempt()
+                try master.restartEmpty()
+            }
+            return result
+        }
+    }
+#endif

@@ -26,12 +26,6 @@ import Testing
             return replies[0]
         }
 
-        private func check(_ reply: Result<RedisValue, RedisError>, of server: RedisTestServer, _ isValid: Bool) throws
-        {
-            #expect(try server.command("EXISTS", "a") == (isValid ? "1" : "0"), "\(reply)")
-            #expect(isValid || "\(reply)".contains("certificate"), "\(reply)")
-        }
-
         @Test("the master that a Sentinel names needs a certificate for that address", arguments: [true, false])
         func sentinel(isValid: Bool) async throws {
             try await RedisTestServer.with(options(names: isValid ? "IP:127.0.0.1" : "DNS:localhost")) { master in
@@ -41,7 +35,9 @@ import Testing
                     let authorities = "\(master.folder)/both.crt"
                     try writeText(readText(master.authority) + readText(sentinel.authority), to: authorities)
                     let url = "rediss+sentinel://localhost:\(sentinel.tlsPort)/locks?cacert=\(authorities)"
-                    try check(await write(to: url), of: master, isValid)
+                    let reply = "\(try await write(to: url))"
+                    #expect(try master.command("EXISTS", "a") == (isValid ? "1" : "0"), "\(reply)")
+                    #expect(isValid || reply.contains("certificate"), "\(reply)")
                 }
             }
         }
@@ -57,7 +53,9 @@ import Testing
                 try master.command("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
                 try await waitUntil("it serves") { try master.command("CLUSTER", "INFO").contains("cluster_state:ok") }
                 let url = "rediss+cluster://localhost:\(master.tlsPort)?cacert=\(master.authority)"
-                try check(await write(to: url), of: master, isValid)
+                let reply = "\(try await write(to: url))"
+                #expect(try master.command("EXISTS", "a") == (isValid ? "1" : "0"), "\(reply)")
+                #expect(isValid || reply.contains("certificate"), "\(reply)")
             }
         }
     }

@@ -83,6 +83,64 @@ check 'nothing was said' equals "$(cat "$work/err")" ''
 check 'standard input goes to the command' equals "$(echo hello | "$with_redis" -- cat)" hello
 check 'it works from any folder' equals "$(cd / && status_of "$with_redis" -- true)" 0
 
+check 'two topologies are refused' equals "$(status_of "$with_redis" --sentinel --cluster -- true)" 1
+check 'a number and a topology are refused' equals "$(status_of "$with_redis" -n 3 --cluster -- true)" 1
+
+# shellcheck disable=SC2016 # expanded by the shell that runs it
+record_all='for name in ${!REDIS_URL_*}; do
+    redis-cli -u "${!name}" info server | tr -d "\r" | sed -n "s/^process_id://p"
+done >"$WORK/pids"
+echo "nodes $REDISLOCK_NODES"; echo "url $REDIS_URL"'
+# said WORD: what the command wrote after that word.
+said() {
+    sed -n "s/^$1 //p" "$work/out" | tr -d '\r' | paste -s -d ' ' -
+}
+
+# shellcheck disable=SC2016 # expanded by the shell that runs it
+check 'a group with Sentinels starts' equals "$(status_of "$with_redis" --sentinel -- bash -c "$record_all"'
+    echo "expected redis+sentinel://${REDIS_URL_4#*//},${REDIS_URL_5#*//},${REDIS_URL_6#*//}/locks"
+    echo "first ${REDIS_URL_1##*:}"
+    echo "confirmed $(printf "set a 1\nwait 2 30000\n" | redis-cli -u $REDIS_URL_1 | tail -n 1)"
+    for url in $REDIS_URL_4 $REDIS_URL_5 $REDIS_URL_6; do
+        echo "master $(redis-cli -u $url sentinel get-master-addr-by-name locks | tail -n 1)"
+        echo "usable $(redis-cli -u $url sentinel ckquorum locks | cut -d " " -f 2)"
+    done')" 0
+check 'its URL names the Sentinels' equals "$(said url) $(said nodes)" "$(said expected) $(said expected)"
+check 'they name the master' equals "$(said master)" "$(said first) $(said first) $(said first)"
+check 'they know each other' equals "$(said usable)" '3 3 3'
+check 'two replicas confirm a write' equals "$(said confirmed)" 2
+check 'six processes they are' equals "$(sort -u "$work/pids" | grep -c .)" 6
+check 'nothing is left of the six, at once' nothing_left
+check 'nothing was said of the six' equals "$(cat "$work/err")" ''
+
+# shellcheck disable=SC2016 # expanded by the shell that runs it
+check 'a Cluster starts' equals "$(status_of "$with_redis" --cluster -- bash -c "$record_all"'
+    echo "expected redis+cluster://${REDIS_URL_1#*//},${REDIS_URL_2#*//},${REDIS_URL_3#*//}"
+    # One key of each shard.
+    for pair in b,$REDIS_URL_1 c,$REDIS_URL_2 a,$REDIS_URL_3; do
+        printf "set ${pair%,*} 1\nwait 2 30000\n" | redis-cli -u ${pair#*,} | sed "s/^/confirmed /"
+    done
+    echo "routed $(redis-cli -c -u $REDIS_URL_9 get b)"')" 0
+check 'its URL names the masters' equals "$(said url) $(said nodes)" "$(said expected) $(said expected)"
+check 'two replicas confirm a write on each shard' equals "$(said confirmed)" 'OK 2 OK 2 OK 2'
+check 'a replica knows the way to another shard' equals "$(said routed)" 1
+check 'nine processes they are' equals "$(sort -u "$work/pids" | grep -c .)" 9
+check 'nothing is left of the nine, at once' nothing_left
+check 'nothing was said of the nine' equals "$(cat "$work/err")" ''
+
+interrupted_forming() {
+    set -m
+    "$with_redis" --cluster -- true >/dev/null 2>&1 &
+    local pid=$!
+    set +m
+    # A master takes no writes in its first 2 s, so the Cluster is not ready then.
+    within 30 compgen -G "$TMPDIR/redis-locks.*/9/nodes.conf" >/dev/null || return 1
+    sed -n 's/.* pid=\([0-9]*\),.*/\1/p' "$TMPDIR"/redis-locks.*/*/log >"$work/pids"
+    kill -s TERM "$pid"
+    within 30 is_gone "$pid" && [[ -s $work/pids ]] && nothing_left
+}
+check 'SIGTERM while a Cluster forms: it ends, and nothing is left' interrupted_forming
+
 # signalled SIGNAL TARGET: starts a command that says how it ended and uses Redis for it; TARGET is `script` or `group`.
 signalled() {
     local signal=$1 target=$2

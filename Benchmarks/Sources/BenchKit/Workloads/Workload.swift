@@ -35,6 +35,7 @@ struct Workload: Sendable {
             Workload(name: ScaleWorkload.name, title: "How cost grows", nodes: 9, isDefault: false) {
                 try await ScaleWorkload($0).run()
             },
+            TopologyWorkload.workload,
         ] + ReservationWorkloads.all
 
     /// Deprecated names, each with the present one.

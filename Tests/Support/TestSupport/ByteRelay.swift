@@ -1,4 +1,4 @@
-import Reactor
+import Dispatch
 import Synchronization
 
 /// A TCP relay that knows no protocol, for what ``FaultProxy`` cannot read, such as a replica's link to its master.
@@ -112,8 +112,7 @@ extension ByteRelay {
             self.listener = listener
             self.target = target
             wakeUp = (ends[0], ends[1])
-            let status = Platform.startThread(toBlockIn: { [self] in run() })
-            precondition(status == 0, "No thread for a relay.")
+            DispatchQueue(label: "relay").async { self.run() }
         }
 
         func change(_ body: (inout State) -> Void) {

@@ -214,6 +214,29 @@ package final class RedisTestGroup: Sendable {
         return try await waitForFailover()
     }
 
+    /// The server on which all Sentinels agree.
+    package var namedMaster: RedisTestServer? {
+        let ports = Set(sentinels.map { (try? view(of: $0))?["port"] })
+        return servers.first { ports == ["\($0.port)"] }
+    }
+
+    /// None if it does not answer: a Sentinel ends all connections of a server whose role it changes.
+    package func followers(of master: RedisTestServer?) -> Int {
+        guard let master, master.isAnswering, let fields = try? master.info("replication") else { return 0 }
+        return fields.values.count { $0.split(separator: ",").contains("state=online") }
+    }
+
+    /// Asked anew each time, for on a busy machine Sentinels also replace a master unasked.
+    package func settledMaster() async throws -> RedisTestServer {
+        var settled = master
+        try await waitUntil("all replicas follow the master that the Sentinels name") {
+            guard let master = namedMaster, followers(of: master) == options.replicas else { return false }
+            settled = master
+            return true
+        }
+        return settled
+    }
+
     /// The fields of `SENTINEL MASTER`.
     package func view(of sentinel: RedisTestServer) throws -> [String: String] {
         Self.pairs(try sentinel.send(["SENTINEL", "MASTER", options.service]))

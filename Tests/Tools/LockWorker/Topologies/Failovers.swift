@@ -42,18 +42,18 @@ struct Failovers: TopologyFaults {
     mutating func strike(_ workers: [SupervisedProcess]) async throws -> String {
         if deck.isEmpty { deck = Fault.allCases.shuffled(using: &generator) }
         let fault = deck.removeLast()
-        let master = try await settledMaster()
+        let master = try await group.settledMaster()
         try await pause(500...1500)
         // A holder that is stopped does not hear of the new master, and believes in its lease until the deadline.
         let stopped = workers.shuffled(using: &generator).prefix(workers.count / 2)
         let began = HistoryClock.system.now
         try await begin(fault, at: master, stopping: stopped)
-        try await waitUntil("the Sentinels name another master") { namedMaster.map { $0 !== master } ?? false }
+        try await waitUntil("the Sentinels name another master") { group.namedMaster.map { $0 !== master } ?? false }
         spans.append(began...HistoryClock.system.now)
         try await pause(200...800)
         for worker in stopped { try worker.resume() }
         // The guard assumes that no replica returns to a deposed master.
-        try await waitUntil("the other replica follows the new master") { followers(of: namedMaster) > 0 }
+        try await waitUntil("the other replica follows the new master") { group.followers(of: group.namedMaster) > 0 }
         try await mend(fault, at: master)
         return fault.rawValue
     }
@@ -86,7 +86,7 @@ struct Failovers: TopologyFaults {
         case .isolated: try admitDefaultUser(true, to: former)
         case .killed, .lagging: try await RedisTestServer.blocking { try former.restart() }
         }
-        _ = try await settledMaster()
+        _ = try await group.settledMaster()
         for server in group.servers where fault == .lagging {
             try server.command("CONFIG", "SET", "replica-priority", "100")
             try server.command("CONFIG", "REWRITE")
@@ -102,28 +102,5 @@ struct Failovers: TopologyFaults {
     private mutating func pause(_ milliseconds: ClosedRange<Int>) async throws {
         let duration = Duration.milliseconds(Int.random(in: milliseconds, using: &generator))
         try await Task.sleep(for: duration)  // sleep: how long a fault lasts
-    }
-
-    /// The server on which all Sentinels agree.
-    private var namedMaster: RedisTestServer? {
-        let ports = Set(group.sentinels.map { (try? group.view(of: $0))?["port"] })
-        return group.servers.first { ports == ["\($0.port)"] }
-    }
-
-    /// None if it does not answer: a Sentinel ends all connections of a server whose role it changes.
-    private func followers(of master: RedisTestServer?) -> Int {
-        guard let master, master.isAnswering, let fields = try? master.info("replication") else { return 0 }
-        return fields.values.count { $0.split(separator: ",").contains("state=online") }
-    }
-
-    /// Asked anew each time, for on a busy machine Sentinels also replace a master unasked.
-    private func settledMaster() async throws -> RedisTestServer {
-        var settled = group.master
-        try await waitUntil("both replicas follow the master that the Sentinels name") {
-            guard let master = namedMaster, followers(of: master) == 2 else { return false }
-            settled = master
-            return true
-        }
-        return settled
     }
 }

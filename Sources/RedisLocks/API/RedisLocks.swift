@@ -297,7 +297,7 @@ public final class RedisLocks: Service, Sendable {
 
     /// Tells new nodes that they are new, so that they vote at once instead of waiting until everything that they might have
     /// forgotten has expired: writes the restart guard's record (`redis-locks:boot`) to each, overriding a quarantine.
-    /// Under the failover guard it ends the pause of each master; call it when their replicas are online.
+    /// Under the failover guard it ends the pause of each master; one whose replicas are not online yet is `unreachable`.
     ///
     /// For the set-up of a fleet that has never granted a lock: once, and never at each start. A fleet that has lost all its data
     /// looks new, and would let a second holder in beside the first, even with the same token. On a server that has restarted without its data, or has replaced

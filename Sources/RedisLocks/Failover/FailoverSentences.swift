@@ -36,7 +36,7 @@ extension GuardStatus {
 
     private func pausing(_ remaining: Duration) -> String {
         "\(master) is new, promoted or restarted, and may lack locks that are held, so it grants none for another "
-            + "\(remaining.inSeconds); wait (a lower `maximumTTL` shortens such pauses), or run `redislock init` if these "
-            + "servers have never granted a lock."
+            + "\(remaining.inSeconds); wait (a lower `maximumTTL` shortens such pauses), or run `redislock init` with the "
+            + "same settings if these servers have never granted a lock."
     }
 }

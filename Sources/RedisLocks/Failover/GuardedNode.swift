@@ -123,6 +123,12 @@ package final class GuardedNode: MasterNode {
         master.readMaster(deadline: deadline) { [self] result in
             let term: Term
             switch result {
+            // It may begin a new term when its first replica comes, and would pause after all.
+            case .success(let reading) where rules.shortage(at: reading) != nil:
+                let reason =
+                    "\(reading.address) has \(reading.replicas.count) of \(rules.confirmations) needed replicas; try again "
+                    + "when they are online"
+                return completion(.failure(NodeFailure(.notApplied, .unreachable(reason))))
             case .success(let reading): term = Term(id: reading.term, pauseEnd: 0)
             case .failure(let failure): return completion(.failure(failure))
             }

@@ -32,7 +32,9 @@ struct ServerFacts: Equatable {
     func caveats(isGuarded: Bool) -> [String] {
         var caveats: [String] = []
         if !isGuarded, let replicas = info["connected_slaves"], replicas != "0" {
-            caveats.append("has replicas: after a failover two may hold a lock, unless `failoverGuard` is set")
+            caveats.append(
+                "has replicas: after a failover two may hold a lock, unless it is the only node and `failoverGuard` is set"
+            )
         }
         if hasAppendOnlyFile == false, !isGuarded {
             caveats.append("has no append-only file: a restart forgets locks that are held, and exclusion with them")

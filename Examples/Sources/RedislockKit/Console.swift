@@ -39,9 +39,12 @@ package enum Console {
     /// the passwords in their URLs.
     package static func hidingPasswords(in message: String) -> String {
         CommandLine.arguments.reduce(message) { text, argument in
-            guard let scheme = argument.firstRange(of: "://"), let end = argument.lastIndex(of: "@"),
-                scheme.upperBound <= end
-            else { return text }
+            guard let scheme = argument.firstRange(of: "://") else { return text }
+            // Nobody knows where a password among the parameters ends, if it is not percent-encoded.
+            if argument.lowercased().contains("password=") {
+                return text.replacing(argument[scheme.lowerBound...], with: "://***")
+            }
+            guard let end = argument.lastIndex(of: "@"), scheme.upperBound <= end else { return text }
             return text.replacing(argument[scheme.lowerBound...end], with: "://***@")
         }
     }

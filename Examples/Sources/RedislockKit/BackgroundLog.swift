@@ -35,6 +35,11 @@ package struct BackgroundLog: LogHandler {
     package func log(event: LogEvent) {
         guard Self.room.wait(timeout: .now()) == .success else { return }
         Self.queue.async { [writer] in
+            var event = event
+            for key in ["reason", "caveat", "error"] {
+                guard case .string(let advice)? = event.metadata?[key] else { continue }
+                event.metadata?[key] = .string(Failure.namingFlags(in: advice))
+            }
             writer.log(event: event)
             Self.room.signal()
         }

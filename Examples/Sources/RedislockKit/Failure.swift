@@ -9,16 +9,25 @@ package struct Failure: Error, Sendable, Equatable {
         self.status = status
         // One line, whatever a server or a path contains.
         let line = String(sentence.map { $0.isNewline ? " " : $0 })
-        self.sentence = Self.flags.reduce(line) { $0.replacing("`\($1.key)`", with: $1.value) }
+        self.sentence = Self.namingFlags(in: line)
     }
 
     /// The library names its own settings, which nobody can set from here.
+    static func namingFlags(in text: String) -> String {
+        guard text.contains("`") else { return text }
+        let text = text.replacing(/`failoverGuard` to `\.on\(replicas: (\d+)\)`/) { "--replicas \($0.1)" }
+            .replacing("`failoverGuard` to `.unsafePauseOnly`", with: "--unsafe-failover-pause-only")
+            .replacing("`restartGuard` as it is", with: "--restart-guard out")
+        return flags.reduce(text) { $0.replacing("`\($1.key)`", with: $1.value) }
+    }
+
     private static let flags = [
         "unsafeAllowPlaintextPasswords": "--unsafe-plaintext-password",
         "unsafeAllowEviction": "--unsafe-allow-eviction",
         "nodeTimeout": "--node-timeout", "connectTimeout": "--connect-timeout", "driftFactor": "--drift-factor",
         "maximumTTL": "--maximum-ttl", "maximumTokenLead": "--maximum-token-lead",
         "maximumClockSkew": "--maximum-clock-skew", "credentials": "--password-file", "maximumHold": "--maximum-hold",
+        "failoverGuard": "--replicas",
     ]
 
     /// What a failed lock operation means for the exit status.

@@ -8,7 +8,8 @@ package struct FleetOptions: ParsableArguments {
             "The longest ttl that anybody uses on these nodes: 100ms to 24h; default 60s.",
             discussion: """
                 The same for the whole fleet. Among several nodes, one that restarted, was emptied or is new does not vote \
-                for a little longer than this, until all that it may have forgotten has expired.
+                for a little longer than this, until all that it may have forgotten has expired. A new master under the \
+                failover guard may pause as long.
                 """,
             valueName: "duration"
         ),
@@ -51,6 +52,8 @@ package struct FleetOptions: ParsableArguments {
             """)
     var noRestartGuard = false
 
+    @OptionGroup var failover: FailoverOptions
+
     package init() {}
 
     package func validate() throws {
@@ -72,6 +75,7 @@ package struct FleetOptions: ParsableArguments {
         set.driftFactor = driftFactor
         set.areDurable = durable
         set.restartGuard = restartGuard
+        set.failoverGuard = failover.choice
     }
 
     private var restartGuard: RedisLocks.Configuration.RestartGuard {
@@ -83,7 +87,7 @@ package struct FleetOptions: ParsableArguments {
     package var isDefault: Bool {
         maximumTTL == .seconds(60) && !durable && restartGuard == .automatic && driftFactor == nil
             && maximumClockSkew == nil
-            && durableNodes.isEmpty
+            && durableNodes.isEmpty && failover.choice == .automatic
     }
 }
 

@@ -36,7 +36,7 @@ struct InitReport {
 
         var text: String {
             switch outcome {
-            case .initialized: "\(label): initialized (redis-locks:boot written); it votes from now on"
+            case .initialized: "\(label): initialized; it votes from now on"
             case .holdsTokens(let key):
                 "\(label): not changed; a node of the set holds fencing tokens (\(key)), so this one may have forgotten locks"
             case .skipped: "\(label): not changed; not every node could be asked whether it has voted"

@@ -13,7 +13,24 @@ package enum NodeList {
 
     /// What the environment's variable names.
     package static func list(_ environment: String?) -> [String] {
-        (environment ?? "").split(separator: ",").map { String($0.trimmed) }.filter { !$0.isEmpty }
+        var urls: [Substring] = []
+        for piece in (environment ?? "").split(separator: ",", omittingEmptySubsequences: false) {
+            if let last = urls.last, isDiscovered(last), scheme(of: piece) == nil {
+                urls[urls.count - 1] += "," + piece
+            } else {
+                urls.append(piece)
+            }
+        }
+        return urls.map { String($0.replacing(/[,\s]+$/, with: "").trimmed) }.filter { !$0.isEmpty }
+    }
+
+    /// Whether it is the URL of Sentinels or of a Cluster, which has commas between its own hosts.
+    static func isDiscovered(_ url: Substring) -> Bool {
+        scheme(of: url).map { $0.hasSuffix("+sentinel") || $0.hasSuffix("+cluster") } ?? false
+    }
+
+    private static func scheme(of url: Substring) -> String? {
+        url.prefixMatch(of: #/[\s\u{FEFF}"']*([A-Za-z+]+):///#)?.1.lowercased()
     }
 }
 

@@ -11,6 +11,7 @@ package struct NodeSet: Sendable {
     package var passwordFile: PasswordFile?
     package var maximumTTL: Duration = .seconds(60)
     package var restartGuard = RedisLocks.Configuration.RestartGuard.automatic
+    package var failoverGuard = FailoverGuardChoice.automatic
     package var allowsEviction = false
     // `nil` leaves the library's default.
     package var driftFactor: Double?
@@ -29,6 +30,12 @@ package struct NodeSet: Sendable {
         return "\(urls.count) nodes tolerate no more failures than \(urls.count - 1), and a split vote is likelier."
     }
 
+    /// Whether replicas must confirm, or be counted.
+    var countsReplicas: Bool {
+        if case .replicas = failoverGuard { return true }
+        return failoverGuard == .automatic && urls.contains { NodeList.isDiscovered($0[...]) }
+    }
+
     /// How many nodes may fail.
     var tolerance: Int { (urls.count - 1) / 2 }
 
@@ -44,6 +51,7 @@ package struct NodeSet: Sendable {
         configuration.ttl = min(ttl, maximumTTL)
         configuration.maximumTTL = maximumTTL
         configuration.restartGuard = restartGuard
+        configuration.failoverGuard = failoverGuard.setting
         configuration.clientName = "redislock"
         configuration.unsafeAllowPlaintextPasswords = allowsPlaintextPassword
         configuration.unsafeAllowEviction = allowsEviction
@@ -58,7 +66,7 @@ package struct NodeSet: Sendable {
 
     /// The value of REDISLOCK_NODES that stands for them: no argument, for that would show a password to everybody.
     package var environmentValue: String {
-        urls.map { url in url.map { $0 == "," ? "%2C" : String($0) }.joined() }.joined(separator: ",")
+        urls.map { NodeList.isDiscovered($0[...]) ? $0 : $0.replacing(",", with: "%2C") }.joined(separator: ",")
     }
 
     /// The options that another process of either program needs to be of the same fleet.
@@ -78,6 +86,6 @@ package struct NodeSet: Sendable {
         case .on: arguments.append("--restart-guard")
         case .unsafeOff: arguments.append("--unsafe-no-restart-guard")
         }
-        return arguments
+        return arguments + failoverGuard.arguments
     }
 }

@@ -52,6 +52,8 @@ package struct OneShot: Sendable {
     /// Makes new nodes vote, and prints what became of each.
     package func initialize(force: Bool) async -> Answer {
         await withLocks { locks in
+            // Its error says what to do about replicas that are missing.
+            if nodes.countsReplicas { try await locks.connect() }
             let report = InitReport(nodes: try await locks.initializeNodes(force: force).map { .init($0) })
             try answer(report.text)
             return (report.exitStatus, report.sentence)

@@ -20,9 +20,11 @@ package struct StatusReport: Encodable, Sendable {
         package var quarantineMilliseconds: Int64?
         /// Why the node could not be asked.
         package var problem: String?
+        /// `null` without the failover guard.
+        var replication: ReplicationReport?
 
         enum CodingKeys: String, CodingKey {
-            case node, state, fence, problem
+            case node, state, fence, problem, replication
             case remainingMilliseconds = "remaining_ms"
             case quarantineMilliseconds = "quarantine_ms"
         }
@@ -36,6 +38,7 @@ package struct StatusReport: Encodable, Sendable {
             try container.encode(fence, forKey: .fence)
             try container.encode(quarantineMilliseconds, forKey: .quarantineMilliseconds)
             try container.encode(problem, forKey: .problem)
+            try container.encode(replication, forKey: .replication)
         }
     }
 
@@ -50,6 +53,7 @@ package struct StatusReport: Encodable, Sendable {
         nodes = status.nodes.map { node in
             var entry = Node(node: node.node, state: "free", fence: node.fence)
             entry.quarantineMilliseconds = node.quarantine?.wholeMilliseconds
+            entry.replication = node.replication.map(ReplicationReport.init)
             switch node.state {
             case .free: break
             case .held(let remaining):
@@ -83,7 +87,9 @@ package struct StatusReport: Encodable, Sendable {
     package var text: String {
         let columns = ["NODE", "STATE", "EXPIRES IN", "FENCE", "VOTES", "PROBLEM"]
         let table = Table(header: columns, rows: nodes.map(Self.row)).text
-        return "\(key): \(state)\(nodes.count == 1 ? "" : " (\(count))")\n\n\(table)"
+        let masters = nodes.compactMap { $0.replication?.text(pause: $0.quarantineMilliseconds) }
+        return "\(key): \(state)\(nodes.count == 1 ? "" : " (\(count))")\n\n"
+            + ([table] + masters).joined(separator: "\n\n")
     }
 
     private var count: String {
@@ -95,7 +101,8 @@ package struct StatusReport: Encodable, Sendable {
     private static func row(_ node: Node) -> [String] {
         func time(_ milliseconds: Int64) -> String { Duration.milliseconds(milliseconds).forPeople }
         let expiry = node.state == "held" ? node.remainingMilliseconds.map(time) ?? "never" : "-"
-        let votes = node.quarantineMilliseconds.map { "in \(time($0))" } ?? "yes"
+        let wait = node.quarantineMilliseconds.map { "in \(time($0))" }
+        let votes = node.replication?.lacksReplicas == true ? "no" : wait ?? "yes"
         return [
             node.node, node.state, expiry, node.fence.map(String.init) ?? "-", node.state == "unknown" ? "-" : votes,
             node.problem ?? "",
@@ -106,6 +113,7 @@ package struct StatusReport: Encodable, Sendable {
     package var silence: String {
         nodes.compactMap { node in
             if let problem = node.problem { return "\(node.node): \(problem)" }
+            if let advice = node.replication?.obstacle(pause: node.quarantineMilliseconds) { return advice }
             let left = node.quarantineMilliseconds.map { Duration.milliseconds($0).forPeople }
             return left.map { "\(node.node) does not vote for another \($0), for it restarted, was emptied or is new" }
         }.joined(separator: "; ")

@@ -9,6 +9,7 @@ struct NodeOptions: ParsableArguments {
         help: ArgumentHelp(
             "A Redis that holds the lock: redis://[[user]:password@]host[:port][/db], rediss:// for TLS, or unix:///path.",
             discussion: """
+                Sentinels are redis+sentinel://host,host/service, and a Cluster is redis+cluster://host,host. \
                 Given 2 to 9 times, the lock lives on all of them, and a majority decides (Redlock): independent masters, the \
                 same ones for everybody. 3 survive one failure, 5 two. Default: the environment's REDISLOCK_NODES, with commas \
                 in between, which also keeps a password out of the list of processes.
@@ -26,18 +27,18 @@ struct NodeOptions: ParsableArguments {
 
     @OptionGroup var client: ClientOptions
 
-    func nodeSet(_ fleet: FleetOptions? = nil) throws(Failure) -> NodeSet {
+    func nodeSet(_ fleet: FleetOptions) throws(Failure) -> NodeSet {
         var set = NodeSet(try NodeList.resolve(options: nodes, environment: Console.environment(NodeList.variable)))
         set.allowsPlaintextPassword = allowPlaintextPassword
         client.apply(to: &set)
-        try fleet?.apply(to: &set)
+        try fleet.apply(to: &set)
         return set
     }
 }
 
 struct KeyOption: ParsableArguments {
     /// A list only to notice a second one: the parser would take the last, and the others would not be locked.
-    @Option(name: .customLong("key"), help: "The lock's name: 1 to 512 bytes of UTF-8 without { or }.")
+    @Option(name: .customLong("key"), help: "The lock's name: 1 to 512 bytes of UTF-8 with one {hash tag} at most.")
     var keys: [String]
 
     var key: String { keys.first ?? "" }

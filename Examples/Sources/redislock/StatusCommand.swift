@@ -14,6 +14,9 @@ struct StatusCommand: Operation {
             yet (see --maximum-ttl) may have forgotten a lock: that it knows of none says
             nothing.
 
+            Under the failover guard a second table has the lock's master, its term, its
+            replicas, how many of them must confirm, and what is left of its pause.
+
             EXIT STATUS
               0   the question was answered, whether the lock is held or free
               64  bad arguments
@@ -27,6 +30,9 @@ struct StatusCommand: Operation {
                              "remaining_ms": 7412 | null,
                              "fence": 1795476033000001 | null,
                              "quarantine_ms": 58210 | null,
+                             "replication": { "master": "host:6379", "term": "9f3c...",
+                                              "replicas": 2,
+                                              "needed_confirmations": 1 } | null,
                              "problem": "why it could not be asked" | null } ] }
             quarantine_ms: for how long the node does not vote yet; null when it votes.
             """

@@ -69,7 +69,8 @@ struct NodeOption: ParsableArguments {
     @Option(
         name: .customLong("node"),
         help: ArgumentHelp(
-            "A Redis server for the locks; several make a Redlock. Default: REDISLOCK_NODES, else a private server.",
+            "A Redis server for the locks, or redis+sentinel:// or redis+cluster://; several servers make a Redlock. "
+                + "Default: REDISLOCK_NODES, else a private server.",
             valueName: "redis://..."))
     var nodes: [String] = []
 

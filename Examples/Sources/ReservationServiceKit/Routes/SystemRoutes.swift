@@ -33,7 +33,10 @@ struct SystemRoutes {
         let locks = await check {
             // Among the names of its locks: its Redis user may be allowed no others.
             let status = try await shop.locks.status(of: shop.settings.prefix + "ready?")
-            guard status.isHeld != nil else { throw Problem(.timedOut) }
+            let isConfirmed = status.nodes.compactMap(\.replication).allSatisfy {
+                $0.replicas >= $0.neededConfirmations
+            }
+            guard status.isHeld != nil, isConfirmed else { throw Problem(.timedOut) }
         }
         let strategies = Set(shop.settings.catalogue.items.map { shop.strategyName(of: $0.id) })
         // Before its lines are open, a service that has just begun can take no request for them.

@@ -64,6 +64,9 @@ export REDISLOCK_NODES=redis://127.0.0.1:1 RESERVATION_STORE=postgres://127.0.0.
 check 'the demonstration starts' answers 0 "$ROOT/scripts/demo" --once
 check 'and leaves the servers alone that happen to be exported' \
     said 'nodes= store= token= arguments=demo --port 0 --once'
+fake redislock 'echo "arguments=$*"'
+check 'the demonstration of failovers starts' answers 0 "$ROOT/scripts/demo" failover
+check 'as that of redislock' said 'arguments=demo --failover'
 check 'the demonstration starts with servers that are named' answers 0 "$ROOT/scripts/demo" --store postgres://127.0.0.1:1/shop
 check 'and uses them' said 'arguments=demo --port 0 --store postgres://127.0.0.1:1/shop'
 

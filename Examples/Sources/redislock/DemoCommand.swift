@@ -16,6 +16,9 @@ struct DemoCommand: Operation {
             and nodes that come back without their data. Nodes that were given to it are
             only used.
 
+            With --failover it shows a master dying under a holder instead, without the
+            failover guard and with it, on private servers.
+
             EXIT STATUS
               0 when no update was lost, all tokens rose and everything went as promised,
               1 when not; else as for run.
@@ -32,9 +35,15 @@ struct DemoCommand: Operation {
     @Option(help: "How long it takes, about: 3 to 3600. With private servers at least about 20.")
     var seconds = 60
 
+    @Flag(help: "Show failovers, in about half a minute, whatever --seconds says.")
+    var failover = false
+
     @OptionGroup var fleet: FleetOptions
 
     func validate() throws {
+        guard !failover || (nodes.nodes.isEmpty && fleet.isDefault && privateServers == nil) else {
+            throw ValidationError("--failover starts and kills servers of its own: leave out options about nodes")
+        }
         guard (3...3600).contains(seconds) else { throw ValidationError("--seconds must be between 3 and 3600") }
         if let privateServers {
             guard (3...9).contains(privateServers) else { throw ValidationError("--private must be between 3 and 9") }
@@ -46,6 +55,7 @@ struct DemoCommand: Operation {
     }
 
     func prepare() throws -> Job {
+        if failover { return Job(run: { await FailoverDemo().run() }) }
         let given = nodes.nodes + NodeList.list(Console.environment(NodeList.variable))
         let source: Demo.Nodes =
             if privateServers != nil || given.isEmpty {

@@ -29,6 +29,17 @@ struct DemoTests {
         }
     }
 
+    @Test("shows two holders after a failover without the guard, one with it, and leaves nothing behind")
+    func failover() async throws {
+        try await withTemporaryDirectory { folder in
+            let result = try await Tool.run("demo", "--failover", environment: ["TMPDIR": folder])
+            #expect(result.status == 0, "\(result.errors)\(result.output)")
+            #expect(result.output.ranges(of: "TWO HOLDERS").count == 1, "\(result.output)")
+            #expect(result.output.ranges(of: "ONE HOLDER").count == 2, "\(result.output)")
+            #expect(try FileManager.default.contentsOfDirectory(atPath: folder) == [])
+        }
+    }
+
     #if os(Linux)
         /// Processes that were started, over however many others, with this value of TMPDIR, or work in that folder:
         /// a redis-server writes its title over the environment that it was started with.

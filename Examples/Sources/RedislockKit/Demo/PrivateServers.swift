@@ -1,5 +1,10 @@
 import Subprocess
 
+#if canImport(Darwin)
+    import Darwin
+#elseif canImport(Glibc)
+    import Glibc
+#endif
 #if canImport(System)
     import System
 #else
@@ -33,12 +38,12 @@ package actor PrivateServers {
     private static let script = """
         trap '' INT HUP TERM QUIT
         folder=$1
-        while read -r word number port; do
+        while read -r word number port mode; do
             case $word in
             START)
                 # Emptied here, not by the child: who is answered must not read the last run's log.
                 : >"$folder/$number/log"
-                redis-server --bind 127.0.0.1 --port "$port" --dir "$folder/$number" --save '' --appendonly no \\
+                redis-server "$folder/$number/conf" $mode --bind 127.0.0.1 --port "$port" --dir "$folder/$number" \\
                     --daemonize no </dev/null >"$folder/$number/log" 2>&1 &
                 eval "process$number=$!"
                 echo "$!"
@@ -80,7 +85,7 @@ package actor PrivateServers {
             async let replies: Void = servers.read(execution.standardOutput)
             let result: Swift.Result<Result, any Error>
             do {
-                for number in 0..<count { try await servers.add(number + 1) }
+                for _ in 0..<count { try await servers.add() }
                 result = .success(try await body(servers))
             } catch {
                 result = .failure(error)
@@ -98,14 +103,19 @@ package actor PrivateServers {
 
     // MARK: Orders
 
-    private func add(_ number: Int) async throws {
+    /// Starts one more, with these lines of configuration.
+    @discardableResult
+    func add(_ configuration: [String] = [], isSentinel: Bool = false) async throws -> Server {
+        let number = servers.count + 1
         try Files.makeFolder("\(folder)/\(number)")
+        let lines = ["save ''", "appendonly no"] + configuration + [""]
+        Files.write(lines.joined(separator: "\n"), to: "\(folder)/\(number)/conf", flags: O_CREAT)
         for _ in 0..<20 {
             // Below the range that Linux gives to outgoing connections.
             let port = Int.random(in: 10_000..<32_000)
-            if let process = try await start(number, port: port) {
+            if let process = try await start(number, port: port, isSentinel: isSentinel) {
                 servers.append(Server(number: number, port: port, process: process))
-                return
+                return servers[number - 1]
             }
         }
         throw Failure(.software, "no free port was found for a private redis-server")
@@ -127,8 +137,8 @@ package actor PrivateServers {
     }
 
     /// `nil` when somebody else has the port.
-    private func start(_ number: Int, port: Int) async throws -> Int? {
-        guard let process = Int(try await order("START \(number) \(port)")) else {
+    private func start(_ number: Int, port: Int, isSentinel: Bool = false) async throws -> Int? {
+        guard let process = Int(try await order("START \(number) \(port) \(isSentinel ? "--sentinel" : "")")) else {
             throw Failure(.software, "the private servers' shell answered nonsense")
         }
         let limit = ContinuousClock.now + .seconds(10)
@@ -136,7 +146,7 @@ package actor PrivateServers {
         while ContinuousClock.now < limit {
             // Its log, for a stranger on the same port would answer as well.
             log = Files.read("\(folder)/\(number)/log")
-            if log.contains("Ready to accept connections") { return process }
+            if log.contains(isSentinel ? "+monitor" : "Ready to accept connections") { return process }
             if log.contains("Address already in use") {
                 _ = try await order("KILL \(number)")
                 return nil

@@ -1,0 +1,111 @@
+import RedisLocks
+
+/// `redislock demo --failover`: a master dies under a holder, without the failover guard and with it.
+package struct FailoverDemo: Sendable {
+    private struct Scene: Sendable {
+        let title: String
+        let isGuarded: Bool
+        /// Whether the replica that is promoted has missed the lock.
+        let isLagging: Bool
+        let ttl: Duration
+    }
+
+    private static let key = "demo"
+    private static let scenes: [Scene] = [
+        Scene(
+            title: "Without the guard: the new master has missed the lock", isGuarded: false, isLagging: true,
+            ttl: .seconds(180)),
+        Scene(
+            title: "With the guard: the same accident, and a shorter ttl, which keeps the pause short", isGuarded: true,
+            isLagging: true, ttl: .seconds(6)),
+        Scene(
+            title: "With the guard: the new master has the lock, as it mostly does", isGuarded: true, isLagging: false,
+            ttl: .seconds(36)),
+    ]
+
+    private let narrator = Narrator(colours: Console.isTerminal)
+
+    package init() {}
+
+    /// Runs to the end. The sentence, if any, is for stderr.
+    package func run() async -> OneShot.Answer {
+        narrator.text("Each scene has a private master, two replicas and a Sentinel. ann and ben want one lock.")
+        do {
+            for scene in Self.scenes {
+                narrator.heading(scene.title)
+                try await PrivateServers.with(0) { try await play(scene, on: PrivateGroup(on: $0)) }
+            }
+        } catch {
+            let failure = error as? Failure ?? (error as? LockError).map(Failure.init) ?? Failure(.software, "\(error)")
+            return (failure.status, failure.sentence)
+        }
+        return narrator.counts.isBroken
+            ? (ExitStatus(code: 1), "the lock did not do what it promises") : (.success, nil)
+    }
+
+    private func play(_ scene: Scene, on group: PrivateGroup) async throws {
+        var configuration = RedisLocks.Configuration()
+        (configuration.ttl, configuration.maximumTTL, configuration.wait) = (scene.ttl, scene.ttl, .seconds(60))
+        configuration.nodeTimeout = scene.ttl / 4
+        configuration.failoverGuard = scene.isGuarded ? .automatic : .unsafeOff
+        try await RedisLocks.with(.sentinel(group.url), configuration: configuration) { ann in
+            let lease = try await holdThroughFailover(ann, scene, group)
+            try await RedisLocks.with(.sentinel(group.url), configuration: configuration) { ben in
+                if scene.isLagging {
+                    try await compete(ben, with: lease, isGuarded: scene.isGuarded)
+                } else {
+                    try await goOn(with: lease, against: ben)
+                }
+            }
+        }
+    }
+
+    private func holdThroughFailover(_ ann: RedisLocks, _ scene: Scene, _ group: PrivateGroup) async throws -> Lease {
+        _ = try await ann.initializeNodes()
+        if scene.isLagging {
+            try await group.cutOffSuccessor()
+            narrator.say("director", "cuts the link of the replica at port \(group.successor.port)")
+        }
+        let lease = try await ann.acquire(Self.key)
+        narrator.say("ann", "holds the lock, token \(lease.fencingToken), ttl \(scene.ttl.forPeople)")
+        if !scene.isLagging { try await group.waitUntilSuccessor(has: Self.key) }
+        try await group.killMaster()
+        narrator.say("director", "KILLS the master at port \(group.master.port)")
+        try await group.waitForPromotion()
+        narrator.say("sentinel", "has promoted the replica at port \(group.successor.port)")
+        return lease
+    }
+
+    private func compete(_ ben: RedisLocks, with first: Lease, isGuarded: Bool) async throws {
+        if let pause = try await ben.status(of: Self.key).nodes[0].quarantine {
+            narrator.say("ben", "waits: the new master may lack locks, and grants none for \(pause.forPeople)")
+        }
+        async let _ = tellLoss(of: first)
+        let second = try await ben.acquire(Self.key)
+        let overlap = first.remaining
+        narrator.say("ben", "holds the lock, token \(second.fencingToken)")
+        if overlap > .zero {
+            narrator.say("director", "TWO HOLDERS: ann believes in her lease until her next renewal is refused")
+            if isGuarded { narrator.broken("the guard has let a second holder in") }
+        } else {
+            narrator.say("director", "ONE HOLDER at a time: ann's lease had ended")
+        }
+        try await second.release()
+    }
+
+    private func tellLoss(of lease: Lease) async {
+        if let reason = await lease.lost() { narrator.say("ann", "has lost her lease: \(reason)") }
+    }
+
+    private func goOn(with lease: Lease, against ben: RedisLocks) async throws {
+        for await case .renewed in lease.events { break }
+        try lease.checkValid()
+        narrator.say("ann", "renews her lease at the new master, and goes on")
+        guard try await ben.status(of: Self.key).isHeld == true else {
+            return narrator.broken("the new master does not have the lock that it has renewed")
+        }
+        narrator.say("ben", "finds the lock held there")
+        narrator.say("director", "ONE HOLDER throughout")
+        try await lease.release()
+    }
+}

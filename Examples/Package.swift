@@ -95,6 +95,7 @@ let package = Package(
                 "ReservationServiceKit",
                 "TestSupport",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
+                .product(name: "RedisLocks", package: "swift-redis-locks"),
                 .product(name: "Reservations", package: "swift-redis-locks"),
             ],
             path: "Tests/ServiceChaos"

@@ -5,9 +5,10 @@ import Reservations
 import TestSupport
 
 /// Three processes of the service on one PostgreSQL and one Redis, a rush over all of them for each strategy, and meanwhile
-/// processes are killed and stopped, and Redis forgets everything.
+/// processes are killed and stopped, and Redis forgets everything or loses a master.
 struct Chaos {
     let program: String
+    let topology: ChaosRedis.Topology
     let strategies: [StrategyName]
     let seconds: Double
     let buyersPerSecond: Double
@@ -18,12 +19,11 @@ struct Chaos {
 
     /// Returns what is wrong; nothing when all is well.
     func run() async throws -> [String] {
-        try await RedisTestServer.with { redis in
+        try await ChaosRedis.with(topology) { redis in
             // Not flushed to the disk: what was committed survives the death of processes, and no machine dies here.
             return try await PostgreSQLTestCluster.with { cluster in
-                let arguments = [
-                    "--store", cluster.url, "--node", redis.url, "--admin-token", Self.token, "--rate", "100000",
-                ]
+                let arguments =
+                    ["--store", cluster.url, "--admin-token", Self.token, "--rate", "100000"] + redis.arguments
                 let processes = try (1...3).map {
                     try ServiceProcess("process \($0)", program: program, arguments: arguments)
                 }
@@ -36,7 +36,7 @@ struct Chaos {
     }
 
     private func rush(
-        on processes: [ServiceProcess], _ redis: RedisTestServer, store: String
+        on processes: [ServiceProcess], _ redis: ChaosRedis, store: String
     ) async throws -> [String] {
         // Never closed: the deeds may outlive a rush that fails, and a closed session ends the process that asks it.
         let http = WebClient()

@@ -23,6 +23,9 @@ struct ServiceChaos: AsyncParsableCommand {
     @Option(help: "locked, atomic, queued, ...; repeated for several, which then are all rushed at the same time.")
     var strategy: [StrategyName] = [.queued, .locked, .atomic]
 
+    @Option(help: "With Sentinels and in a Cluster, masters are killed and replaced; in a Cluster slots move, too.")
+    var topology = ChaosRedis.Topology.node
+
     @Option(help: "Over how many seconds buyers come.")
     var seconds = 30.0
 
@@ -43,7 +46,8 @@ struct ServiceChaos: AsyncParsableCommand {
             throw ValidationError(
                 "there is no reservation-service beside this program: build it, or name it by --program")
         }
-        let chaos = Chaos(program: program, strategies: strategy, seconds: seconds, buyersPerSecond: buyers)
+        let chaos = Chaos(
+            program: program, topology: topology, strategies: strategy, seconds: seconds, buyersPerSecond: buyers)
         let flaws = try await chaos.run()
         for flaw in flaws { Console.print("WRONG: \(flaw)") }
         // Each strategy is one; what is wrong with the whole fails at least one of them.

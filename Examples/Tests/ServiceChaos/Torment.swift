@@ -5,14 +5,16 @@ import TestSupport
 
 /// What is done to the processes and to Redis while buyers come.
 struct Torment: Sendable {
-    enum Deed: String, CaseIterable {
+    enum Deed: String {
         case kill = "processes killed and started again"
         case pause = "processes stopped past their locks"
         case empty = "Redis restarted empty"
+        case failover = "masters killed and replaced"
+        case move = "slots in use moved"
     }
 
     let processes: [ServiceProcess]
-    let redis: RedisTestServer
+    let redis: ChaosRedis
     let seconds: Double
     let pause: Duration
     let http: WebClient
@@ -21,11 +23,11 @@ struct Torment: Sendable {
     func run() async throws -> [String: Int] {
         let start = ContinuousClock.now
         var done: [String: Int] = [:]
-        var plan: [Deed] = [.kill, .pause, .empty]
+        var plan = redis.deeds
         var rounds = 0
         while true {
             try await Task.sleep(for: .milliseconds(.random(in: 300...1_200)))  // sleep: the pace of the torment
-            guard let deed = plan.first ?? Deed.allCases.randomElement() else { break }
+            guard let deed = plan.first ?? redis.deeds.randomElement() else { break }
             if plan.isEmpty, ContinuousClock.now - start >= .seconds(seconds) { break }
             plan = Array(plan.dropFirst())
             rounds += 1
@@ -49,7 +51,8 @@ struct Torment: Sendable {
             try await victim.kill()
             try await victim.start()
         case .pause: try await victim(round).pause(for: pause)
-        case .empty: try await RedisTestServer.blocking { [redis] in try redis.restartEmpty() }
+        case .empty, .failover: try await redis.killMaster()
+        case .move: try await redis.moveSlots()
         }
     }
 

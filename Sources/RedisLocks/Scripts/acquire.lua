@@ -45,10 +45,11 @@ if n == 1 and ARGV[4] == '1' and not redis.call('GET', KEYS[1]) then
     local process = guard > 0 and string.sub(ARGV[6], 1, 16) or string.sub(ARGV[6], 17, 32)
     if #ARGV == 8 and ARGV[2] + 0 < 9007199254740991
       and redis.pcall('ZADD', tokens, 'XX', 'GT', 'CH', ARGV[2], process .. ':' .. ARGV[8]) == 1 then token = ARGV[2] end
-  elseif ARGV[8] == '0' then
+  else
     local added = redis.pcall('XADD', tokens, 'NOMKSTREAM', 'MAXLEN', '0', '*', '', '')
     if type(added) == 'string' then
       id = added
+      if ARGV[8] ~= '0' then redis.call('PEXPIRE', tokens, ARGV[8]) end
       -- 13 digits of ms that stay below the last token, and an index below 1000.
       local at, index = string.match(id, '^([1-8]%d%d%d%d%d%d%d%d%d%d%d%d)%-(%d%d?%d?)$')
       if at then token = at .. (#index == 1 and '00' or #index == 2 and '0' or '') .. index end

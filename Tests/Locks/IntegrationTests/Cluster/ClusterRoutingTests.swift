@@ -71,6 +71,18 @@ struct ClusterRoutingTests {
         }
     }
 
+    @Test("Each lock keeps its stream of tokens for another week")
+    func streamExpiry() async throws {
+        try await withShards { cluster, locks in
+            let master = try cluster.master(of: "job")
+            for _ in 1...2 {
+                try await locks.withLock("job") { _ in }
+                #expect(try Int(master.command("TTL", "{job}:fence")) ?? 0 > 6 * 86_400)
+                try master.command("EXPIRE", "{job}:fence", "3600")
+            }
+        }
+    }
+
     @Test("A lease over several slots has a token above each name's last one, and below each name's next")
     func tokens() async throws {
         try await withShards { cluster, locks in

@@ -15,8 +15,8 @@ package final class RedisTestGroup: Sendable {
         /// Of the Sentinels, such as their own password.
         package var sentinel = RedisTestServer.Options()
         package var service = "locks"
-        /// How long a master is silent before Sentinels take it for dead.
-        package var downAfter = Duration.seconds(1)
+        /// How long a master is silent before Sentinels take it for dead. With 1 s they sometimes depose its successor, too.
+        package var downAfter = Duration.seconds(2)
         /// After an election without a winner, Sentinels wait twice as long.
         package var failoverTimeout = Duration.seconds(3)
 

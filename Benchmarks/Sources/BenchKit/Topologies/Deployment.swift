@@ -20,8 +20,8 @@ struct Deployment: Sendable {
     private let ports: [UInt16: Int]
     private let entrance: RedisTestServer
 
-    /// For how long a master is silent before it is replaced.
-    static let detection = Duration.seconds(1)
+    /// For how long a master is silent before it is replaced. With 1 s a Sentinel sometimes deposes its successor, too.
+    static let detection = Duration.seconds(2)
 
     func address(of server: RedisTestServer) -> String { "127.0.0.1:\(port(of: server))" }
 

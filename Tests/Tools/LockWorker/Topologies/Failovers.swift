@@ -22,6 +22,8 @@ struct Failovers: TopologyFaults {
 
     static var options: RedisTestGroup.Options {
         var options = RedisTestGroup.Options(sentinels: 3)
+        // Well below the ttl, so that leases outlive their master.
+        options.downAfter = .seconds(1)
         options.server.password = password
         options.server.users = ["worker on >workers ~* &* +@all"]
         return options

@@ -31,6 +31,8 @@ struct Stepping {
                     let result = try await perform(step, locks, &lease, &read, id)
                     told.append("done \(step) \(result)")
                 } catch let error as LockError {
+                    // For whoever has to explain a failed test: the code alone does not say what the nodes did.
+                    print("\(step): \(error)")
                     told.append(
                         "failed \(step) \(error.code)\(error.code.leaseLossReason.map { " \($0.rawValue)" } ?? "")")
                 }

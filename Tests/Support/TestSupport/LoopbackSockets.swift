@@ -32,17 +32,6 @@ extension LoopbackPort {
         }
         return socket
     }
-
-    private static func socket() throws(TestSupportError) -> CInt {
-        #if canImport(Darwin)
-            let descriptor = Darwin.socket(AF_INET, POSIX.streamSocket, 0)
-        #else
-            let descriptor = Glibc.socket(AF_INET, POSIX.streamSocket, 0)
-        #endif
-        guard descriptor >= 0 else { throw .system("socket") }
-        POSIX.harden(descriptor)
-        return descriptor
-    }
 }
 
 extension POSIX {

@@ -146,13 +146,19 @@ package enum LoopbackPort {
         throw TestSupportError("No free loopback port in 100 attempts.")
     }
 
-    private static func isFree(_ port: UInt16) throws(TestSupportError) -> Bool {
+    static func socket() throws(TestSupportError) -> CInt {
         #if canImport(Darwin)
-            let probe = Darwin.socket(AF_INET, POSIX.streamSocket, 0)
+            let descriptor = Darwin.socket(AF_INET, POSIX.streamSocket, 0)
         #else
-            let probe = Glibc.socket(AF_INET, POSIX.streamSocket, 0)
+            let descriptor = Glibc.socket(AF_INET, POSIX.streamSocket, 0)
         #endif
-        guard probe >= 0 else { throw .system("socket") }
+        guard descriptor >= 0 else { throw .system("socket") }
+        POSIX.harden(descriptor)
+        return descriptor
+    }
+
+    private static func isFree(_ port: UInt16) throws(TestSupportError) -> Bool {
+        let probe = try socket()
         defer { close(probe) }
         var address = address(port)
         return withUnsafePointer(to: &address) {

@@ -15,6 +15,13 @@ package enum Platform {
         #endif
     }
 
+    /// Since 1970. It may step: never measure a duration with it.
+    package static var wallClockMilliseconds: Int64 {
+        var time = timespec()
+        clock_gettime(CLOCK_REALTIME, &time)
+        return Int64(time.tv_sec) * 1000 + Int64(time.tv_nsec) / 1_000_000
+    }
+
     /// Starts a detached thread that runs `body`, releases it, and then runs what it returned. So whoever is told of
     /// the thread's end there finds that it holds nothing any more.
     ///

@@ -31,7 +31,8 @@ public enum RequestKind: Sendable, Hashable, CaseIterable {
     case extend
     /// Gives names back.
     case release
-    /// Reads the state of a name: for a status, or for a waiting task that wants to be told when it changes.
+    /// Reads the state of a name: for a status, or for a waiting task that wants to be told when it changes. Also reads
+    /// leaders, and reads or writes the record of a periodic job.
     case inspect
     /// Deletes a lock, whoever holds it.
     case breakLock

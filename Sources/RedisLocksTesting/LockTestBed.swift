@@ -65,9 +65,11 @@ public final class LockTestBed: Sendable {
     private static func runtime(
         _ time: ManualTime, _ clock: any TimerScheduler, _ servers: [InMemoryServer]
     ) -> LockRuntime {
-        LockRuntime(reactor: time.reactor, timers: clock, cancellationExecutor: time.reactor) {
+        var runtime = LockRuntime(reactor: time.reactor, timers: clock, cancellationExecutor: time.reactor) {
             servers.map { $0.connect() }
         }
+        runtime.wallClock = { servers[0].trueMilliseconds }
+        return runtime
     }
 
     /// Makes another client on the same servers and the same clock, which stands for another process.

@@ -34,7 +34,7 @@ public struct LockError: Error, Sendable {
         public static let reentrant = Code(kind: .reentrant)
         /// ``RedisLocks`` was shut down.
         public static let closed = Code(kind: .closed)
-        /// ``RedisLocks/Configuration/maximumWaiters`` tasks of this process wait already.
+        /// ``RedisLocks/Configuration/maximumWaiters`` tasks of this process wait already, or the name's queue is full.
         public static let overloaded = Code(kind: .overloaded)
 
         /// The reason of a lost lease, `nil` for every other code.

@@ -28,6 +28,8 @@ public struct LockStatus: Sendable, Hashable {
         public let quarantine: Duration?
         /// The master, its term and its replicas; `nil` without the failover guard, and when it could not be asked.
         public let replication: Replication?
+        /// The name's tickets; `nil` if there are none, if the name is free, and if they could not be read.
+        public internal(set) var queue: Queue?
 
         package init(
             node: String, state: State, fence: Int64?, quarantine: Duration? = nil, replication: Replication? = nil
@@ -40,6 +42,44 @@ public struct LockStatus: Sendable, Hashable {
         }
     }
 
+    /// Who has a ticket for a name at one node: see ``LockMode``.
+    public struct Queue: Sendable, Hashable {
+        /// Up to 100 of those who hold the name, in the order of their tokens.
+        public let holders: [Holder]
+        /// How many hold it, or have been told that it is their turn.
+        public let admitted: Int
+        /// How many wait. One that has crashed may count until its ttl has passed.
+        public let waiting: Int
+
+        package init(holders: [Holder], admitted: Int, waiting: Int) {
+            self.holders = holders.sorted { $0.fencingToken < $1.fencingToken }
+            self.admitted = admitted
+            self.waiting = waiting
+        }
+    }
+
+    /// One who holds a name by a ticket.
+    public struct Holder: Sendable, Hashable {
+        /// The token of its lease.
+        public let fencingToken: Int64
+        /// How many permits it has: 1, unless it asked a semaphore for more.
+        public let permits: Int
+        /// How many permits it lets be held together: 1 if it is exclusive, `nil` for a reader.
+        public let limit: Int?
+        /// What a leader says of itself; `nil` for all others.
+        public let metadata: String?
+        /// How long the node keeps it without a renewal.
+        public let remaining: Duration
+
+        package init(_ ticket: LockTicket, token: Int64, remaining: Duration) {
+            fencingToken = token
+            permits = Int(ticket.weight)
+            limit = ticket.limit == LockTicket.sharedLimit ? nil : Int(ticket.limit)
+            metadata = ticket.role == .candidate ? ticket.metadata : nil
+            self.remaining = remaining
+        }
+    }
+
     /// The name.
     public let name: String
     /// One entry for each node, in the order of the configuration.
@@ -49,6 +89,17 @@ public struct LockStatus: Sendable, Hashable {
         self.name = name
         self.nodes = nodes
     }
+
+    /// Up to 100 of those who hold it by a ticket on a majority of nodes. A plain lock that met no queue has none.
+    public var holders: [Holder] {
+        let byToken = Dictionary(grouping: nodes.flatMap { $0.queue?.holders ?? [] }, by: \.fencingToken)
+        return byToken.filter { Quorum(of: nodes.count).isReached(by: $0.value.count) }.sorted { $0.key < $1.key }.map {
+            $0.value[0]
+        }
+    }
+
+    /// How many tickets wait, at the node that has the most.
+    public var queueLength: Int { nodes.compactMap { $0.queue?.waiting }.max() ?? 0 }
 
     /// Whether a majority of nodes has it held; `nil` when too few could be asked to tell, or too many may have forgotten.
     public var isHeld: Bool? {

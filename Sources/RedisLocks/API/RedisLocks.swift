@@ -174,7 +174,8 @@ public final class RedisLocks: Service, Sendable {
         isolation: isolated (any Actor)? = #isolation,
         _ body: nonisolated(nonsending) (Lease) async throws -> Result
     ) async throws -> Result {
-        try await run(body, under: client.request([name], ttl: ttl, wait: wait, hasBody: true), release: release)
+        let request = try client.request([name], ttl: ttl, wait: wait, hasBody: true)
+        return try await LeaseScope(client: client, request: request, mode: release).run(isolation: isolation, body)
     }
 
     /// Waits for all of `names` at once, runs `body` under them, and releases them.
@@ -191,18 +192,8 @@ public final class RedisLocks: Service, Sendable {
         isolation: isolated (any Actor)? = #isolation,
         _ body: nonisolated(nonsending) (Lease) async throws -> Result
     ) async throws -> Result {
-        try await run(body, under: client.request(Array(names), ttl: ttl, wait: wait, hasBody: true), release: release)
-    }
-
-    private func run<Result>(
-        _ body: LockBody<Result>.Closure, under request: LockRequest, release: ReleaseMode,
-        isolation: isolated (any Actor)? = #isolation
-    ) async throws -> Result {
-        let result = try await LockBody.lend(body, isolation: isolation) { @Sendable [client] in
-            try await LeaseScope(client: client, request: request, mode: release).run($0)
-        }
-        guard let result else { preconditionFailure("A lock was held, and its body has not run.") }
-        return result
+        let request = try client.request(Array(names), ttl: ttl, wait: wait, hasBody: true)
+        return try await LeaseScope(client: client, request: request, mode: release).run(isolation: isolation, body)
     }
 
     /// Runs `body` under the lock `name` if that is free. Otherwise returns `nil` and does not run `body`.
@@ -235,9 +226,8 @@ public final class RedisLocks: Service, Sendable {
         _ body: nonisolated(nonsending) (Lease) async throws -> Result
     ) async throws -> Result? {
         let request = try client.request(Array(names), ttl: ttl, wait: .zero, hasBody: true)
-        return try await LockBody.lend(body, isolation: isolation) { @Sendable [client] in
-            try await LeaseScope(client: client, request: request, mode: release, mayBeHeld: true).run($0)
-        }
+        return try await LeaseScope(client: client, request: request, mode: release, mayBeHeld: true)
+            .runIfGranted(isolation: isolation, body)
     }
 
     /// Waits for the lock `name` and takes it. Prefer ``withLock(_:ttl:wait:release:isolation:_:)-(String,_,_,_,_,_)``, which cannot forget to
@@ -325,6 +315,8 @@ public final class RedisLocks: Service, Sendable {
     /// What the nodes know of tokens stays, so the next holder's token is still greater. Each node loses the holder that it has when it is
     /// asked, and nobody who takes the name there later, also when this fails and the network delivers the request late. Several nodes
     /// may be asked at different moments. So if the name changes hands just then, the next holder may lose some of them, too.
+    ///
+    /// Of a ``LockMode``'s queue it ends all who hold the name when the request arrives. Those who wait keep their places.
     ///
     /// - Returns: whether a holder was there and lost the name: any string under it, also one that another library wrote.
     /// - Throws: ``LockError/Code/quorumUnreachable`` when too few nodes answered; ``LockError/Code/misconfigured`` also for a

@@ -46,11 +46,16 @@ struct Administrator {
         let answers = try await askReachable(
             .inspect(LockName(name), tokens: tokens), within: connectTimeout, for: [name])
         await beginQuarantine(at: quorum.nodes.filter { answers.responses[$0].needsNewBootRecord })
-        return LockStatus(
-            name: name,
-            nodes: zip(answers.labels, answers.responses).map {
-                LockStatus.Node(label: $0, response: $1, guardTime: guardTime)
-            })
+        var nodes = zip(answers.labels, answers.responses).map {
+            LockStatus.Node(label: $0, response: $1, guardTime: guardTime)
+        }
+        let held = quorum.nodes.filter { if case .held = nodes[$0].state { true } else { false } }
+        let queues = try await ask(.readQueue(LockName(name), isTracked: false), of: held, within: connectTimeout)
+        for case (let node, let queue?) in zip(held, queues.responses.map(\.queue))
+        where queue.admitted > 0 || queue.waiting > 0 {
+            nodes[node].queue = queue
+        }
+        return LockStatus(name: name, nodes: nodes)
     }
 
     func breakLock(_ name: String) async throws(LockError) -> Bool {

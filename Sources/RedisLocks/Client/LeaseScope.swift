@@ -8,7 +8,20 @@ struct LeaseScope {
     /// Whether a lock that somebody else holds is no error: then the body does not run.
     var mayBeHeld = false
 
-    func run(_ body: LockBody<some Any>) async throws {
+    func run<Result>(isolation: isolated (any Actor)?, _ body: LockBody<Result>.Closure) async throws -> Result {
+        guard let result = try await runIfGranted(isolation: isolation, body) else {
+            preconditionFailure("A lock was held, and its body has not run.")
+        }
+        return result
+    }
+
+    func runIfGranted<Result>(isolation: isolated (any Actor)?, _ body: LockBody<Result>.Closure) async throws
+        -> Result?
+    {
+        try await LockBody.lend(body, isolation: isolation) { @Sendable in try await run($0) }
+    }
+
+    private func run(_ body: LockBody<some Any>) async throws {
         let lease: Lease
         do {
             lease = try await client.acquire(request)

@@ -47,10 +47,13 @@ final class LockClient: Sendable {
 
     /// What the current task asks for.
     @inline(never)  // See `TaskCanceller.run`.
-    func request(_ strings: [String], ttl: Duration?, wait: Wait?, hasBody: Bool) throws(LockError) -> LockRequest {
+    func request(_ strings: [String], as mode: LockMode = .exclusive, ttl: Duration?, wait: Wait?, hasBody: Bool)
+        throws(LockError) -> LockRequest
+    {
         let names = try configuration.names(strings)
         var terms = LockTerms(names: names, times: defaultTimes)
         if ttl != nil { terms = try configuration.terms(names: names, ttl: ttl, nodes: quorum.size) }
+        try mode.apply(to: &terms, nodes: quorum.size)
         let held = try HeldLocks.names(in: self, besides: names)
         return engine.request(terms, wait: (wait ?? configuration.wait).budget, hasBody: hasBody, holding: held)
     }
@@ -67,9 +70,11 @@ final class LockClient: Sendable {
     }
 
     /// `nil` when somebody else holds it.
-    func acquireIfAvailable(_ names: [String], ttl: Duration?) async throws(LockError) -> Lease? {
+    func acquireIfAvailable(_ names: [String], as mode: LockMode = .exclusive, ttl: Duration?) async throws(LockError)
+        -> Lease?
+    {
         do {
-            return try await acquire(request(names, ttl: ttl, wait: .zero, hasBody: false))
+            return try await acquire(request(names, as: mode, ttl: ttl, wait: .zero, hasBody: false))
         } catch  where error.code == .waitTimedOut {
             return nil
         }
@@ -77,14 +82,42 @@ final class LockClient: Sendable {
 
     private func wait(for request: LockRequest) async -> AcquireResult {
         if Task.isCancelled { return .failed(.cancelledWait(request.terms.nameStrings)) }
-        return await withTaskCancellationHandler {
+        if let onPosition = request.onPosition { return await wait(for: request, telling: onPosition) }
+        return await suspend(as: request.id) { engine.acquire(request, completion: $0) }
+    }
+
+    /// The caller's closure must not run on the reactor, so a child task calls it.
+    @inline(never)
+    private func wait(for request: LockRequest, telling onPosition: @escaping @Sendable (Int) -> Void) async
+        -> AcquireResult
+    {
+        let (positions, continuation) = AsyncStream.makeStream(of: Int.self, bufferingPolicy: .bufferingNewest(1))
+        var request = request
+        request.onPosition = { continuation.yield($0) }
+        return await withDiscardingTaskGroup { group in
+            group.addTask { for await position in positions { onPosition(position) } }
+            defer { continuation.finish() }
+            return await suspend(as: request.id) { engine.acquire(request, completion: $0) }
+        }
+    }
+
+    func leader(of name: String, _ question: LeaderWatch.Question) async throws(LockError) -> Leader? {
+        let (name, id) = (try LockName(name), engine.nextID())
+        return try await suspend(as: id) { engine.leader(of: name, question, id: id, completion: $0) }.get()
+    }
+
+    /// For a request that ends when its task is cancelled.
+    private func suspend<Answer: Sendable>(
+        as id: LockRequest.ID, _ ask: (@escaping @Sendable (Answer) -> Void) -> Void
+    ) async -> Answer {
+        await withTaskCancellationHandler {
             await suspend { answer in
-                engine.acquire(request, completion: answer)
+                ask(answer)
                 // The handler may have run before there was a waiter to be cancelled.
-                if Task.isCancelled { engine.cancel(request.id) }
+                if Task.isCancelled { engine.cancel(id) }
             }
         } onCancel: {
-            engine.cancel(request.id)
+            engine.cancel(id)
         }
     }
 

@@ -17,6 +17,8 @@ package struct LockRuntime: Sendable {
     package var cancellationExecutor: (any TaskExecutor)?
     /// Makes the source of owner values and jitter: the system's, which nobody can predict; in simulations a seeded one.
     package var makeGenerator: @Sendable () -> any RandomNumberGenerator
+    /// Milliseconds since 1970, by which periodic jobs name their occurrences.
+    package var wallClock: @Sendable () -> Int64 = { Platform.wallClockMilliseconds }
     /// Whether other processes may want the same names, so that this one pauses for them now and then.
     package var hasRivals = true
     /// Whether the nodes are under the failover guard.

@@ -58,7 +58,7 @@ final class SlotRequest {
         case (.moved(_, let target), let teller?) where mayRedirect():
             shards.discovery.moved(slot, to: target.relative(to: teller))
             start()
-        case (.ask(_, let target), let teller?) where hasOneKey && mayRedirect():
+        case (.ask(_, let target), let teller?) where mayFollowKeys && mayRedirect():
             guard let receiver = shards.node(at: target.relative(to: teller)) else { return fail(failure) }
             send(to: receiver, isAsking: true)
         // The seed, or a former master.
@@ -74,9 +74,9 @@ final class SlotRequest {
     }
 
     /// A server that receives a slot refuses a script unless all its keys are there, and the key of a free name is nowhere.
-    private var hasOneKey: Bool {
+    private var mayFollowKeys: Bool {
         switch request {
-        case .extend, .release, .breakLock: true
+        case .extend, .release, .breakLock, .occurrence: true
         default: false
         }
     }

@@ -15,23 +15,26 @@ final class AttemptDriver {
     private(set) var request: AcquireRequest
     /// How long each node took to answer that, where anybody wants to know.
     private(set) var latencies: [Int: Duration] = [:]
+    /// Whether a node has said that tickets have the name.
+    private(set) var hasMetQueue = false
     /// Gets the answers that come after the grant.
     var onLateAnswer: (NodeResponse, Int) -> Void = { _, _ in }
 
-    private let terms: LockTerms
+    private var terms: LockTerms
     private let context: EngineContext
     private let tell: (Event) -> Void
     private var timer: TimerID?
 
     /// Sends the first requests. `tell` is not called before this returns.
     init(
-        _ waiter: LockRequest, block: Int64, isTracked: Bool, _ context: EngineContext, tell: @escaping (Event) -> Void
+        _ waiter: LockRequest, owner: OwnerID? = nil, block: Int64, isTracked: Bool, _ context: EngineContext,
+        tell: @escaping (Event) -> Void
     ) {
         self.context = context
         self.tell = tell
         terms = waiter.terms
         round = AcquireRound(context.nodes.quorum, times: terms.times, start: context.now, budgetEnd: waiter.budgetEnd)
-        request = AcquireRequest(terms, owner: OwnerID(using: &context.generator))
+        request = AcquireRequest(terms, owner: owner ?? OwnerID(using: &context.generator))
         (request.block, request.isTracked) = (block, isTracked)
         send(took: .zero)
     }
@@ -69,6 +72,7 @@ final class AttemptDriver {
         let now = context.now
         let vote = context.nodes.vote(in: response, of: node, times: terms.times)
         if context.runtime.timesNodes { latencies[node] = now - round.sent }
+        if case .reply(.heldByTickets) = vote { hasMetQueue = true }
         tell(.vote(vote, node: node))
         switch round.answered(by: node, with: vote, absences: context.nodes.health.absences, at: now) {
         case .wait: break
@@ -81,6 +85,8 @@ final class AttemptDriver {
             // Tokens are positive.
             tell(.granted(tokens: max(top - request.block + 1, 1)...top, deadline: deadline))
         case .refused(let refusal):
+            // A ticket whose attempts fail for other reasons leaves, so that it blocks nobody. It keeps its number.
+            if refusal.isDueToOthers, terms.kind.ticket?.mayWait == true { terms.kind.ticket?.yields = true }
             abandon()
             tell(.refused(refusal))
         case .tellLease: onLateAnswer(response, node)

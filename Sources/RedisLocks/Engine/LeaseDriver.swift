@@ -42,6 +42,11 @@ final class LeaseDriver {
         leases[id].flatMap { $0.machine.isLive(at: context.now) ? ($0.shared, $0.request.owner) : nil }
     }
 
+    /// The oldest live lease on the name.
+    func held(on name: LockName) -> (state: LeaseState, owner: OwnerID)? {
+        leases.filter { $0.value.request.names.contains(name) }.keys.sorted().compactMap(held).first
+    }
+
     // MARK: Holders
 
     func add(for holder: LockRequest, wonBy attempt: AttemptDriver, tokens: ClosedRange<Int64>, deadline: Instant)
@@ -150,6 +155,7 @@ final class LeaseDriver {
             guard lease.machine.isLive(at: context.now) else { return }
             var request = lease.request
             request.isTracked = false
+            request.kind.ticket?.prepareRepair()
             send(.acquire(request), to: node, for: lease) {
                 $0.repairAnswered(by: node, with: $1, at: $2, using: &self.context.generator)
             }

@@ -19,7 +19,9 @@ package actor LockEngine {
     struct Session {
         let context: EngineContext
         let waiters: WaiterDriver
+        let tickets: TicketDriver
         let leases: LeaseDriver
+        let observers: LeaderWatches
     }
 
     nonisolated let runtime: LockRuntime
@@ -45,10 +47,12 @@ package actor LockEngine {
 
     // MARK: Requests, from any thread
 
+    nonisolated func nextID() -> LockRequest.ID { lastID.wrappingAdd(1, ordering: .relaxed).newValue }
+
     package nonisolated func request(
         _ terms: LockTerms, wait: Duration, hasBody: Bool, holding held: [LockName] = []
     ) -> LockRequest {
-        let (id, now) = (lastID.wrappingAdd(1, ordering: .relaxed).newValue, runtime.timers.now)
+        let (id, now) = (nextID(), runtime.timers.now)
         return LockRequest(id: id, terms: terms, held: held, started: now, budgetEnd: now + wait, hasBody: hasBody)
     }
 
@@ -64,13 +68,29 @@ package actor LockEngine {
         }
         enter { engine in
             guard let session = engine.open() else { return answer(.failed(.closedClient(request.terms.nameStrings))) }
+            guard request.terms.kind == .exclusive else { return session.tickets.admit(request, completion: answer) }
             session.waiters.admit(request, completion: answer)
+        }
+    }
+
+    /// `completion` is called exactly once.
+    nonisolated func leader(
+        of name: LockName, _ question: LeaderWatch.Question, id: LockRequest.ID,
+        completion: @escaping @Sendable (LeaderWatch.Answer) -> Void
+    ) {
+        enter { [turns = runtime.turns] engine in
+            guard let session = engine.open() else { return completion(.failure(.closedClient([name.string]))) }
+            session.observers.add(id, name, question) { answer in turns.afterTurn { completion(answer) } }
         }
     }
 
     /// Ends the wait of a request that has been handed in and not been answered.
     package nonisolated func cancel(_ id: LockRequest.ID) {
-        enter { $0.session?.waiters.cancel(id) }
+        enter { engine in
+            engine.session?.tickets.cancel(id)
+            engine.session?.waiters.cancel(id)
+            engine.session?.observers.cancel(id)
+        }
     }
 
     /// Gives the names back, or passes them on, in bounded time.
@@ -133,7 +153,7 @@ package actor LockEngine {
 
     /// The lease under which a task of this process has the name now, if one has it.
     package func lease(of name: LockName) -> (state: LeaseState, owner: OwnerID)? {
-        session.flatMap { session in session.waiters.first(for: name).flatMap(session.leases.held) }
+        session?.leases.held(on: name)
     }
 
     /// For a test bed that gets a second client.
@@ -157,15 +177,23 @@ package actor LockEngine {
         }
         let context = EngineContext(runtime, configuration, report: report)
         let leases = LeaseDriver(context)
-        let waiters = WaiterDriver(context, grant: leases.add)
+        let tickets = TicketDriver(context, grant: leases.add)
+        let waiters = WaiterDriver(context, tickets: tickets, grant: leases.add)
+        let observers = LeaderWatches(context)
         leases.onLoss = { [weak waiters] in waiters?.holderLost($0) }
-        context.nodes.onReady = { [weak waiters] in waiters?.nodesAreReady() }
-        context.nodes.observe { [weak waiters, weak leases] in
-            waiters?.isEmpty == false || leases?.isEmpty == false
-        } onChange: { [weak waiters] in
-            waiters?.told($0, by: $1)
+        context.nodes.onReady = { [weak waiters, weak tickets] in
+            tickets?.nodesAreReady()
+            waiters?.nodesAreReady()
         }
-        state = .running(Session(context: context, waiters: waiters, leases: leases))
+        context.nodes.observe { [weak waiters, weak tickets, weak leases, weak observers] in
+            [waiters?.isEmpty, tickets?.isEmpty, leases?.isEmpty, observers?.isEmpty].contains(false)
+        } onChange: { [weak waiters, weak tickets, weak observers] in
+            tickets?.told($0, by: $1)
+            waiters?.told($0, by: $1)
+            observers?.told($0)
+        }
+        state = .running(
+            Session(context: context, waiters: waiters, tickets: tickets, leases: leases, observers: observers))
         return session
     }
 
@@ -197,6 +225,8 @@ package actor LockEngine {
         guard case .running(let session) = state else { return nil }
         state = .closing(session, [])
         session.waiters.close()
+        session.tickets.close()
+        session.observers.close()
         session.leases.close()
         return session
     }

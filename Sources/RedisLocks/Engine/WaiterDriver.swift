@@ -24,6 +24,7 @@ final class WaiterDriver {
     }
 
     private let context: EngineContext
+    private let tickets: TicketDriver
     private let makeGrant: MakeGrant
     private var waiters: [LockRequest.ID: Waiter] = [:]
     /// Has the holders, too.
@@ -32,15 +33,15 @@ final class WaiterDriver {
     private var lastChronicThrottle: Instant?
     private var nodes: NodeGroup { context.nodes }
 
-    init(_ context: EngineContext, grant: @escaping MakeGrant) {
+    init(_ context: EngineContext, tickets: TicketDriver, grant: @escaping MakeGrant) {
         self.context = context
+        self.tickets = tickets
         makeGrant = grant
         policy = HandOffPolicy(context.configuration.handOff, hasRivals: context.runtime.hasRivals)
     }
 
     var isEmpty: Bool { waiters.isEmpty }
     var machines: [WaiterStateMachine] { inOrder.map(\.machine) }
-    func first(for name: LockName) -> LockRequest.ID? { queue.first(for: name) }
     func expectRivals() { policy.hasRivals = true }
 
     private var inOrder: [Waiter] { waiters.values.sorted { $0.id < $1.id } }
@@ -155,6 +156,7 @@ final class WaiterDriver {
         case .emptied: for waiter in inOrder { note(.changed(node: node), for: waiter) }
         case .ended: return inOrder.forEach { note(.stoppedWatching(node: node), for: $0) }
         case .began: return register(at: node)
+        case .admitted, .channelChanged: return
         }
         // Other processes were told as well.
         nodes.hurry(node)
@@ -190,14 +192,32 @@ final class WaiterDriver {
             answer(waiter, .granted(grant))
         case (.refused(let refusal), let waiter?, let attempt?):
             waiter.attempt = nil
-            if case .contended = refusal, now < waiter.request.budgetEnd {
-                policy.refused(names)
-                nodes.setWatched(true)
-            }
             let (outcomes, latency) = (attempt.round.outcomes, now - attempt.round.sent)
-            drive(waiter) { $0.refused(refusal, outcomes: outcomes, latency: latency, $1, using: &context.generator) }
+            guard case .contended = refusal, attempt.hasMetQueue, now < waiter.request.budgetEnd else {
+                return refuse(waiter, refusal, outcomes: outcomes, latency: latency)
+            }
+            joinQueue(waiter) { self.refuse(waiter, refusal, outcomes: outcomes, latency: latency) }
         case (.granted, _, _), (.refused, _, _): preconditionFailure("No waiter has an attempt that is \(event).")
         }
+    }
+
+    private func refuse(
+        _ waiter: Waiter, _ refusal: AcquireRound.Refusal, outcomes: [NodeReport.Outcome?], latency: Duration
+    ) {
+        if case .contended = refusal, context.now < waiter.request.budgetEnd {
+            policy.refused(waiter.terms.names)
+            nodes.setWatched(true)
+        }
+        drive(waiter) { $0.refused(refusal, outcomes: outcomes, latency: latency, $1, using: &context.generator) }
+    }
+
+    /// Takes a writer's ticket, or readers could keep it out for ever. Here it stays first in line, and attempting.
+    private func joinQueue(_ waiter: Waiter, onDecline: @escaping () -> Void) {
+        let completion = { [self] (result: AcquireResult) in
+            guard waiters[waiter.id] != nil else { return }
+            if case .failed(let error) = result { fail(waiter, error) } else { answer(waiter, result) }
+        }
+        tickets.admit(waiter.request, completion: completion, onDecline: onDecline)
     }
 
     // MARK: Actions

@@ -110,6 +110,8 @@ extension NodeResponse {
     fileprivate var hasWritten: Bool {
         switch self {
         case .failure, .reply(.held), .reply(.quarantined), .reply(.notOurs), .reply(.otherTerm): false
+        // A place in a queue promises nothing: its owner restores one that a failover has lost.
+        case .reply(.heldByTickets), .reply(.queued), .reply(.queueIsFull): false
         case .reply: true
         }
     }

@@ -41,12 +41,12 @@ package final class GuardedNode: MasterNode {
             acquire(request, deadline: deadline, completion)
         case .extend(let names, let owner, let ttl, let kind):
             write(.extend(names: names, owner: owner, ttl: ttl + skew, kind: kind), isAsking, deadline, completion)
-        case .raise, .align: write(request, isAsking, deadline, completion)
+        case .raise, .align, .occurrence: write(request, isAsking, deadline, completion)
         case .ping: ping(deadline: deadline, completion)
         case .checkReplicas: checkReplicas(deadline: deadline) { completion($0, nil) }
         case .inspect: inspect(request, deadline: deadline) { completion($0, nil) }
         case .initialize: initialize(request, deadline: deadline) { completion($0, nil) }
-        case .release, .look, .breakLock, .findTokens, .propose:
+        case .release, .look, .readQueue, .breakLock, .findTokens, .propose:
             node.send(request, isAsking: isAsking, deadline: deadline, completion: completion)
         }
     }

@@ -222,7 +222,7 @@ struct LeaseStateMachine {
 
     /// Requests that are under way concern the present holder, so none is passed on before their answers.
     func mayHandOff(at now: Instant) -> Bool {
-        terms.kind.primitive.allowsHandOff && state == .held && !repair.isUnderWay && token < lastToken
+        state == .held && !repair.isUnderWay && token < lastToken
             && deadline - now > terms.times.minimumValidity
     }
 

@@ -77,6 +77,10 @@ package enum NodeChange: Sendable, Equatable {
     case began
     /// Names that were read before are not announced any more.
     case ended
+    /// The ticket with this owner value is admitted. This and the next are told whether or not the node is watched.
+    case admitted([UInt8])
+    /// Admissions are announced from now on, or not any more. One may have been missed.
+    case channelChanged
 }
 
 extension LockNode {

@@ -13,6 +13,10 @@ package enum NodeRequest: Sendable, Equatable {
     case inspect(LockName, tokens: TokenStore?)
     /// Reads whether somebody holds a name, so that a watched node tells when that changes.
     case look(LockName)
+    /// Reads the tickets of a name; if tracked, so that the node tells when they change.
+    case readQueue(LockName, isTracked: Bool)
+    /// Reads or raises the record of a periodic job.
+    indirect case occurrence(Occurrence)
     /// Deletes a name, whoever holds it. Never its tokens.
     case breakLock(LockName)
     /// Looks for fencing tokens: whether the node has ever voted, as far as it remembers.

@@ -4,6 +4,8 @@ import Hiredis
 package enum NodeResponse: Sendable, Equatable {
     case reply(NodeReply)
     case failure(NodeFailure)
+
+    var queue: LockStatus.Queue? { if case .reply(.queue(let queue)) = self { queue } else { nil } }
 }
 
 package enum NodeReply: Sendable, Equatable {
@@ -13,6 +15,15 @@ package enum NodeReply: Sendable, Equatable {
     case passed(top: Int64)
     /// ACQUIRE 0: ms, `nil` when unknown.
     case held(remaining: Int64?)
+    /// The same, where the name has a queue that a plain lock may join.
+    case heldByTickets(remaining: Int64?)
+    /// QUEUE 3: the ticket is not admitted.
+    case queued(QueuePlace)
+    /// QUEUE -3.
+    case queueIsFull
+    /// What `readQueue` saw.
+    case queue(LockStatus.Queue)
+    case occurrence(Occurrence.Verdict)
     /// What `look` saw: nobody holds the name. Otherwise it answers `held`.
     case free
     /// ACQUIRE -1: ms.

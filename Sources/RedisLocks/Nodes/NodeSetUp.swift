@@ -23,8 +23,8 @@ struct NodeSetUp: Sendable {
     }
 
     var preamble: RedisPreamble {
-        let loads = LeaseKind.allCases.map(\.primitive)
-            .flatMap { $0.scripts + (isGuarded ? [$0.guardedAcquire] : []) }.map(\.loadCommand)
+        let loads = (ExclusivePrimitive.scripts + (isGuarded ? [ExclusivePrimitive().guardedAcquire] : [])).map(
+            \.loadCommand)
         return RedisPreamble(commands: ServerFacts.commands + Self.probes + loads) { verdict(on: $0) }
     }
 

@@ -32,6 +32,9 @@ final class RedisLockNode: MasterNode {
     private let releasePatience: Duration
     /// Made for the first task that waits.
     private var watch: ClientTracking?
+    /// Made for the first ticket that waits.
+    private var wakeChannel: WakeChannel?
+    private var isClosed = false
     var onChange: ((NodeChange) -> Void)?
 
     /// A replica that has the key answers "held", not READONLY, and a replica in a cluster answers MOVED. While a
@@ -64,7 +67,7 @@ final class RedisLockNode: MasterNode {
         connection.onHealthChange = { health in self.healthChanged(health) }
         sentinel?.onSwitch = { reason in
             self.connection.reconnect(because: reason)
-            self.watch?.reconnect(because: reason)
+            self.reconnectSubscribers(because: reason)
         }
     }
 
@@ -73,6 +76,7 @@ final class RedisLockNode: MasterNode {
     func send(_ request: NodeRequest, isAsking: Bool, deadline: Instant, completion: @escaping Completion) {
         var admin: RedisNodeAdmin { RedisNodeAdmin(node: self, deadline: deadline) { completion($0, nil) } }
         switch request {
+        case .acquire(let request) where request.kind != .exclusive: take(request, deadline: deadline, completion)
         case .acquire(let request): acquire(request, lanesOf: request.names, deadline: deadline, completion)
         case .propose(let request, let names): acquire(request, lanesOf: names, deadline: deadline, completion)
         case .extend(let names, let owner, let ttl, let kind):
@@ -84,6 +88,14 @@ final class RedisLockNode: MasterNode {
         case .align(let names, let owner, let top):
             let call = ExclusivePrimitive().align(names, owner: owner, top: top)
             run(call, deadline: deadline, decode: ScriptReply.extend, completion)
+        case .readQueue(let name, let isTracked):
+            run(
+                TicketPrimitive.read(name), deadline: deadline, trackedKeys: isTracked ? [name.bytes] : [],
+                decode: ScriptReply.queue, completion)
+        case .occurrence(let occurrence):
+            var call = occurrence.call
+            call.isAsking = isAsking
+            run(call, deadline: deadline, decode: ScriptReply.occurrence, completion)
         case .look(let name): look(at: name, deadline: deadline) { completion($0, nil) }
         case .ping, .checkReplicas: ping(deadline: deadline, completion)
         case .raise(let name, let top): admin.raiseSequence(of: name, to: top)
@@ -106,6 +118,15 @@ final class RedisLockNode: MasterNode {
             decode: ScriptReply.acquire, completion)
     }
 
+    private func take(_ request: AcquireRequest, deadline: Instant, _ completion: @escaping Completion) {
+        var request = request
+        request.kind.ticket?.channel = wakeChannel?.name ?? ""
+        acquire(request, lanesOf: request.names, deadline: deadline) { [self] response, reading in
+            if case .reply(.queued) = response, request.kind.ticket?.mayWait == true { openWakeChannel() }
+            completion(response, reading)
+        }
+    }
+
     func release(by call: RedisScriptCall, isAsking: Bool, deadline: Instant, _ completion: @escaping Completion) {
         var call = call
         call.isAsking = isAsking
@@ -122,8 +143,10 @@ final class RedisLockNode: MasterNode {
             let reading = value.flatMap(ScriptReply.serverTime).map { self.reading($0, sent: sent) }
             let error = value?.serverError.map(script.explained)
             let response = response(to: error.map { .success(.error($0)) } ?? result, decode)
-            if case .reply(.held) = response { checkRole() }
-            if error?.code == "MOVED" { checkRole() }
+            switch response {
+            case .reply(.held), .reply(.heldByTickets), .reply(.queue): checkRole()
+            default: if error?.code == "MOVED" { checkRole() }
+            }
             completion(response, reading)
         }
     }
@@ -169,8 +192,13 @@ final class RedisLockNode: MasterNode {
         let reason = RedisError(.connectionLost, "The replicas of \(connection.location) did not confirm.")
         reactor.atEndOfTurn {
             self.connection.replaceConnection(because: reason)
-            self.watch?.reconnect(because: reason)
+            self.reconnectSubscribers(because: reason)
         }
+    }
+
+    private func reconnectSubscribers(because reason: RedisError) {
+        watch?.reconnect(because: reason)
+        wakeChannel?.reconnect(because: reason)
     }
 
     var isWanted: () -> Bool {
@@ -208,7 +236,17 @@ final class RedisLockNode: MasterNode {
         if connection.health == .ready { watch.commandsAreReady() }
     }
 
+    private func openWakeChannel() {
+        guard wakeChannel == nil, !isClosed else { return }
+        wakeChannel = try? WakeChannel(
+            identity.url, configuration: connectionConfiguration, commands: connection, reactor: reactor)
+        wakeChannel?.onChange = { change in self.onChange?(change) }
+        wakeChannel?.onEvent = { event in self.onEvent?(event) }
+    }
+
     func close(deadline: Instant, completion: @escaping () -> Void) {
+        isClosed = true
+        wakeChannel.take()?.closeNow()
         watch?.closeNow()
         watch = nil
         querier.closeNow()
@@ -228,6 +266,7 @@ final class RedisLockNode: MasterNode {
         }
         switch health {
         case .ready:
+            wakeChannel?.commandsAreReady()
             wasReady = true
             toldRefusal = nil
             (roleChecked, readySince) = (reactor.now, reactor.now)

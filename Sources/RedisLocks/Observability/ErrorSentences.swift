@@ -15,6 +15,29 @@ extension LockError {
             names: names)
     }
 
+    static func fullQueue(_ names: [String]) -> LockError {
+        LockError(
+            .overloaded,
+            "\(LockTicket.mostWaiting) wait for the lock \(names.quoted) already, which is the limit; try again later.",
+            names: names)
+    }
+
+    /// For a request that a majority must answer; `nil` if one has.
+    static func tooFewAnswers(_ responses: [NodeResponse], of labels: [String], to purpose: String, _ name: String)
+        -> LockError?
+    {
+        let (quorum, failures) = (Quorum(of: labels.count), responses.compactMap(\.failure))
+        guard quorum.isPrevented(by: failures.count) else { return nil }
+        let reports = zip(labels, responses).map { NodeReport(node: $0, outcome: $1.failure?.outcome ?? .notNeeded) }
+        if quorum.isPrevented(by: failures.count { $0.effect == .permanent }) {
+            return .refusedByNodes(reports, names: [name])
+        }
+        return LockError(
+            .quorumUnreachable,
+            "Too few nodes answered to \(purpose) \([name].quoted); check that they run and can be reached.",
+            names: [name], nodes: reports)
+    }
+
     static func stillHeld(_ names: [String], _ reports: [NodeReport], waited: Duration, heldHere: Bool) -> LockError {
         let holder = heldHere ? "held or waited for in this process" : "held by someone else"
         let sentence =

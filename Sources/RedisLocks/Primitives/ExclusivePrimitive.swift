@@ -8,29 +8,16 @@ struct ExclusivePrimitive: LockPrimitive {
     private static let align = RedisScript(source: LockScripts.align)
     private static let guardedAcquire = RedisScript(source: LockScripts.term + LockScripts.acquire)
 
-    var allowsHandOff: Bool { true }
-    var scripts: [RedisScript] { [Self.acquire, Self.extend, Self.release] }
+    /// Loaded on each new connection. Other scripts are sent when they are first needed.
+    static var scripts: [RedisScript] { [acquire, extend, release] }
     var guardedAcquire: RedisScript { Self.guardedAcquire }
 
     func acquire(_ request: AcquireRequest, lanesOf names: [LockName], on server: FactsCell) -> RedisScriptCall {
         RedisScriptCall(Self.acquire, keys: request.names.count + 2) { command in
             let facts = server.facts
-            let isProposed = request.top > 0
             for name in request.names { command.append(bytes: name.bytes) }
-            command.append(
-                isProposed ? Keyspace.lanesKey : Keyspace.sequenceKey(of: names[0], isCluster: facts.isCluster))
-            // Without the guard the script does not read the boot record, but a Redis Cluster wants a key of the same slot.
-            command.append(request.guardTime > 0 ? Keyspace.bootKey : Keyspace.fenceKey(of: names[0]))
-            command.append(bytes: request.owner.bytes)
-            for number in [request.top, request.ttl, request.block, request.guardTime] { command.append(number) }
-            command.append(facts.runID)
-            command.append(request.isDurable ? "1" : "0")
-            if isProposed {
-                for name in names { command.append(name.lane) }
-                if names.isEmpty { command.append("0") }
-            } else {
-                command.append(facts.isCluster ? Keyspace.sequenceExpiry : 0)
-            }
+            request.appendTokenKeys(of: names, on: facts, to: &command)
+            request.appendArguments(lanesOf: names, on: facts, to: &command)
         }
     }
 
@@ -60,5 +47,24 @@ struct ExclusivePrimitive: LockPrimitive {
             for name in names { command.append(bytes: name.bytes) }
             command.append(bytes: value)
         }
+    }
+}
+
+/// ACQUIRE on the wire, also where it issues a ticket's token.
+extension AcquireRequest {
+    func appendTokenKeys(of names: [LockName], on facts: ServerFacts, to command: inout RedisCommand) {
+        command.append(top > 0 ? Keyspace.lanesKey : Keyspace.sequenceKey(of: names[0], isCluster: facts.isCluster))
+        // Without the guard the script does not read the boot record, but a Redis Cluster wants a key of the same slot.
+        command.append(guardTime > 0 ? Keyspace.bootKey : Keyspace.fenceKey(of: names[0]))
+    }
+
+    func appendArguments(lanesOf names: [LockName], on facts: ServerFacts, to command: inout RedisCommand) {
+        command.append(bytes: owner.bytes)
+        for number in [top, ttl, block, guardTime] { command.append(number) }
+        command.append(facts.runID)
+        command.append(isDurable ? "1" : "0")
+        guard top > 0 else { return command.append(facts.isCluster ? Keyspace.sequenceExpiry : 0) }
+        for name in names { command.append(name.lane) }
+        if names.isEmpty { command.append("0") }
     }
 }

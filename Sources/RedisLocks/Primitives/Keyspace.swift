@@ -35,6 +35,19 @@ package enum Keyspace {
         "{\(String(decoding: name.tag, as: UTF8.self))}\(fenceSuffix)"
     }
 
+    /// The name itself, its tickets, their order, and their expiries.
+    package static func queueKeys(of name: LockName) -> [String] {
+        [name.string] + ["tickets", "order", "expiries"].map { key($0, of: name) }
+    }
+
+    /// The last occurrence of a periodic job that has run.
+    package static func occurrenceKey(of name: LockName) -> String { key("done", of: name) }
+
+    /// In the name's slot. No lock can have this name, and ``fencePattern`` does not match it.
+    private static func key(_ purpose: String, of name: LockName) -> String {
+        "{\(String(decoding: name.tag, as: UTF8.self))}:\(name.string):\(purpose)\(fenceSuffix)"
+    }
+
     /// The id of a sequence's entry that stands for a token.
     static func sequenceID(of token: Int64) -> String { "\(token / 1000)-\(token % 1000)" }
 

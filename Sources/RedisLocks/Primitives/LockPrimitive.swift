@@ -4,12 +4,6 @@ import Hiredis
 ///
 /// All kinds answer in the shapes that ``ScriptReply`` reads, so that voting, renewal and loss are the same for them.
 protocol LockPrimitive: Sendable {
-    /// Whether a lease may pass from one task of a process to the next without a request.
-    var allowsHandOff: Bool { get }
-
-    /// Loaded on each new connection.
-    var scripts: [RedisScript] { get }
-
     /// The script of ``acquire(_:lanesOf:on:)`` behind TERM, for the failover guard.
     var guardedAcquire: RedisScript { get }
 

@@ -3,6 +3,10 @@ package enum LockScripts {
     package static let acquire = source(PackageResources.acquire_lua)
     package static let extend = source(PackageResources.extend_lua)
     package static let release = source(PackageResources.release_lua)
+    package static let queue =
+        "local function acquire(KEYS, ARGV)\n\(acquire)end\n" + source(PackageResources.queue_lua)
+    static let readQueue = source(PackageResources.read_queue_lua)
+    static let occurrence = source(PackageResources.occurrence_lua)
     static let align = source(PackageResources.align_lua)
     static let term = source(PackageResources.term_lua)
     static let recordTerm = source(PackageResources.record_term_lua)

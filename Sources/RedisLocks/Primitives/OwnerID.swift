@@ -1,4 +1,4 @@
-/// Proof of ownership: 160 random bits, fresh for every attempt, never shown.
+/// Proof of ownership: 160 random bits, fresh for every attempt or ticket, never shown.
 ///
 /// A value that was reused would let a late duplicate of an old request act for a new one.
 package struct OwnerID: Hashable, Sendable {

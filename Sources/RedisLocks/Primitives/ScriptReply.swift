@@ -5,15 +5,50 @@ enum ScriptReply {
     static func acquire(_ value: RedisValue) -> NodeReply? {
         guard let elements = value.array, elements.count == 4, case .integer(let status) = elements[0],
             case .integer(let milliseconds) = elements[2]
-        else { return nil }
+        else { return place(value).map(NodeReply.queued) }
         switch status {
         case 1: return top(elements[1]).map { .granted(top: $0) }
         case 2: return top(elements[1]).map { .passed(top: $0) }
+        case 0 where elements[1].string == "queue":
+            return .heldByTickets(remaining: milliseconds < 0 ? nil : milliseconds)
         case 0: return .held(remaining: milliseconds < 0 ? nil : milliseconds)
         case -1: return .quarantined(remaining: max(milliseconds, 0))
         case -2: return .otherTerm
+        case -3: return .queueIsFull
         default: return nil
         }
+    }
+
+    private static func place(_ value: RedisValue) -> QueuePlace? {
+        guard let fields = value.array?.compactMap(\.integer), fields.count == 7, fields[0] == 3,
+            plausibleTimes.contains(fields[1]), fields[2] >= 0, (1..<LockTicket.sharedLimit).contains(fields[3])
+        else { return nil }
+        return QueuePlace(
+            number: fields[1], position: Int(fields[3]), nextExpiry: min(fields[2], 86_400_000),
+            isShutOut: fields[4] == 1,
+            isAnnounced: fields[5] == 1)
+    }
+
+    static func queue(_ value: RedisValue) -> NodeReply? {
+        guard let fields = value.array, fields.count == 3, let waiting = fields[0].integer,
+            let admitted = fields[1].integer, let holders = fields[2].array
+        else { return nil }
+        return .queue(
+            LockStatus.Queue(holders: holders.compactMap(holder), admitted: Int(admitted), waiting: Int(waiting)))
+    }
+
+    private static func holder(_ value: RedisValue) -> LockStatus.Holder? {
+        guard let fields = value.array, fields.count == 5, let token = top(fields[0]), let weight = fields[1].integer,
+            let limit = fields[2].integer, let left = fields[3].integer, left >= 0
+        else { return nil }
+        let metadata = fields[4].string
+        let ticket = LockTicket(
+            weight: weight, limit: limit, role: metadata == nil ? .explicit : .candidate, metadata: metadata ?? "")
+        return LockStatus.Holder(ticket, token: token, remaining: .milliseconds(left))
+    }
+
+    static func occurrence(_ value: RedisValue) -> NodeReply? {
+        value.integer.flatMap(Occurrence.Verdict.init).map(NodeReply.occurrence)
     }
 
     /// The token that an id of the server's sequence stands for: `ms-i` is ms * 1000 + i. `nil` for those beyond the thousandth of a

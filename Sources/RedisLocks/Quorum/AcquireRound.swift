@@ -40,6 +40,9 @@ package struct AcquireRound {
         case late
         /// Not asked: the answers of a majority would come too late.
         case tooFar(roundTrip: Duration)
+
+        /// Whether other clients were in the way, and nothing has failed.
+        var isDueToOthers: Bool { if case .contended = self { true } else { self == .fencingUnavailable } }
     }
 
     /// A node that may have our owner value.
@@ -191,7 +194,8 @@ package struct AcquireRound {
         case .reply(.passed(let token)):
             votes[node] = .passed
             passedToken = max(passedToken, token)
-        case .reply(.held), .reply(.quarantined): lose(node, response.acquireOutcome, nil)
+        case .reply(.held), .reply(.heldByTickets), .reply(.queued), .reply(.queueIsFull), .reply(.quarantined):
+            lose(node, response.acquireOutcome, nil)
         case .reply: lose(node, response.acquireOutcome, .ambiguous)
         case .failure(let failure): lose(node, failure.outcome, failure.effect)
         }
@@ -278,7 +282,10 @@ extension NodeResponse {
     package var acquireOutcome: NodeReport.Outcome {
         switch self {
         case .reply(.granted), .reply(.passed): .won
-        case .reply(.held(let remaining)): .heldByOther(remaining: remaining.map { .milliseconds($0) })
+        case .reply(.queued(let place)): .heldByOther(remaining: .milliseconds(place.nextExpiry))
+        case .reply(.queueIsFull): .heldByOther(remaining: nil)
+        case .reply(.held(let remaining)), .reply(.heldByTickets(let remaining)):
+            .heldByOther(remaining: remaining.map { .milliseconds($0) })
         case .reply(.quarantined(let remaining)): .quarantined(remaining: .milliseconds(remaining))
         case .reply: .refused("answered something else than was asked")
         case .failure(let failure): failure.outcome

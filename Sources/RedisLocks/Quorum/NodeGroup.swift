@@ -20,6 +20,9 @@ final class NodeGroup {
         var isLasting: Bool
     }
 
+    /// Who may want the nodes to tell of changes.
+    enum Watcher { case waiters, tickets, observers }
+
     /// A smaller jump of a clock is not logged.
     private static let stepWorthTelling: Duration = .milliseconds(100)
 
@@ -34,7 +37,7 @@ final class NodeGroup {
     private let timers: any TimerScheduler
     private let connectTimeout: Duration
     private let report: @Sendable (EngineEvent) -> Void
-    private var isWatched = false
+    private var watchers: Set<Watcher> = []
 
     init(
         _ runtime: LockRuntime, _ configuration: RedisLocks.Configuration,
@@ -214,9 +217,10 @@ final class NodeGroup {
     // MARK: Notifications
 
     /// Asks the nodes to tell of changes, or not to bother.
-    func setWatched(_ isWatched: Bool) {
-        guard isWatched != self.isWatched else { return }
-        self.isWatched = isWatched
+    func setWatched(_ isWatched: Bool, by watcher: Watcher = .waiters) {
+        let wasWatched = !watchers.isEmpty
+        if isWatched { watchers.insert(watcher) } else if wasWatched { watchers.remove(watcher) }
+        guard watchers.isEmpty == wasWatched else { return }
         for node in nodes { node.setWatched(isWatched) }
     }
 

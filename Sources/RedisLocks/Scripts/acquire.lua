@@ -3,13 +3,14 @@
 -- KEYS  n names; where the tokens are: a sequence, or lanes; the boot record (with the guard off any key of the same slot: it is not
 --       used)
 -- ARGV  1 owner, 2 T, the last token of the block that the client proposes to each of several nodes; 0: this server issues them,
---       3 ttl ms, 4 block (1 ... 1000), 5 guard ms (0 = off: the boot record is neither read nor written),
+--       3 ttl ms, 4 block (1 ... 1000; 0 asks only the guard), 5 guard ms (0 = off: the boot record is neither read nor written),
 --       6 run_id of this server process, 7 durable (0 or 1: the server writes with appendfsync always),
 --       8 ... with T the lane of each name (0 ... 1023); else how long an idle sequence is kept, in ms (0: for ever)
 -- Reply {status, T, ms, server us}; T is a decimal string, '' where there is none
 --        1 granted: T is the last token of the block
 --        2 the names are the owner's, the tokens are not: T was given to somebody before. The owner may ask again, for later ones
---        0 held by others: ms is the longest known wait, -1 when it is unknown (a key without expiry)
+--        0 held by others: ms is the longest known wait, -1 when it is unknown (a key without expiry); T is 'queue' if tickets have
+--          the one name
 --       -1 the node is quarantined for ms
 --
 -- Why it is safe: Redis runs a script alone. The tokens are written before the names, so that a script cut short can only burn tokens.
@@ -33,6 +34,7 @@ if guard > 0 then
     redis.call('HSET', record, 'kept', ARGV[6])              -- tells those who only look that this process votes
   end
   if ms - since < guard then return {-1, '', guard - (ms - since), us} end
+  if ARGV[4] == '0' then return end
 end
 
 -- The short path: one free name and one token. It does what the full logic below would, and leaves all else to that: also errors, such
@@ -62,17 +64,18 @@ if n == 1 and ARGV[4] == '1' and not redis.call('GET', KEYS[1]) then
 end
 
 local T, block = tonumber(ARGV[2]), tonumber(ARGV[4])
-local mine, free, wait = 0, 0, 0
+local mine, free, wait, by = 0, 0, 0, ''
 for i = 1, n do
   local holder = redis.call('GET', KEYS[i])                  -- reading registers the name for client tracking
   if holder == ARGV[1] then mine = mine + 1
   elseif not holder then free = free + 1
   else
+    if n == 1 and string.sub(holder, 1, 8) == 'tickets:' then by = 'queue' end
     local left = redis.call('PTTL', KEYS[i])
     if left < 0 then wait = -1 elseif wait >= 0 and left > wait then wait = left end
   end
 end
-if mine + free < n then return {0, '', wait, us} end
+if mine + free < n then return {0, by, wait, us} end
 
 local status = 1
 if T >= 9007199254740991 then return redis.error_reply('EXHAUSTED fencing tokens') end

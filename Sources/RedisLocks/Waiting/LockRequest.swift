@@ -6,7 +6,7 @@ package struct LockRequest: Sendable {
     package typealias ID = UInt64
 
     package let id: ID
-    let terms: LockTerms
+    var terms: LockTerms
     /// Names that the task has already, and keeps until it has these as well.
     let held: [LockName]
     let started: Instant
@@ -14,6 +14,8 @@ package struct LockRequest: Sendable {
     let budgetEnd: Instant
     /// Whether a body runs under the lease, which is given time to end at shutdown.
     let hasBody: Bool
+    /// Told each new place in the server's queue.
+    var onPosition: (@Sendable (Int) -> Void)?
 
     /// Whether it may stand in line, or must be answered at once.
     var mayQueue: Bool { budgetEnd > started }

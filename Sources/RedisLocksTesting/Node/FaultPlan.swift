@@ -84,7 +84,7 @@ extension NodeRequest {
         case .acquire: .acquire
         case .extend: .extend
         case .release: .release
-        case .inspect, .look: .inspect
+        case .inspect, .look, .readQueue, .occurrence: .inspect
         case .breakLock: .breakLock
         case .findTokens, .initialize: .initialize
         case .raise, .propose, .align: .raise
@@ -97,6 +97,7 @@ extension NodeRequest {
         switch self {
         case .acquire(let request): request.isTracked
         case .look: true
+        case .readQueue(_, let isTracked): isTracked
         default: false
         }
     }
@@ -107,6 +108,13 @@ extension NodeRequest {
         case .acquire, .extend, .ping, .propose: true
         default: false
         }
+    }
+
+    /// The request as a node sends it that hears of admissions on this channel.
+    package func naming(channel: String) -> NodeRequest {
+        guard case .acquire(var request) = self else { return self }
+        request.kind.ticket?.channel = channel
+        return .acquire(request)
     }
 
     /// Who takes, renews or gives back names.
@@ -123,6 +131,8 @@ extension NodeRequest {
         case .acquire(let request): request.names
         case .extend(let names, _, _, _), .release(let names, _, _), .propose(_, let names): names
         case .inspect(let name, _), .look(let name), .breakLock(let name), .raise(let name, _): [name]
+        case .readQueue(let name, _): [name]
+        case .occurrence(let occurrence): [occurrence.name]
         case .align(let names, _, _): names
         case .findTokens, .initialize, .ping, .checkReplicas: []
         }

@@ -44,7 +44,11 @@ final class InMemoryNode: LockNode {
 
     private static let watchDelay: Duration = .milliseconds(1)
 
-    init(server: InMemoryServer) {
+    /// Where it hears that its tickets are admitted.
+    let channel: String
+
+    init(server: InMemoryServer, channel: String) {
+        self.channel = channel
         self.server = server
         lastReply = server.time.now
     }
@@ -169,6 +173,7 @@ final class InMemoryNode: LockNode {
             tellSoon {
                 $0.onEvent?(.disconnected(Self.brokenConnection))
                 $0.onEvent?(.connected)
+                $0.onChange?(.channelChanged)
             }
             endWatch()
             // As a real one, it does not connect again at once. Else a server that breaks each connection would be asked without end.

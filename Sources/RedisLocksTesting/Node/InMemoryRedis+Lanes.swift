@@ -40,7 +40,7 @@ extension InMemoryRedis {
         switch entry(Self.lanesKey, at: now)?.value {
         case .lanes(let lanes): return lanes
         case nil: return nil
-        case .string, .hash, .stream: throw .wrongType
+        case .string, .hash, .stream, .queue: throw .wrongType
         }
     }
 

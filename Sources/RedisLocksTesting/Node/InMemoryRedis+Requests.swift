@@ -9,9 +9,32 @@ extension InMemoryRedis {
     package mutating func execute(
         _ request: NodeRequest, isDurable: Bool = false, at now: WallTime
     ) -> NodeResponse {
+        do {
+            return try run(request, isDurable: isDurable, at: now)
+        } catch {
+            return .failure(NodeFailure(RedisServerError(error.line)))
+        }
+    }
+
+    private mutating func run(_ request: NodeRequest, isDurable: Bool, at now: WallTime) throws(ScriptError)
+        -> NodeResponse
+    {
         switch request {
         case .acquire(let arguments):
-            decode(acquire(arguments, runID: runID, at: now), Self.acquired)
+            switch arguments.kind {
+            case .exclusive: decode(acquire(arguments, runID: runID, at: now), Self.acquired)
+            case .ticket(let ticket): try take(ticket, arguments, at: now)
+            }
+        case .extend(let names, let owner, let ttl, .ticket(let ticket)):
+            .reply(try QueueScript(names[0], owner, ticket, on: self, at: now).renew(ttl: ttl, on: &self))
+        case .release(let names, let owner, .ticket(let ticket)):
+            .reply(try QueueScript(names[0], owner, ticket, on: self, at: now).release(on: &self))
+        case .readQueue(let name, _):
+            .reply(
+                .queue(
+                    (queue(of: name, at: now) ?? TicketQueue()).status(holder: try? get(name.bytes, at: now), at: now)))
+        case .occurrence(let occurrence):
+            .reply(.occurrence(try record(occurrence, at: now)))
         case .propose(let arguments, let names):
             decode(acquire(arguments, lanesOf: names, runID: runID, at: now), Self.acquired)
         case .extend(let names, let owner, let ttl, .exclusive):
@@ -34,6 +57,19 @@ extension InMemoryRedis {
             .reply(align(names, owner: owner, top: top, at: now))
         case .ping, .checkReplicas:
             .reply(.pong)
+        }
+    }
+
+    private mutating func take(_ ticket: LockTicket, _ request: AcquireRequest, at now: WallTime) throws(ScriptError)
+        -> NodeResponse
+    {
+        if let remaining = try quarantine(request, runID: runID, at: now) {
+            return .reply(.quarantined(remaining: remaining))
+        }
+        var nameless = request
+        nameless.names = []
+        return try QueueScript(request.names[0], request.owner, ticket, on: self, at: now).take(request, on: &self) {
+            $0.execute(.propose(nameless, for: request.names), at: now)
         }
     }
 
@@ -61,7 +97,7 @@ extension InMemoryRedis {
         switch entry(isLone ? Self.sequenceKey : Self.lanesKey, at: now)?.value {
         case .stream(let last): last.token
         case .lanes(let lanes): lanes.isOf(runID) ? lanes[name.lane] : nil
-        case .string, .hash, nil: nil
+        case .string, .hash, .queue, nil: nil
         }
     }
 
@@ -102,6 +138,7 @@ extension InMemoryRedis {
         switch reply[0].integer {
         case 1: return reply[1].token.map(NodeReply.granted)
         case 2: return reply[1].token.map(NodeReply.passed)
+        case 0 where reply[1] == .text("queue"): return .heldByTickets(remaining: milliseconds < 0 ? nil : milliseconds)
         case 0: return .held(remaining: milliseconds < 0 ? nil : milliseconds)
         case -1: return .quarantined(remaining: milliseconds)
         default: return nil

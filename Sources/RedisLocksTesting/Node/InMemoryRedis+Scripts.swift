@@ -38,6 +38,20 @@ extension InMemoryRedis {
         }
     }
 
+    /// OCCURRENCE.
+    mutating func record(_ occurrence: Occurrence, at now: WallTime) throws(ScriptError) -> Occurrence.Verdict {
+        guard occurrence.instant - occurrence.period <= now.milliseconds else { return .tooEarly }
+        let key = Array(Keyspace.occurrenceKey(of: occurrence.name).utf8)
+        let mine = Array("\(occurrence.instant) ".utf8) + (occurrence.claim?.bytes ?? [])
+        if let kept = try get(key, at: now), kept != mine,
+            Lua.number(Array(kept.prefix { $0 != UInt8(ascii: " ") })) ?? -1 >= Double(occurrence.instant)
+        {
+            return .done
+        }
+        if occurrence.claim != nil { set(key, mine, expiringIn: occurrence.retention, at: now) }
+        return .due
+    }
+
     private mutating func reply(
         _ script: (inout InMemoryRedis) throws(ScriptError) -> Reply
     ) -> Reply {
@@ -77,7 +91,9 @@ extension InMemoryRedis {
             }
         }
         if mine + free < request.names.count {
-            return .array([.integer(0), .text(""), .integer(wait), .integer(now.microseconds)])
+            let holder = try get(request.names[0].bytes, at: now) ?? []
+            let isQueue = request.names.count == 1 && holder.starts(with: Self.gatePrefix)
+            return .array([.integer(0), .text(isQueue ? "queue" : ""), .integer(wait), .integer(now.microseconds)])
         }
 
         guard request.top < 9_007_199_254_740_991 else { return .error("EXHAUSTED fencing tokens") }
@@ -92,7 +108,7 @@ extension InMemoryRedis {
     }
 
     /// The restart guard: ms for which this node does not vote; `nil` when it does.
-    private mutating func quarantine(
+    mutating func quarantine(
         _ request: AcquireRequest, runID: [UInt8], at now: WallTime
     ) throws(ScriptError) -> Int64? {
         guard request.guardTime > 0 else { return nil }

@@ -10,17 +10,26 @@ package struct InMemoryRedis: Sendable, Equatable {
         case hash([[UInt8]: [UInt8]])
         case stream(last: StreamID)
         case lanes(Lanes)
+        case queue(TicketQueue)
     }
 
     package struct Entry: Sendable, Equatable {
         package var value: Value
         /// ms of the server's wall clock; `nil` never.
         package var expiry: Int64?
+        /// Counts writes that may have changed nothing else: Redis announces those, too.
+        var touches = 0
 
         package init(_ value: Value, expiry: Int64? = nil) {
             self.value = value
             self.expiry = expiry
         }
+    }
+
+    /// The news that a ticket is admitted.
+    package struct Publication: Sendable, Equatable {
+        package let channel: String
+        package let owner: OwnerID
     }
 
     /// A reply as the wire has it, without its framing.
@@ -38,6 +47,10 @@ package struct InMemoryRedis: Sendable, Equatable {
     package var runID: [UInt8]
     /// When the process started, by its own wall clock: what INFO counts its uptime from.
     package var started = WallTime(microseconds: 0)
+    /// The channels that have a subscriber.
+    package var channels: Set<String> = []
+    /// What was published on them. Whoever drives the server delivers and removes it.
+    package var outbox: [Publication] = []
     private var entries: [[UInt8]: Entry] = [:]
 
     package init(runID: [UInt8]) {
@@ -74,7 +87,7 @@ package struct InMemoryRedis: Sendable, Equatable {
             switch entry.value {
             case .stream(let last) where key.suffix(6) == Array(":fence".utf8)[...]: last.token - Self.sequenceLead
             case .lanes(let lanes): lanes.last
-            case .string, .hash, .stream: nil
+            case .string, .hash, .stream, .queue: nil
             }
         }
         return (tokens.max() ?? -1) + 1
@@ -122,7 +135,7 @@ extension InMemoryRedis {
     package func get(_ key: [UInt8], at now: WallTime) throws(ScriptError) -> [UInt8]? {
         switch entry(key, at: now)?.value {
         case .string(let bytes): return bytes
-        case .hash, .stream, .lanes: throw .wrongType
+        case .hash, .stream, .lanes, .queue: throw .wrongType
         case nil: return nil
         }
     }
@@ -130,9 +143,24 @@ extension InMemoryRedis {
     func hash(_ key: [UInt8], at now: WallTime) throws(ScriptError) -> [[UInt8]: [UInt8]] {
         switch entry(key, at: now)?.value {
         case .hash(let fields): return fields
-        case .string, .stream, .lanes: throw .wrongType
+        case .string, .stream, .lanes, .queue: throw .wrongType
         case nil: return [:]
         }
+    }
+
+    static let gatePrefix = Array("tickets:".utf8)
+
+    package static func queueKey(of name: LockName) -> [UInt8] { Array(Keyspace.queueKeys(of: name)[1].utf8) }
+
+    package func queue(of name: LockName, at now: WallTime) -> TicketQueue? {
+        if case .queue(let queue)? = entry(Self.queueKey(of: name), at: now)?.value { queue } else { nil }
+    }
+
+    /// Returns whether anybody listens.
+    mutating func publish(_ owner: OwnerID, on channel: String) -> Bool {
+        guard channels.contains(channel) else { return false }
+        outbox.append(Publication(channel: channel, owner: owner))
+        return true
     }
 
     mutating func setField(_ field: [UInt8], of key: [UInt8], to value: [UInt8], at now: WallTime) throws(ScriptError) {

@@ -14,6 +14,7 @@ public final class InMemoryServer: Sendable {
         var clockOffset: Duration = .zero
         var isDurable = false
         var restarts = 0
+        var lastConnection = 0
         var received: [RequestKind: Int] = [:]
         var tellsOfChanges = true
         /// What connections have read and are to be told of, as they read it.
@@ -229,6 +230,9 @@ extension InMemoryServer {
     /// How long this owner has the name yet.
     func remaining(of name: LockName, heldBy owner: OwnerID) -> Duration {
         withRedis { redis, now in
+            if let ticket = redis.queue(of: name, at: now)?[owner] {
+                return .milliseconds(max(ticket.expiry + 1 - now.milliseconds, 0))
+            }
             guard redis.entry(name.bytes, at: now)?.value == .string(owner.bytes) else { return .zero }
             return .milliseconds(redis.remaining(name.bytes, at: now))
         }
@@ -243,6 +247,9 @@ extension InMemoryServer {
         state.withLock { $0.faults.remove(id) }
     }
 
+    /// The clients' wall clock, which no step of a server moves.
+    var trueMilliseconds: Int64 { Self.epoch / 1000 + (time.now - start).milliseconds }
+
     var wallTime: WallTime { state.withLock { wallTime($0) } }
 
     private func wallTime(_ state: borrowing State) -> WallTime {
@@ -253,13 +260,18 @@ extension InMemoryServer {
     // MARK: For its connections, on the reactor
 
     func connect() -> InMemoryNode {
-        let node = InMemoryNode(server: self)
+        let channel = state.withLock { state in
+            state.lastConnection += 1
+            return state.redis.channels.insert("\(state.lastConnection)").memberAfterInsert
+        }
+        let node = InMemoryNode(server: self, channel: channel)
         connections.append(node)
         return node
     }
 
     func disconnect(_ node: InMemoryNode) {
         forgetReads(of: node)
+        state.withLock { [channel = node.channel] in _ = $0.redis.channels.remove(channel) }
         connections.removeAll { $0 === node }
     }
 
@@ -286,6 +298,7 @@ extension InMemoryServer {
     func execute(_ request: NodeRequest, for connection: InMemoryNode) -> NodeResponse {
         defer { time.changes.notify() }
         return state.withLock { state in
+            let request = request.naming(channel: state.tellsOfChanges ? connection.channel : "")
             let response = state.redis.execute(request, isDurable: state.isDurable, at: wallTime(state))
             announceChanges(&state)
             register(request, &state, for: connection)
@@ -313,6 +326,12 @@ extension InMemoryServer {
 
     /// Tells whoever has read what has changed, or has expired and is noticed now.
     private func announceChanges(_ state: inout State) {
+        for news in state.redis.outbox {
+            time.reactor.execute { [self] in
+                connections.first { $0.channel == news.channel }?.onChange?(.admitted(news.owner.bytes))
+            }
+        }
+        state.redis.outbox = []
         guard !state.reads.isEmpty else { return }
         let now = wallTime(state)
         let changed = state.reads.filter { state.redis.entry($0.key.key, at: now) != $0.value }.map(\.key)

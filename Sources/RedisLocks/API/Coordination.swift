@@ -1,0 +1,139 @@
+// The calls for modes, leaders and periodic jobs. They keep no state: `LockClient` and `PeriodicJob` do the work.
+extension RedisLocks {
+    // MARK: Modes
+
+    /// Waits for `name` in a ``LockMode``, runs `body` under it, and releases it.
+    ///
+    /// `onPosition` is told the place in the server's queue, 1 for the next, when the wait begins and when the place has changed.
+    /// That is checked every third of the ttl. It is not called once `body` has begun.
+    ///
+    /// See ``withLock(_:ttl:wait:release:isolation:_:)-(String,_,_,_,_,_)`` for everything else.
+    public func withLock<Result>(
+        _ name: String,
+        as mode: LockMode,
+        ttl: Duration? = nil,
+        wait: Wait? = nil,
+        release: ReleaseMode = .confirmed,
+        onPosition: (@Sendable (Int) -> Void)? = nil,
+        isolation: isolated (any Actor)? = #isolation,
+        _ body: nonisolated(nonsending) (Lease) async throws -> Result
+    ) async throws -> Result {
+        var request = try client.request([name], as: mode, ttl: ttl, wait: wait, hasBody: true)
+        request.onPosition = onPosition
+        return try await LeaseScope(client: client, request: request, mode: release).run(isolation: isolation, body)
+    }
+
+    /// Runs `body` under `name` if that mode is admitted at once. Otherwise returns `nil`: it passes nobody who waits.
+    ///
+    /// See ``withLockIfAvailable(_:ttl:release:isolation:_:)-(String,_,_,_,_)`` for everything else.
+    @discardableResult
+    public func withLockIfAvailable<Result>(
+        _ name: String,
+        as mode: LockMode,
+        ttl: Duration? = nil,
+        release: ReleaseMode = .confirmed,
+        isolation: isolated (any Actor)? = #isolation,
+        _ body: nonisolated(nonsending) (Lease) async throws -> Result
+    ) async throws -> Result? {
+        let request = try client.request([name], as: mode, ttl: ttl, wait: .zero, hasBody: true)
+        return try await LeaseScope(client: client, request: request, mode: release, mayBeHeld: true)
+            .runIfGranted(isolation: isolation, body)
+    }
+
+    /// Waits for `name` in a ``LockMode`` and takes it.
+    ///
+    /// See ``acquire(_:ttl:wait:)-(String,_,_)``, and ``withLock(_:as:ttl:wait:release:onPosition:isolation:_:)`` for `onPosition`.
+    public func acquire(
+        _ name: String, as mode: LockMode, ttl: Duration? = nil, wait: Wait? = nil,
+        onPosition: (@Sendable (Int) -> Void)? = nil
+    ) async throws(LockError) -> Lease {
+        var request = try client.request([name], as: mode, ttl: ttl, wait: wait, hasBody: false)
+        request.onPosition = onPosition
+        return try await client.acquire(request)
+    }
+
+    /// Takes `name` if that mode is admitted at once; otherwise `nil`.
+    ///
+    /// - Throws: as ``acquireIfAvailable(_:ttl:)-(String,_)``.
+    public func acquireIfAvailable(
+        _ name: String, as mode: LockMode, ttl: Duration? = nil
+    ) async throws(LockError) -> Lease? {
+        try await client.acquireIfAvailable([name], as: mode, ttl: ttl)
+    }
+
+    // MARK: Leaders
+
+    /// Stands for election under `name`, runs `body` as the leader, and resigns when it ends.
+    ///
+    /// This is `withLock` in the mode ``LockMode/leader(metadata:)``, and waits for a year by default. The lease's token is the term.
+    public func withLeadership<Result>(
+        _ name: String,
+        metadata: String = "",
+        ttl: Duration? = nil,
+        wait: Wait = .seconds(366 * 86_400),
+        isolation: isolated (any Actor)? = #isolation,
+        _ body: nonisolated(nonsending) (Lease) async throws -> Result
+    ) async throws -> Result {
+        try await withLock(name, as: .leader(metadata: metadata), ttl: ttl, wait: wait, isolation: isolation, body)
+    }
+
+    /// Who leads under `name`; `nil` if nobody does.
+    ///
+    /// - Throws: ``LockError/Code/quorumUnreachable``, ``LockError/Code/misconfigured``, ``LockError/Code/cancelled``,
+    ///   ``LockError/Code/closed``.
+    public func leader(of name: String) async throws(LockError) -> Leader? {
+        try await client.leader(of: name, .now)
+    }
+
+    /// Follows who leads under `name`.
+    public func leaders(of name: String) -> LeaderSequence { LeaderSequence(client: client, name: name) }
+
+    // MARK: Periodic jobs
+
+    /// Runs `body` under the lock `name`, unless a caller has done so in this period. It schedules nothing: call it from each
+    /// machine's timer.
+    ///
+    /// - Parameters:
+    ///   - name: the job's lock.
+    ///   - period: 1 s ... 366 days. Periods begin at its multiples since 1970, UTC, by this machine's clock.
+    ///   - offset: shifts the periods. Choose it so that the timers fire in the middle of one: near its edge, a timer that is
+    ///     early names the period before.
+    ///   - guarantee: what happens after a run that fails.
+    ///   - ttl: how long a crashed run blocks others. ``Configuration/maximumHold`` limits how long it may take.
+    ///   - wait: for the lock. By default none, and a period with ``RunGuarantee/untilDone``.
+    ///   - isolation: the caller's actor, on which `body` runs.
+    ///   - body: the job.
+    /// - Throws: as `withLockIfAvailable`; ``LockError/Code/misconfigured`` if the period begins more than a period ahead of the
+    ///   server's clock.
+    @discardableResult
+    public func runOnce<Result>(
+        _ name: String,
+        every period: Duration,
+        offset: Duration = .zero,
+        guarantee: RunGuarantee = .atMostOnce,
+        ttl: Duration? = nil,
+        wait: Wait? = nil,
+        isolation: isolated (any Actor)? = #isolation,
+        _ body: nonisolated(nonsending) (Lease) async throws -> Result
+    ) async throws -> RunOutcome<Result> {
+        try await PeriodicJob(name, period: period, offset: offset, in: client)
+            .run(body, guarantee, ttl: ttl, wait: wait, isolation: isolation)
+    }
+
+    /// The same for a scheduler that knows for which instant it fires: `occurrence` is that instant, in milliseconds since 1970.
+    ///
+    /// A day stands for the period of ``runOnce(_:every:offset:guarantee:ttl:wait:isolation:_:)``.
+    @discardableResult
+    public func runOnce<Result>(
+        _ name: String,
+        occurrence: Int64,
+        guarantee: RunGuarantee = .atMostOnce,
+        ttl: Duration? = nil,
+        wait: Wait? = nil,
+        isolation: isolated (any Actor)? = #isolation,
+        _ body: nonisolated(nonsending) (Lease) async throws -> Result
+    ) async throws -> RunOutcome<Result> {
+        try await PeriodicJob(name, instant: occurrence, in: client)
+            .run(body, guarantee, ttl: ttl, wait: wait, isolation: isolation)
+    }
+}

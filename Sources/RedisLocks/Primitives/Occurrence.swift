@@ -1,0 +1,37 @@
+import Hiredis
+
+/// One scheduled run of a periodic job: the arguments of OCCURRENCE. Times in ms.
+package struct Occurrence: Sendable, Equatable {
+    package enum Verdict: Int64, Sendable {
+        case tooEarly = -1
+        case done, due
+    }
+
+    private static let script = RedisScript(source: LockScripts.occurrence)
+
+    package let name: LockName
+    /// Since 1970.
+    package let instant: Int64
+    package let period: Int64
+    /// Unique to one run; `nil` to read only. Not the lease's owner value, which a hand-off passes on.
+    package var claim: OwnerID?
+
+    package init(name: LockName, instant: Int64, period: Int64, claim: OwnerID? = nil) {
+        self.name = name
+        self.instant = instant
+        self.period = period
+        self.claim = claim
+    }
+
+    package var retention: Int64 { max(2 * period, 30 * 86_400_000) }
+
+    var call: RedisScriptCall {
+        RedisScriptCall(Self.script, keys: 1) { command in
+            command.append(Keyspace.occurrenceKey(of: name))
+            command.append(instant)
+            command.append(bytes: claim?.bytes ?? [])
+            command.append(period)
+            command.append(retention)
+        }
+    }
+}

@@ -1,0 +1,62 @@
+import RedisLocks
+
+/// The tickets of one name. One value stands for the three keys that a real server has.
+package struct TicketQueue: Sendable, Equatable {
+    package struct Member: Sendable, Equatable {
+        package let owner: OwnerID
+        package var ticket: LockTicket
+        /// ms of the server's wall clock.
+        package var expiry: Int64 = 0
+        package var isAdmitted = false
+        package var hasYielded = false
+        package var token: Int64?
+
+        /// Admitted ones come first, by their limits.
+        var score: Int64 { isAdmitted ? ticket.limit - 1 << 32 : ticket.number }
+
+        /// As a sorted set has it.
+        func precedes(_ other: Member, by score: (Member) -> Int64) -> Bool {
+            let (own, others) = (score(self), score(other))
+            return own == others ? owner.bytes.lexicographicallyPrecedes(other.owner.bytes) : own < others
+        }
+    }
+
+    /// In their order.
+    package private(set) var members: [Member] = []
+    /// The value that it last gave to the name.
+    package var gate: [UInt8]?
+    var lastNumber: Int64 = 0
+
+    package var admitted: ArraySlice<Member> { members.prefix(while: \.isAdmitted) }
+    package var waiting: ArraySlice<Member> { members.drop(while: \.isAdmitted) }
+    var nextToExpire: Member? { members.min { $0.precedes($1, by: \.expiry) } }
+
+    package subscript(owner: OwnerID) -> Member? {
+        get { members.first { $0.owner == owner } }
+        set {
+            members.removeAll { $0.owner == owner }
+            guard let newValue else { return }
+            let before = members.lastIndex { $0.precedes(newValue, by: \.score) }
+            members.insert(newValue, at: before.map { $0 + 1 } ?? 0)
+        }
+    }
+
+    func hasRoom(for ticket: LockTicket) -> Bool {
+        let limit = min(ticket.limit, admitted.first?.ticket.limit ?? .max)
+        return admitted.reduce(ticket.weight) { $0 + $1.ticket.weight } <= limit
+    }
+
+    /// READ QUEUE. `holder` is the value of the name.
+    func status(holder: [UInt8]?, at now: WallTime) -> LockStatus.Queue {
+        let admitted = holder == gate ? admitted : []
+        let shown = admitted.prefix(LockTicket.batch)
+        let live = shown.filter { $0.expiry >= now.milliseconds }
+        let holders = live.compactMap { member in
+            member.token.map {
+                LockStatus.Holder(member.ticket, token: $0, remaining: .milliseconds(member.expiry - now.milliseconds))
+            }
+        }
+        return LockStatus.Queue(
+            holders: holders, admitted: admitted.count - shown.count + live.count, waiting: waiting.count)
+    }
+}

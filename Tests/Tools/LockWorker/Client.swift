@@ -8,6 +8,7 @@ struct Client {
     let name: String
     let names: [String]
     let nodes: LockNodes
+    let isRedlock: Bool
     let configuration: RedisLocks.Configuration
     let recorder: HistoryRecorder
     let wait: Wait
@@ -19,6 +20,7 @@ struct Client {
         names = arguments.all("name")
         let isDurable = arguments.isSet("durable")
         let urls = arguments.all("node")
+        isRedlock = urls.count > 1
         nodes =
             urls.count == 1
             ? .node(urls[0], isDurable: isDurable) : .redlock(urls.map { LockNodes.Node($0, isDurable: isDurable) })

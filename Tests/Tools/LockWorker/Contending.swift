@@ -14,6 +14,12 @@ import TestSupport
 /// The store checks no token, so an update gets lost if exclusion fails. `--stats` gets a line `wrote TOKEN` for each
 /// increment, and `handed-off COUNT` whenever that has grown.
 struct Contending {
+    /// `holds`: how often the task has had the lock.
+    typealias Acquire = @Sendable (RedisLocks, Client, _ holds: Int) async throws -> Lease
+
+    static let plain: Acquire = { locks, client, _ in try await locks.acquire(client.names, wait: client.wait) }
+
+    private let acquire: Acquire
     private let client: Client
     private let store: CounterStore
     private let stats: LineFile
@@ -22,7 +28,8 @@ struct Contending {
     private let isGuarded: Bool
     private let metrics = CountingMetrics()
 
-    init(_ arguments: Arguments) throws {
+    init(_ arguments: Arguments, acquire: @escaping Acquire = plain) throws {
+        self.acquire = acquire
         client = try Client(arguments)
         store = try CounterStore(arguments.string("store"), isFenced: false)
         stats = try LineFile(arguments.string("stats"))
@@ -45,16 +52,18 @@ struct Contending {
 
     private func contend(_ locks: RedisLocks) async throws {
         var handedOff: Int64 = 0
+        var holds = 0
         while access(stopFile, F_OK) != 0 {
             do {
                 _ = try await client.recorder.withLease(client: client.name, names: client.names) {
-                    try await locks.acquire(client.names, wait: client.wait)
+                    try await acquire(locks, client, holds)
                 } body: { lease, operation in
                     let read = try await store.perform("read", by: client, under: lease, operation)
                     try lease.checkValid()
                     _ = try await store.perform("write", value: read.value + 1, by: client, under: lease, operation)
                     stats.append("wrote \(lease.fencingToken)")
                 }
+                holds += 1
             } catch let error as LockError where error.code != .misconfigured {
                 // As may happen while a node restarts. The history has it.
             }

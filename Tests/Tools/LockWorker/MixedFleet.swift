@@ -8,11 +8,17 @@ struct MixedFleet {
         case oneName = "one name"
         case handOff = "hand-off"
         case sets = "sets of names"
+        case modes = "every mode in turn"
 
         var tasks: Int { self == .handOff ? 4 : 1 }
 
+        /// How often the lock must go from one version to the other: before a node's restart, and again after it.
+        var changes: Int { self == .modes ? 40 * NamedMode.allCases.count : 40 }
+
         /// What the first and the second process of a version lock. All have "b"; the sets differ in their other names.
         func names(isReleased: Bool) -> [[String]] {
+            // With one ticket at a time all holders conflict, and the queue empties for those who cannot join it.
+            if self == .modes, !isReleased { return [["b"]] }
             guard self == .sets else { return [["b"], ["b"]] }
             return isReleased ? [["a", "b"], ["b"]] : [["b", "c"], ["a", "b", "c"]]
         }
@@ -23,8 +29,6 @@ struct MixedFleet {
     let isGuarded: Bool
     let workload: Workload
 
-    /// How often the lock must go from one version to the other: before a node's restart, and again after it.
-    private static let changes = 40
     private static let maximumTTL: Duration = .seconds(2)
 
     /// Runs every combination, and returns whether all went as promised.
@@ -33,7 +37,8 @@ struct MixedFleet {
         var (passed, failed) = (0, 0)
         for nodes in [1, 3] {
             for isGuarded in [false, true] {
-                for workload in Workload.allCases {
+                // Tickets run the plain lock's restart guard, whose quarantines take most of the time here.
+                for workload in Workload.allCases where workload != .modes || !isGuarded {
                     let fleet = MixedFleet(released: released, nodes: nodes, isGuarded: isGuarded, workload: workload)
                     let problems = await fleet.problems()
                     print(
@@ -87,7 +92,8 @@ struct MixedFleet {
             for names in workload.names(isReleased: isReleased) {
                 let client = "\(isReleased ? "released" : "current")-\(workers.count)"
                 let (history, stats) = ("\(folder)/\(client).history", "\(folder)/\(client).stats")
-                var arguments = ["contend", "--client", client, "--first-id", "\(workers.count * 100_000_000)"]
+                let command = workload == .modes && !isReleased ? "modes" : "contend"
+                var arguments = [command, "--client", client, "--first-id", "\(workers.count * 100_000_000)"]
                 arguments += ["--history", history, "--stats", stats, "--stop", "\(folder)/stop", "--store", store.url]
                 arguments += ["--tasks", "\(workload.tasks)", "--wait", "5000"]
                 arguments += ["--maximum-ttl", "\(Self.maximumTTL.milliseconds)"]
@@ -120,7 +126,7 @@ struct MixedFleet {
             }
             holders.sort { $0.token < $1.token }
             let changes = zip(holders, holders.dropFirst()).count { $0.isReleased != $1.isReleased }
-            return haveAllHeld && changes >= Self.changes
+            return haveAllHeld && changes >= workload.changes
         }
     }
 

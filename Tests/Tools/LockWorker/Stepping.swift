@@ -2,7 +2,7 @@ import HistoryChecking
 import RedisLocks
 import TestSupport
 
-/// Does one thing after the other as it is told, and says what came of each: `acquire`, `claim`, `read`, `write`,
+/// Does one thing after the other as it is told, and says what came of each: `acquire`, `acquire:MODE`, `claim`, `read`, `write`,
 /// `release`, `lost` (waits for the loss), and `gate:NAME` (waits until a file of that name is there).
 struct Stepping {
     private let client: Client
@@ -53,6 +53,12 @@ struct Stepping {
         if step == "acquire" {
             let granted = try await locks.acquire(client.names, wait: client.wait)
             client.recorder.granted(id, granted)
+            lease = granted
+            return "\(granted.fencingToken)"
+        }
+        // Not in the history, which is checked as that of a mutex.
+        if let mode = NamedMode.allCases.first(where: { step == "acquire:\($0)" }) {
+            let granted = try await mode.acquire(from: locks, for: client)
             lease = granted
             return "\(granted.fencingToken)"
         }

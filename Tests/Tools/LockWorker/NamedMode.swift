@@ -1,0 +1,23 @@
+import RedisLocks
+
+/// The modes that take a ticket, as a worker's arguments name them.
+enum NamedMode: String, CaseIterable {
+    case fair, shared, permits, leader
+
+    func acquire(from locks: RedisLocks, for client: Client) async throws -> Lease {
+        let mode: LockMode =
+            switch self {
+            case .fair: .fair
+            case .shared: .shared
+            // Redlock refuses a greater limit.
+            case .permits: client.isRedlock ? .permits(of: 1) : .permits(2, of: 3)
+            case .leader: .leader(metadata: client.name)
+            }
+        return try await locks.acquire(client.names[0], as: mode, wait: client.wait)
+    }
+
+    /// The next mode for each hold.
+    static let inTurn: Contending.Acquire = { locks, client, holds in
+        try await allCases[holds % allCases.count].acquire(from: locks, for: client)
+    }
+}

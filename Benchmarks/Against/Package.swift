@@ -11,7 +11,9 @@ let package = Package(
         .target(name: "CRawRedis", linkerSettings: [.linkedLibrary("hiredis")]),
         .executableTarget(
             name: "lock-client",
-            dependencies: ["CRawRedis", .product(name: "RedisLocks", package: "swift-redis-locks")]),
+            dependencies: ["CRawRedis", .product(name: "RedisLocks", package: "swift-redis-locks")],
+            // Version 0.1.0 has no `LockMode`.
+            swiftSettings: [.define("WITHOUT_MODES")]),
     ],
     swiftLanguageModes: [.v6]
 )

@@ -109,7 +109,8 @@ public struct BenchCommand: AsyncParsableCommand {
             throw ValidationError("--seconds: more than 0, at most 600.")
         }
         if !nodes.isEmpty, !only.isEmpty, let own = Workload.selected(only).first(where: \.isPrivateOnly) {
-            throw ValidationError("\(own.name) stops or pins its servers, so it cannot use those of --node.")
+            throw ValidationError(
+                "\(own.name) stops or pins its servers, or delays them, so it cannot use those of --node.")
         }
         if !nodes.isEmpty, delays.contains(where: { $0 > .zero }) {
             throw ValidationError("--round-trip delays private servers only; leave out either it or --node.")

@@ -32,6 +32,7 @@ import Testing
             (["--node", "rediss://a"], "speak no TLS"),
             (["--only", "f", "--node", "redis://a"], "f stops or pins its servers"),
             (["--only", "a'", "--node", "redis://a"], "a' stops or pins its servers"),
+            (["--only", "fairness", "--node", "redis://127.0.0.1:1"], "or delays them"),
             (["--round-trip", "2"], "such as 300us or 2ms"),
             (["--round-trip", "1s"], "at most 100ms"),
             (["--round-trip=-1ms"], "such as 300us or 2ms"),

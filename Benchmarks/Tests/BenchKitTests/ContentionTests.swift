@@ -62,6 +62,19 @@ import Testing
         #expect(row.extra["far_round_trip_us"] == 1100)
     }
 
+    @Test func `a wait is measured in rounds of the queue, and in the holds of others`() throws {
+        // A hold takes a second. Worker 1 asks in the middle of the first, and gets the fourth.
+        let holds = (0..<4).map { (turn: Int64) in
+            let began = UInt64(turn) * 1_000_000_000
+            return Hold(
+                token: turn, worker: turn / 3, began: began, ended: began + 1_000_000_000,
+                asked: turn < 3 ? began : 500_000_000)
+        }
+        let history = try HoldHistory(holds, workersPerProcess: 1)
+        #expect(history.longestWait(inRoundsOf: 2) == 1.25)
+        #expect(history.mostHoldsInAWait == 2)
+    }
+
     @Test func `renewals of the holders are not taken for acquires of those who wait`() {
         var delta = ServerDelta()
         delta.calls = ["evalsha": 125, "pexpire": 100, "client|caching": 100, "pttl": 125]

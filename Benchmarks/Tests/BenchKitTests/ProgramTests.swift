@@ -25,6 +25,22 @@ import Testing
         #expect(rows.map { $0["far_round_trip_us"] as? Double ?? 0 > 2000 } == [false, false, true, true])
     }
 
+    @Test func `the fair lock is measured beside the plain one, and behind queues of two lengths`() async throws {
+        let rows = try await Self.rows(["--only", "fairness"])
+        func figures(_ name: String) -> [Double] { rows.map { $0[name] as? Double ?? 0 } }
+        try #require(rows.map { $0["workers"] as? Int } == [2, 4, 2, 4, 10, 100])
+        #expect(figures("far_round_trip_us").prefix(4).allSatisfy { $0 > 1300 })
+        #expect(figures("longest_wait_in_queue_rounds").prefix(4).allSatisfy { $0 > 0 })
+        let (speeds, ratios) = (figures("ops_per_s"), figures("ratio_to_fewer_processes"))
+        for many in [1, 3] {
+            let expected = speeds[many] / speeds[many - 1]
+            #expect(abs(ratios[many] - expected) < 0.001)
+        }
+        // To join, to collect the grant, and to leave.
+        #expect(figures("commands_per_op").suffix(2).allSatisfy { $0 >= 3 })
+        #expect(figures("script_us_per_hold").suffix(2).allSatisfy { $0 > 0 })
+    }
+
     @Test func `another build runs in the same rounds, and ours is compared with it`() async throws {
         let program = try SupervisedProcess.sibling("redis-locks-bench")
         let rows = try await Self.rows([

@@ -13,6 +13,8 @@ struct Contest: Sendable, Equatable, Codable {
     var hasBody = true
     /// Whether each has a name of its own instead, and so nobody waits.
     var hasOwnNames = false
+    /// Whether by `withLock` in the mode `.fair`.
+    var isFair = false
 
     static let ttl: Duration = .seconds(10)
 
@@ -30,7 +32,15 @@ struct Contest: Sendable, Equatable, Codable {
         var holds: [Hold] = []
         while case let asked = raw_now_ns(), asked < end {
             var hold: Hold
-            if hasBody {
+            if isFair {
+                #if WITHOUT_MODES
+                    preconditionFailure("Only the plain lock is compared with other commits.")
+                #else
+                    hold = try await locks.withLock(name, as: .fair, ttl: Self.ttl, wait: Self.wait) {
+                        try await keep($0, as: worker)
+                    }
+                #endif
+            } else if hasBody {
                 hold = try await locks.withLock(name, ttl: Self.ttl, wait: Self.wait) { try await keep($0, as: worker) }
             } else {
                 let lease = try await locks.acquire(name, ttl: Self.ttl, wait: Self.wait)
@@ -44,7 +54,7 @@ struct Contest: Sendable, Equatable, Codable {
     }
 
     /// Longer than any round: a task that starves is a result, not an error.
-    private static let wait = Wait.upTo(.seconds(3600))
+    static let wait = Wait.upTo(.seconds(3600))
 
     @inline(__always)  // A frame of the harness would be counted as the library's.
     private func keep(_ lease: Lease, as worker: Int) async throws -> Hold {

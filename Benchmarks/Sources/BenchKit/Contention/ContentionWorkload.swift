@@ -7,8 +7,8 @@ struct ContentionWorkload {
         try await ContentionWorkload(context: $0).run()
     }
 
-    private static let hold = Duration.milliseconds(2)
-    private static let further = Duration.milliseconds(1)
+    static let hold = Duration.milliseconds(2)
+    static let further = Duration.milliseconds(1)
 
     let context: Context
 

@@ -28,6 +28,17 @@ struct HoldHistory: Sendable {
     /// From a request to its grant.
     var longestWaitMilliseconds: Double { Double(holds.map { $0.began - $0.asked }.max() ?? 0) / 1e6 }
 
+    /// The same in rounds of a queue: in one, each of so many workers would have the name once, at the mean pace.
+    func longestWait(inRoundsOf workers: Int) -> Double {
+        longestWaitMilliseconds / 1000 * Double(count) / max(seconds * Double(workers), 1e-9)
+    }
+
+    /// The most grants to others between a request and its own. Unlike a time, it does not grow when the machine stands still.
+    var mostHoldsInAWait: Int {
+        holds.enumerated().map { index, own in holds[..<index].reversed().prefix { $0.began >= own.asked }.count }.max()
+            ?? 0
+    }
+
     /// How often the owner changed from one hold to the next: the task, and the process.
     var changesPerSecond: (worker: Double, process: Double) {
         var changes = (worker: 0, process: 0)

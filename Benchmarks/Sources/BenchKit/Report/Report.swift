@@ -42,6 +42,7 @@ struct Report: Sendable {
             (isQuick, Self.quickWarning), (rows.contains { $0.roundTrip != nil }, Self.roundTrips),
             (rows.contains { $0.impl == "raw" }, Self.lockBaselines),
             (rows.contains { $0.extra["least_share"] != nil }, Self.contention),
+            (rows.contains { $0.workload == FairnessWorkload.name }, Self.fairness),
             (rows.contains { $0.isReservation && $0.ratioToRaw != nil }, Self.holdBaselines),
             (ResultTable(rows: rows).isSale, Self.sale),
         ]
@@ -52,6 +53,12 @@ struct Report: Sendable {
     private static let contention = """
         The poorest process' share is its number of holds divided by the mean: 1 is fair. The longest wait is that of all \
         rounds. Nobody asks again when a round is over, so a wait as long as a round means that a process starved.
+        """
+
+    private static let fairness = """
+        In fairness, processes hold one name for 2 ms, and half of them are 1 ms further away. A queue round is the mean \
+        time of as many holds as there are processes. The waiters of the last rows are tasks of one process; script time \
+        is from INFO commandstats.
         """
 
     private static let sale = """

@@ -113,7 +113,7 @@ final class TicketDriver {
     /// One request is enough: it admits all whose turn it is, and wakes them.
     private func nameChanged(_ name: LockName, at node: Int) {
         guard let first = byName[name]?.min().flatMap({ waiters[$0] }) else { return }
-        note(for: first) { $0.nameChanged(at: node) }
+        note(for: first) { $0.nameChanged(at: node, now: context.now) }
     }
 
     private func note(for waiter: Waiter, _ event: (inout TicketStateMachine) -> Void) {

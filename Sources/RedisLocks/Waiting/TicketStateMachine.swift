@@ -34,6 +34,9 @@ struct TicketStateMachine {
     private var isWoken = false
     /// When to ask if no node will tell; `nil` until the attempt is refused.
     private var poll: Instant?
+    /// When the first change was announced, and how long to leave the nodes alone after it if the holder lacks one.
+    private var firstChange: Instant
+    private var repairTime = Duration.zero
     private var retries = RetryPolicy()
     private var lastPosition: Int?
 
@@ -42,7 +45,7 @@ struct TicketStateMachine {
         self.quorum = quorum
         ticket = request.terms.kind.ticket ?? LockTicket(role: .plain)
         diagnosis = WaitDiagnosis(quorum)
-        sent = request.started
+        (sent, firstChange) = (request.started, request.started)
     }
 
     var attempt: Int64 { ticket.attempt }
@@ -87,7 +90,10 @@ struct TicketStateMachine {
     /// It was admitted, or may have missed that.
     mutating func wake() { isWoken = true }
 
-    mutating func nameChanged(at node: Int) { changed.insert(node) }
+    mutating func nameChanged(at node: Int, now: Instant) {
+        if changed.isEmpty { firstChange = now }
+        changed.insert(node)
+    }
 
     mutating func stoppedWatching(at node: Int) { tracked.remove(node) }
 
@@ -104,6 +110,7 @@ struct TicketStateMachine {
         if position != lastPosition { retries.resetBackOff() }
         lastPosition = position
         poll = now + retries.backOff(hint: nil, using: &generator)
+        repairTime = BackOff.delay(failures: 1, hint: nil, using: &generator)
         return plan(watching: watching, at: now)
     }
 
@@ -116,12 +123,18 @@ struct TicketStateMachine {
         var silent = answers.count
         for (node, place, answered) in places {
             let mustTrack = place.isShutOut && !tracked.contains(node)
-            let isStale = place.isShutOut && changed.contains(node) || mustTrack && watching.contains(node)
-            if isStale || place.nextExpiry == 0 { return .ask(at: now) }
+            if mustTrack && watching.contains(node) || place.nextExpiry == 0 { return .ask(at: now) }
+            if place.isShutOut, changed.contains(node) { next = min(next, afterChange) }
             next = min(next, answered + .milliseconds(place.nextExpiry) + Self.stagger * (place.position - 1))
             if place.isAnnounced, !mustTrack { silent -= 1 }
         }
         return .ask(at: isWoken ? now : quorum.isReached(by: silent) ? min(next, poll) : next)
+    }
+
+    /// The change may be a plain holder's renewal, after which it repairs the nodes that it lacks. A ticket that asked at once
+    /// would take those each time, and leave it with a bare majority.
+    private var afterChange: Instant {
+        answers.values.count { $0.vote.failure == nil } > places.count ? firstChange + repairTime : firstChange
     }
 
     /// Whether nodes that say this leave no majority.

@@ -20,7 +20,7 @@ build_thread_sanitizer() {
 
 thread_sanitizer() {
     # Nor have databases' plans for 100,000 reservations, or 27,000 round trips (which so are made with the older hiredis only).
-    local alone='\.PlanTests/|^IntegrationTests\.ConformanceTests/'
+    local alone='\.PlanTests/|^IntegrationTests\.(Queue)?ConformanceTests/'
     # One test after the other: under the sanitizer, many at once queue for a lock inside the Swift runtime, each for
     # minutes. What a test itself does at once is what is looked at.
     local how=(--no-parallel --skip "$alone") options="suppressions='$ROOT/scripts/tsan/suppressions'"
@@ -41,7 +41,8 @@ thread_sanitizer() {
     run+=("$ROOT/.build-tsan/debug/swift-redis-locksPackageTests.xctest" --testing-library swift-testing "${how[@]}")
     # Of about the same length: the longest decides. The last process has what none of these has.
     local shard shards=() jobs=() others=() status=0
-    if is_chosen locks; then shards+=('^IntegrationTests\.(Quorum|Waiting)' '^IntegrationTests\.(?!Quorum|Waiting)'); fi
+    if is_chosen locks; then shards+=('^IntegrationTests\.(Quorum|Waiting)' '^IntegrationTests\.(Mode|Queue)'); fi
+    if is_chosen locks; then shards+=('^IntegrationTests\.(?!Quorum|Waiting|Mode|Queue)'); fi
     if is_chosen reservations; then shards+=('^Reservations(SQLite|PostgreSQL)Tests\.'); fi
     settle_disk
     for shard in "${shards[@]}"; do

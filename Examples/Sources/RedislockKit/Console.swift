@@ -11,7 +11,7 @@ package enum Console {
         write("redislock: \(sentence)\n", to: STDERR_FILENO)
     }
 
-    /// Writes lines to stdout. Answers `errno` if that fails, and 0 if only the reader has gone away.
+    /// Writes lines to stdout. Answers `errno` if that fails.
     @discardableResult
     package static func print(_ text: String) -> Int32 {
         write(text + "\n", to: STDOUT_FILENO)
@@ -28,8 +28,7 @@ package enum Console {
         while !bytes.isEmpty {
             let count = bytes.withUnsafeBytes { systemWrite(descriptor, $0.baseAddress, $0.count) }
             if count < 0, errno == EINTR { continue }
-            // A reader that has gone away is no reason to end otherwise than planned.
-            guard count > 0 else { return errno == EPIPE ? 0 : errno }
+            guard count > 0 else { return errno }
             bytes = bytes.dropFirst(count)
         }
         return 0

@@ -10,7 +10,8 @@ package enum DurationArgument {
 
     /// The greatest first, as they must be written.
     private static let units: [(names: [String], milliseconds: Int128)] = [
-        (["d"], 86_400_000), (["h"], 3_600_000), (["m", "min"], 60_000), (["s", "sec"], 1000), (["ms"], 1),
+        (["w", "week", "weeks"], 604_800_000), (["d", "day", "days"], 86_400_000), (["h", "hour", "hours"], 3_600_000),
+        (["m", "min"], 60_000), (["s", "sec"], 1000), (["ms"], 1),
     ]
 
     /// Reads `5`, `0.5s`, `500 ms`, `1m30s`, in either case; a fraction may have up to nine digits.
@@ -24,7 +25,7 @@ package enum DurationArgument {
             guard let part = rest.prefixMatch(of: #/([0-9]{0,20})(?:\.([0-9]{1,9}))?\s*([a-z]+)\s*/#),
                 let billionths = billionths(part.1, part.2),
                 let unit = allowed.firstIndex(where: { $0.names.contains(String(part.3)) })
-            else { throw Failure(description: "a duration is written 5 (seconds), 0.5s, 500ms, 2m, 1m30s or 1h") }
+            else { throw Failure(description: "a duration is written 5 (seconds), 0.5s, 500ms, 2m, 1m30s, 1h or 1d") }
             nanoseconds += billionths * units[unit].milliseconds / 1000
             (rest, allowed) = (rest[part.range.upperBound...], units[(unit + 1)...])
         } while !rest.isEmpty

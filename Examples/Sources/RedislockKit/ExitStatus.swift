@@ -20,7 +20,7 @@ package struct ExitStatus: Hashable, Sendable {
     package static let software = ExitStatus(code: 70)
     /// EX_IOERR: the lease was lost while the command ran.
     package static let leaseLost = ExitStatus(code: 74)
-    /// EX_TEMPFAIL: somebody else held the lock for the whole wait.
+    /// EX_TEMPFAIL: somebody else held the lock for the whole wait, its queue is full, or the job has run already.
     package static let notObtained = ExitStatus(code: 75)
     /// EX_CONFIG: the server, or its answer to our credentials, cannot work.
     package static let configuration = ExitStatus(code: 78)

@@ -34,7 +34,7 @@ package struct Failure: Error, Sendable, Equatable {
     package init(_ error: LockError) {
         let status: ExitStatus =
             switch error.code {
-            case .waitTimedOut: .notObtained
+            case .waitTimedOut, .overloaded: .notObtained
             case .quorumUnreachable, .fencingUnavailable, .releaseUnconfirmed: .unreachable
             // No node was asked: what is wrong was typed.
             case .misconfigured: error.nodes.isEmpty ? .usage : .configuration

@@ -31,6 +31,18 @@ package struct OneShot: Sendable {
         }
     }
 
+    /// Prints who leads, and with `follow` each change, for as long as somebody reads it.
+    package func leader(of key: String, follow: Bool, asJSON: Bool) async -> Answer {
+        await withLocks { locks in
+            for try await leader in locks.leaders(of: key) {
+                let report = LeaderReport(key: key, leader: leader)
+                let hasReader = try answer(asJSON ? Printable.json(report, onOneLine: true) : report.text)
+                guard follow, hasReader else { break }
+            }
+            return (.success, nil)
+        }
+    }
+
     /// Removes a lock, or says what that would do.
     package func breakLock(_ key: String, confirmed: Bool) async -> Answer {
         await withLocks { locks in
@@ -60,10 +72,12 @@ package struct OneShot: Sendable {
         }
     }
 
-    /// A script that keeps the answer must learn that it has none.
-    private func answer(_ text: String) throws(Unwritten) {
+    /// A script that keeps the answer must learn that it has none. A reader that has gone away is no error: `false`.
+    @discardableResult
+    private func answer(_ text: String) throws(Unwritten) -> Bool {
         let error = Console.print(text)
-        guard error == 0 else { throw Unwritten(errno: error) }
+        guard error == 0 || error == EPIPE else { throw Unwritten(errno: error) }
+        return error == 0
     }
 
     private struct Unwritten: Error, CustomStringConvertible {

@@ -1,11 +1,5 @@
 import RedisLocks
 
-#if canImport(FoundationEssentials)
-    import FoundationEssentials
-#else
-    import Foundation
-#endif
-
 /// What `redislock status` answers, for people and for programs.
 package struct StatusReport: Encodable, Sendable {
     package struct Node: Encodable, Sendable {
@@ -42,14 +36,25 @@ package struct StatusReport: Encodable, Sendable {
         }
     }
 
+    /// The tickets, at the node that has the most.
+    struct Queue: Encodable, Sendable {
+        let admitted: Int
+        let waiting: Int
+    }
+
     package var key: String
     /// `held`, `free` or `unknown`: what a majority of nodes says.
     package var state: String
     package var nodes: [Node]
+    /// Up to 100 of those who hold it by a ticket.
+    let holders: [HolderReport]
+    let queue: Queue
 
     package init(_ status: LockStatus) {
         key = status.name
         state = Self.verdict(status)
+        holders = status.holders.map { HolderReport(holder: $0) }
+        queue = Queue(admitted: status.nodes.compactMap { $0.queue?.admitted }.max() ?? 0, waiting: status.queueLength)
         nodes = status.nodes.map { node in
             var entry = Node(node: node.node, state: "free", fence: node.fence)
             entry.quarantineMilliseconds = node.quarantine?.wholeMilliseconds
@@ -77,11 +82,7 @@ package struct StatusReport: Encodable, Sendable {
     /// 0 when the question was answered, 69 when too few nodes could be asked.
     package var exitStatus: ExitStatus { state == "unknown" ? .unreachable : .success }
 
-    package func json() throws -> String {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
-        return String(decoding: try encoder.encode(self), as: UTF8.self)
-    }
+    package func json() throws -> String { try Printable.json(self, onOneLine: false) }
 
     /// A table: what the majority says, and a line for each node.
     package var text: String {
@@ -89,7 +90,13 @@ package struct StatusReport: Encodable, Sendable {
         let table = Table(header: columns, rows: nodes.map(Self.row)).text
         let masters = nodes.compactMap { $0.replication?.text(pause: $0.quarantineMilliseconds) }
         return "\(key): \(state)\(nodes.count == 1 ? "" : " (\(count))")\n\n"
-            + ([table] + masters).joined(separator: "\n\n")
+            + ([table] + masters + tickets).joined(separator: "\n\n")
+    }
+
+    private var tickets: [String] {
+        guard queue.admitted + queue.waiting > 0 else { return [] }
+        let counts = "queue: \(queue.admitted) admitted, \(queue.waiting) waiting"
+        return holders.isEmpty ? [counts] : [counts, Table(header: HolderReport.header, rows: holders.map(\.row)).text]
     }
 
     private var count: String {

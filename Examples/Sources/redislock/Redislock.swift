@@ -17,7 +17,10 @@ struct Redislock: ParsableCommand {
             See it work: redislock demo
             """,
         version: "0.1.0",
-        subcommands: [RunCommand.self, StatusCommand.self, BreakCommand.self, InitCommand.self, DemoCommand.self]
+        subcommands: [
+            RunCommand.self, StatusCommand.self, LeaderCommand.self, BreakCommand.self, InitCommand.self,
+            DemoCommand.self,
+        ]
     )
 
     /// Everything that concerns the whole process happens here, on the main thread, while there is no other.

@@ -14,13 +14,14 @@ struct RunCommand: Operation {
             releases it when it ends. Standard input, output and error, other open files
             and the terminal are the command's as they were redislock's.
 
-            A nightly job on one of many machines, skipped where another one has it. It
-            keeps the lock for a minute at least, so that a machine whose clock is a few
-            seconds behind finds it taken, even if the job is done in an instant. The
-            others wait for less than that, but wait: where all ask several servers at
-            the same time, it may be that nobody gets a majority before they ask again.
+            A job that many machines start at 03:00 UTC, and one runs. The others wait
+            a little: where all ask several servers at the same time, it may be that
+            nobody gets a majority before they ask again.
               redislock run --node redis://redis --key nightly --wait 5s \\
-                --minimum-hold 1m --conflict-exit-code 0 -- ./nightly
+                --once-per 24h --offset 15h --conflict-exit-code 0 -- ./nightly
+
+            At most four at a time:
+              redislock run --node redis://redis --key encode --limit 4 -- ./encode
 
             Deployments one after the other, each waiting up to ten minutes:
               redislock run --node redis://redis --key deploy --wait 10m -- ./deploy
@@ -30,7 +31,7 @@ struct RunCommand: Operation {
               redislock init        (once, while they are new)
               redislock run --key deploy -- ./deploy
 
-            DURATIONS are written 5 (seconds), 0.5s, 500ms, 2m, 1m30s, 1h.
+            DURATIONS are written 5 (seconds), 0.5s, 500ms, 2m, 1m30s, 1h, 1d, 1w.
 
             THE COMMAND'S ENVIRONMENT
               REDISLOCK_KEY            The lock's name.
@@ -48,8 +49,9 @@ struct RunCommand: Operation {
               69   Redis cannot be reached, or too few nodes answer or vote
               70   an error in redislock
               74   the lock was lost while the command ran; the command was ended
-              75   somebody else held the lock during the whole --wait, unless
-                   --conflict-exit-code says otherwise
+              75   somebody else held the lock during the whole --wait, its queue is
+                   full, or the job has already run; unless --conflict-exit-code says
+                   otherwise
               78   Redis refuses the credentials, lacks a permission, or has settings
                    that no lock survives
               126  the command cannot be executed
@@ -116,10 +118,9 @@ struct RunCommand: Operation {
     @Flag(name: [.customShort("n"), .customLong("nonblock")], help: "Do not wait: the same as --wait 0.")
     var triesOnce = false
 
-    @Flag(name: [.customShort("x"), .customLong("exclusive")], help: "The lock is exclusive, as it is in any case.")
-    var isExclusive = false
+    @OptionGroup(title: "Modes") var mode: ModeOptions
 
-    private var wait: Duration { triesOnce ? .zero : patience ?? .seconds(30) }
+    private var wait: Duration { triesOnce ? .zero : patience ?? mode.defaultWait }
 
     @Option(
         help: ArgumentHelp(
@@ -150,7 +151,7 @@ struct RunCommand: Operation {
     @Option(
         name: [.customShort("E", allowingJoined: true), .long],
         help: ArgumentHelp(
-            "The exit status when somebody else holds the lock, from 0 to 255; nothing is printed then.",
+            "The exit status in place of 75, as when somebody else holds the lock, from 0 to 255; nothing is printed then.",
             valueName: "status"))
     var conflictExitCode: UInt8?
 
@@ -175,6 +176,13 @@ struct RunCommand: Operation {
             throw ValidationError("--wait must be at most a year, 8760h")
         }
         guard !triesOnce || patience == nil else { throw ValidationError("-n and --wait exclude each other") }
+        guard mode.metadata == nil || maximumHold == nil else {
+            throw ValidationError("--metadata and --maximum-hold exclude each other: a leader's term has no limit")
+        }
+        // Success is recorded at the release, so a crash while the lock is kept would repeat a finished job.
+        guard !mode.untilDone || minimumHold == .zero else {
+            throw ValidationError("--until-done and --minimum-hold exclude each other")
+        }
         guard shellLine == nil || command.isEmpty else {
             throw ValidationError("there can be one command only: after -c, or after --")
         }
@@ -204,7 +212,8 @@ struct RunCommand: Operation {
         let set = try nodes.nodeSet(fleet)
         let session = RunSession(
             RunSession.Request(
-                nodes: set, key: lock.key, ttl: ttl, wait: wait, grace: grace, maximumHold: maximumHold,
+                nodes: set, key: lock.key, mode: try mode.resolve(on: set, wait: wait), ttl: ttl, wait: wait,
+                grace: grace, maximumHold: maximumHold,
                 minimumHold: minimumHold, conflictStatus: conflictExitCode.map { ExitStatus(code: Int32($0)) },
                 command: line),
             logger: log.logger(for: set)

@@ -17,6 +17,9 @@ struct StatusCommand: Operation {
             Under the failover guard a second table has the lock's master, its term, its
             replicas, how many of them must confirm, and what is left of its pause.
 
+            Where run --shared, --limit or --fair is used, the lock's queue follows: how
+            many are admitted and how many wait, and a table of up to 100 holders.
+
             EXIT STATUS
               0   the question was answered, whether the lock is held or free
               64  bad arguments
@@ -26,6 +29,11 @@ struct StatusCommand: Operation {
 
             With --json, one object on stdout:
               { "key": "nightly", "state": "held" | "free" | "unknown",
+                "queue": { "admitted": 1, "waiting": 3 },
+                "holders": [ { "token": 1795476033000001, "remaining_ms": 7412,
+                               "mode": "exclusive" | "shared" | "semaphore" | "leader",
+                               "permits": 2, "limit": 8 | null,
+                               "metadata": "a leader's text" | null } ],
                 "nodes": [ { "node": "redis://host:6379", "state": "held",
                              "remaining_ms": 7412 | null,
                              "fence": 1795476033000001 | null,

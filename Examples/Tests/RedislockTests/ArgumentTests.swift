@@ -69,6 +69,26 @@ struct ArgumentTests {
         #expect(result.output == "")
     }
 
+    @Test(
+        "of modes that cannot work are refused by their names",
+        arguments: [
+            ("-sx", "--shared and --exclusive exclude"), ("-x --limit 2", "--limit and --exclusive exclude"),
+            ("-s --metadata a", "--shared and --metadata exclude"), ("--fair --once-per 1d", "--fair and --once-per"),
+            ("--once-per 1d --occurrence 5", "--once-per and --occurrence"), ("--permits 2", "needs --limit"),
+            ("--occurrence 5 --offset 1h", "--offset needs"), ("--until-done", "--until-done needs"),
+            ("--limit 0", "--limit must"), ("--limit 2 --permits 3", "--permits must"),
+            ("--once-per 0", "--once-per must"), ("--occurrence=-1", "--occurrence must"),
+            ("-s --key other", "--key was given 2 times"), ("--metadata a --maximum-hold 1h", "--maximum-hold exclude"),
+            ("--once-per 1d --until-done --minimum-hold 1m", "--minimum-hold exclude"),
+            ("--limit 2 --node redis://127.0.0.1:2", "--limit above 1 is unsound under Redlock"),
+            ("--metadata \(String(repeating: "é", count: 513))", "--metadata has 1026 bytes"),
+        ])
+    func modes(options: String, hint: String) async throws {
+        let line = "run --node \(Self.node) --key k \(options) -- true"
+        let result = try await Tool.run(.path(Tool.path), line.split(separator: " ").map(String.init))
+        #expect(result.status == 64 && result.errors.contains(hint), "\(result)")
+    }
+
     @Test("A bad URL's password is not repeated in the error")
     func noPassword() async throws {
         let result = try await Tool.run("status", "--node", "redis://me:s3cret@127.0.0.1:1x", "--key", "k")
@@ -87,7 +107,9 @@ struct ArgumentTests {
         #expect(result.errors.contains("'redis://***@127.0.0.1:1'"), "\(result.errors)")
     }
 
-    @Test("--help says what a user needs, within 80 columns", arguments: ["run", "status", "break", "init", "demo"])
+    @Test(
+        "--help says what a user needs, within 80 columns",
+        arguments: ["run", "status", "leader", "break", "init", "demo"])
     func help(command: String) async throws {
         let result = try await Tool.run(command, "--help", environment: ["COLUMNS": "80"])
         #expect(result.status == 0)

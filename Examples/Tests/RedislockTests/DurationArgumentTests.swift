@@ -12,7 +12,8 @@ struct DurationArgumentTests {
             ("0.000000001h", .nanoseconds(3600)), ("0.999999999h", .nanoseconds(3_599_999_996_400)),
             ("10000h", .seconds(36_000_000)), ("5", .seconds(5)), ("0", .zero), (".5", .milliseconds(500)),
             ("1m30s", .seconds(90)), ("500 ms", .milliseconds(500)), ("5S", .seconds(5)), (" 1sec\n", .seconds(1)),
-            ("3 min 20 s", .seconds(200)), ("1d", .seconds(86_400)),
+            ("3 min 20 s", .seconds(200)), ("1d", .seconds(86_400)), ("24 hours", .seconds(86_400)),
+            ("1w", .seconds(604_800)),
         ])
     func accepted(text: String, duration: Duration) throws {
         #expect(try DurationArgument.parse(text) == duration)

@@ -12,6 +12,7 @@ package final class RunSession: Sendable {
     package struct Request: Sendable {
         package var nodes: NodeSet
         package var key: String
+        package var mode: RunMode
         package var ttl: Duration
         package var wait: Duration
         package var grace: Duration
@@ -24,11 +25,13 @@ package final class RunSession: Sendable {
         package var command: CommandLineBytes
 
         package init(
-            nodes: NodeSet, key: String, ttl: Duration, wait: Duration, grace: Duration, maximumHold: Duration?,
+            nodes: NodeSet, key: String, mode: RunMode, ttl: Duration, wait: Duration, grace: Duration,
+            maximumHold: Duration?,
             minimumHold: Duration, conflictStatus: ExitStatus?, command: CommandLineBytes
         ) {
             self.nodes = nodes
             self.key = key
+            self.mode = mode
             self.ttl = ttl
             self.wait = wait
             self.grace = grace
@@ -40,7 +43,7 @@ package final class RunSession: Sendable {
     }
 
     private enum Message: Sendable {
-        case acquired(Lease)
+        case acquired(Grant)
         case event(Supervision.Event)
     }
 
@@ -86,14 +89,14 @@ package final class RunSession: Sendable {
         await withTaskGroup(of: Void.self) { group in
             var machine = Supervision()
             var acquiredAt = ContinuousClock.now
-            var lease: Lease?
+            var grant: Grant?
             var command: Command?
             group.addTask { await self.acquire(locks) }
 
             for await message in messages {
                 let event: Supervision.Event
                 switch message {
-                case .acquired(let acquired): (lease, event, acquiredAt) = (acquired, .acquired, .now)
+                case .acquired(let acquired): (grant, event, acquiredAt) = (acquired, .acquired, .now)
                 case .event(let other): event = other
                 }
                 for action in machine.handle(event) {
@@ -102,7 +105,7 @@ package final class RunSession: Sendable {
                         logger.info("Interrupted while waiting for the lock.")
                         group.cancelAll()
                     case .start:
-                        guard let lease else { preconditionFailure("started without a lease") }
+                        guard let lease = grant?.lease else { preconditionFailure("started without a lease") }
                         command = start(lease)
                         group.addTask { await self.watch(lease) }
                         group.addTask { await self.logEvents(of: lease) }
@@ -125,10 +128,10 @@ package final class RunSession: Sendable {
                         command?.askOthersToEnd(patience: isHeld ? nil : request.grace / 2)
                     case .finish(let outcome):
                         var isKept = false
-                        if case .ended = outcome, !machine.isToldToEnd, let lease {
+                        if case .ended = outcome, !machine.isToldToEnd, let lease = grant?.lease {
                             isKept = await linger(with: lease, until: acquiredAt + request.minimumHold)
                         }
-                        let notReleased = await release(lease, after: outcome)
+                        let notReleased = await release(grant, after: outcome)
                         group.cancelAll()
                         // What is lost when all is done, as at the end of the longest hold, costs nothing.
                         let result = report(
@@ -144,17 +147,19 @@ package final class RunSession: Sendable {
 
     private func acquire(_ locks: RedisLocks) async {
         let start = ContinuousClock.now
-        do {
-            let lease = try await locks.acquire(request.key)
-            logger.info(
-                "Acquired the lock.",
-                metadata: [
-                    "key": "\(request.key)", "token": "\(lease.fencingToken)",
-                    "waited": "\((ContinuousClock.now - start).forPeople)",
-                ])
-            inbox.yield(.acquired(lease))
-        } catch {
-            inbox.yield(.event(.notAcquired(error)))
+        await request.mode.acquire(request.key, from: locks, logger: logger) { answer in
+            switch answer {
+            case .success(let grant):
+                logger.info(
+                    "Acquired the lock.",
+                    metadata: [
+                        "key": "\(request.key)", "token": "\(grant.lease.fencingToken)",
+                        "waited": "\((ContinuousClock.now - start).forPeople)",
+                    ])
+                inbox.yield(.acquired(grant))
+            case .failure(let failure):
+                inbox.yield(.event(.notAcquired(failure)))
+            }
         }
     }
 
@@ -249,11 +254,11 @@ package final class RunSession: Sendable {
     }
 
     /// Why the lock could not be released; `nil` when it was, or was not ours any more.
-    private func release(_ lease: Lease?, after outcome: Supervision.Outcome) async -> LockError? {
+    private func release(_ grant: Grant?, after outcome: Supervision.Outcome) async -> LockError? {
         if case .leaseLost = outcome { return nil }
-        guard let lease else { return nil }
+        guard let grant else { return nil }
         do {
-            try await lease.release()
+            try await grant.release(outcome == .ended(.exited(0)))
             logger.info("Released the lock.")
             return nil
         } catch {

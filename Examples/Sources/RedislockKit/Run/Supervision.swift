@@ -12,7 +12,7 @@ package struct Supervision {
         /// The lock is ours.
         case acquired
         /// The lock was not obtained.
-        case notAcquired(LockError)
+        case notAcquired(Failure)
         /// A signal for us; `fromTerminal` when a key press sent it to the whole foreground process group.
         case signal(Int32, fromTerminal: Bool)
         case leaseLost(LeaseLossReason)
@@ -77,8 +77,8 @@ package struct Supervision {
         case (.acquiring, .acquired):
             state = .running
             return [.start]
-        case (.acquiring, .notAcquired(let error)):
-            return finish(.notAcquired(Failure(error)))
+        case (.acquiring, .notAcquired(let failure)):
+            return finish(.notAcquired(failure))
         case (.acquiring, .signal(let signal, _)):
             state = .interrupted(signal)
             return [.stopAcquiring]

@@ -66,6 +66,12 @@ enum Tool {
         _ arguments: String..., environment: [String: String] = [:],
         beside body: (Running, inout Lines) async throws -> Void
     ) async throws -> Finished {
+        try await run(arguments: arguments, environment: environment, beside: body)
+    }
+
+    static func run(
+        arguments: [String], environment: [String: String], beside body: (Running, inout Lines) async throws -> Void
+    ) async throws -> Finished {
         var options = PlatformOptions()
         options.teardownSequence = [.gracefulShutDown(allowedDurationToNextStep: .seconds(5))]
         var output: [String] = []

@@ -1,0 +1,29 @@
+#if canImport(FoundationEssentials)
+    import FoundationEssentials
+#else
+    import Foundation
+#endif
+
+/// What other clients have stored, in a form that neither steers a terminal nor begins a new line.
+enum Printable {
+    static func text(_ text: String) -> String { escaping(text, from: "\0") }
+
+    static func json(_ value: some Encodable, onOneLine: Bool) throws -> String {
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes, onOneLine ? [] : .prettyPrinted]
+        // The encoder escapes only what is below the space, and its own line ends must stay.
+        return escaping(String(decoding: try encoder.encode(value), as: UTF8.self), from: " ")
+    }
+
+    private static func escaping(_ text: String, from lowest: Unicode.Scalar) -> String {
+        text.unicodeScalars.map { scalar -> String in
+            guard scalar >= lowest, isControl(scalar.properties) else { return String(scalar) }
+            let digits = String(scalar.value + 0x10000, radix: 16).dropFirst()
+            return "\\u\(digits)"
+        }.joined()
+    }
+
+    private static func isControl(_ scalar: Unicode.Scalar.Properties) -> Bool {
+        scalar.isBidiControl || [.control, .lineSeparator, .paragraphSeparator].contains(scalar.generalCategory)
+    }
+}

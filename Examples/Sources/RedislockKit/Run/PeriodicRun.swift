@@ -1,0 +1,72 @@
+import RedisLocks
+
+/// Makes a ``Grant`` of `runOnce`. The command cannot be its body: that is cancelled when the lease is lost, which is just when
+/// the command needs supervision. So the body only waits for the release.
+package struct PeriodicRun: Sendable {
+    package enum Schedule: Sendable {
+        case every(Duration, offset: Duration)
+        /// In milliseconds since 1970.
+        case occurrence(Int64)
+    }
+
+    private let schedule: Schedule
+    private let guarantee: RunGuarantee
+    private let wait: Duration
+
+    package init(_ schedule: Schedule, guarantee: RunGuarantee, wait: Duration) {
+        self.schedule = schedule
+        self.guarantee = guarantee
+        self.wait = wait
+    }
+
+    func acquire(_ key: String, from locks: RedisLocks, answer: @Sendable (Result<Grant, Failure>) -> Void) async {
+        let success = AsyncStream<Bool>.makeStream()
+        let loss = AsyncStream<LockError>.makeStream()
+        defer { loss.continuation.finish() }
+        var isGranted = false
+        do {
+            let outcome = try await runOnce(key, on: locks) { lease in
+                isGranted = true
+                let grant = Grant(lease: lease) { hasSucceeded throws(LockError) in
+                    success.continuation.yield(hasSucceeded)
+                    for await error in loss.stream { throw error }
+                }
+                answer(.success(grant))
+                var verdicts = success.stream.makeAsyncIterator()
+                guard await verdicts.next() == true else { throw CancellationError() }
+            }
+            if let sentence = conflict(outcome, key) { answer(.failure(Failure(.notObtained, sentence))) }
+        } catch let error as LockError {
+            if isGranted { loss.continuation.yield(error) } else { answer(.failure(failure(error))) }
+        } catch {
+            if !isGranted { answer(.failure(Failure(.software, "\(error)"))) }
+        }
+    }
+
+    private func runOnce(
+        _ key: String, on locks: RedisLocks, _ body: nonisolated(nonsending) (Lease) async throws -> Void
+    ) async throws -> RunOutcome<Void> {
+        switch schedule {
+        case .every(let period, let offset):
+            try await locks.runOnce(key, every: period, offset: offset, guarantee: guarantee, wait: .upTo(wait), body)
+        case .occurrence(let instant):
+            try await locks.runOnce(key, occurrence: instant, guarantee: guarantee, wait: .upTo(wait), body)
+        }
+    }
+
+    private func conflict(_ outcome: RunOutcome<Void>, _ key: String) -> String? {
+        switch (outcome, schedule) {
+        case (.ran, _): nil
+        case (.alreadyDone, .every): "\(key) has already run in this period of --once-per"
+        case (.alreadyDone, .occurrence(let instant)):
+            "\(key) has already run for --occurrence \(instant), or a later one"
+        case (.runningElsewhere, _): "\(key) was still running elsewhere after a --wait of \(wait.forPeople)"
+        }
+    }
+
+    private func failure(_ error: LockError) -> Failure {
+        let failure = Failure(error)
+        guard case .occurrence = schedule else { return failure }
+        return Failure(failure.status, failure.sentence.replacing("The occurrence", with: "--occurrence"))
+    }
+}

@@ -1,0 +1,33 @@
+import Logging
+import RedisLocks
+
+/// What `redislock run` asks for.
+package enum RunMode: Sendable {
+    case lock(LockMode)
+    case once(PeriodicRun)
+
+    /// Tells `answer` once what came of it. May return only when the grant has been released.
+    func acquire(
+        _ key: String, from locks: RedisLocks, logger: Logger, answer: @Sendable (Result<Grant, Failure>) -> Void
+    ) async {
+        switch self {
+        case .once(let run):
+            await run.acquire(key, from: locks, answer: answer)
+        case .lock(let mode):
+            do {
+                let lease = try await locks.acquire(key, as: mode) { position in
+                    logger.info("Waiting in the queue.", metadata: ["position": "\(position)"])
+                }
+                answer(.success(Grant(lease: lease) { _ throws(LockError) in try await lease.release() }))
+            } catch {
+                answer(.failure(Failure(error)))
+            }
+        }
+    }
+}
+
+/// A lease, and the way to give it back.
+struct Grant: Sendable {
+    let lease: Lease
+    let release: @Sendable (_ hasSucceeded: Bool) async throws(LockError) -> Void
+}

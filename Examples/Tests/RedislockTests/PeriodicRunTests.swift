@@ -1,0 +1,51 @@
+import Foundation
+import TestSupport
+import Testing
+
+@Suite("redislock with periodic jobs", .timeLimit(.minutes(5)))
+struct PeriodicRunTests {
+    @Test("A period has one run, even one that fails; the next is a conflict")
+    func oncePerPeriod() async throws {
+        // The period began twelve hours ago, so it does not end during the test.
+        let start = Int(Date().timeIntervalSince1970) - 43_200
+        let offset = "--offset \(start % 86_400)"
+        try await JobLock.with { job in
+            #expect(try await job.run("--once-per 24h \(offset)", "exit 3").status == 3)
+            let again = try await job.run("--once-per 1d \(offset)")
+            #expect(again.status == 75 && again.errors.contains("already run"), "\(again)")
+            let quiet = try await job.run("--occurrence \(start)000 -E 0", "echo ran")
+            #expect(quiet.status == 0 && quiet.output.isEmpty && quiet.errors.isEmpty, "\(quiet)")
+            #expect(try await job.run("--occurrence \(start)001", "echo ran").output == "ran\n")
+            let ahead = try await job.run("--occurrence \(start)000000")
+            #expect(ahead.status == 64 && ahead.errors.contains("--occurrence"), "\(ahead)")
+        }
+    }
+
+    @Test("With --until-done, neither a failure nor a signal counts, and status 0 does")
+    func untilDone() async throws {
+        let options = "--occurrence 1000 --until-done"
+        try await JobLock.with { job in
+            #expect(try await job.run(options, "exit 3").status == 3)
+            var successor: Task<Tool.Finished, any Error>?
+            try await job.hold(options) { _ in
+                successor = Task { try await job.run(options, "echo ran") }
+                let other = try await job.run("\(options) -n")
+                #expect(other.status == 75 && other.errors.contains("running elsewhere"), "\(other)")
+            }
+            #expect(try await successor?.value.output == "ran\n")
+            #expect(try await job.run(options).status == 75)
+            #expect(try job.server.command("EXISTS", "job") == "0")
+        }
+    }
+
+    @Test("A run that is ended for the loss of its lock is not done, whatever its status")
+    func loss() async throws {
+        let options = "--occurrence 1000 --until-done"
+        let script = "trap 'exit 0' TERM; '\(Tool.path)' break --key job --yes; sleep 600 & wait"
+        try await JobLock.with { job in
+            let lost = try await job.run("\(options) --ttl 3s", script)
+            #expect(lost.status == 74, "\(lost)")
+            #expect(try await job.run(options, "echo ran").output == "ran\n")
+        }
+    }
+}

@@ -1,0 +1,38 @@
+import TestSupport
+import Testing
+
+/// The lock "job" on a private server, and commands for it as they are typed.
+struct JobLock: Sendable {
+    let server: RedisTestServer
+
+    var environment: [String: String] { ["REDISLOCK_NODES": server.url, "SHELL": "/bin/sh"] }
+
+    static func with(_ body: (JobLock) async throws -> Void) async throws {
+        try await RedisTestServer.with { try await body(JobLock(server: $0)) }
+    }
+
+    func ask(_ line: String) async throws -> Tool.Finished {
+        try await Tool.run(.path(Tool.path), words(line), environment: environment)
+    }
+
+    func run(_ options: String, _ script: String = "true") async throws -> Tool.Finished {
+        try await Tool.run(
+            .path(Tool.path), words("run --ttl 60s \(options)") + ["-c", script], environment: environment)
+    }
+
+    /// Gives `body` the token of a holder, which is ended by TERM afterwards.
+    func hold(_ options: String, _ body: (String) async throws -> Void) async throws {
+        let arguments = words("run --ttl 60s \(options)") + ["-c", "echo $REDISLOCK_FENCING_TOKEN; exec sleep 600"]
+        let holder = try await Tool.run(arguments: arguments, environment: environment) { running, lines in
+            if let token = try await lines.next() { try await body(token) }
+            try running.send(.terminate)
+        }
+        #expect(holder.status == 143, "\(holder)")
+    }
+
+    func waitForQueue(of count: Int) async throws {
+        try await waitUntil("\(count) wait") { try await ask("status").output.contains(", \(count) waiting") }
+    }
+
+    private func words(_ line: String) -> [String] { "\(line) --key job".split(separator: " ").map(String.init) }
+}

@@ -1,0 +1,38 @@
+import RedisLocks
+
+/// One owner of a ticket or a plain lock, and the requests that it may send.
+struct QueueCaller {
+    var request: AcquireRequest
+
+    init(_ request: AcquireRequest) { self.request = request }
+
+    /// For the name "x".
+    init(_ ticket: LockTicket = LockTicket(), channel: String = "", ttl: Int64 = 1000) throws {
+        var generator = SystemRandomNumberGenerator()
+        request = AcquireRequest(
+            names: [try LockName("x")], owner: OwnerID(using: &generator), ttl: ttl, kind: .ticket(ticket))
+        request.kind.ticket?.channel = channel
+    }
+
+    var take: NodeRequest { .acquire(request) }
+    var tryOnce: NodeRequest { with { $0.mayWait = false }.take }
+    var renew: NodeRequest { .extend(names: request.names, owner: request.owner, ttl: request.ttl, kind: request.kind) }
+    var leave: NodeRequest { .release(names: request.names, owner: request.owner, kind: request.kind) }
+    var giveWay: NodeRequest { with { $0.yields = true }.leave }
+    var read: NodeRequest { .readQueue(request.names[0], isTracked: false) }
+    /// What the server publishes when it admits it.
+    var wakeUp: String { "\(request.kind.ticket?.channel ?? "") \(request.owner.bytes.text)" }
+
+    func with(_ change: (inout LockTicket) -> Void) -> QueueCaller {
+        guard var ticket = request.kind.ticket else { return self }
+        var caller = self
+        change(&ticket)
+        caller.request.kind.ticket = ticket
+        return caller
+    }
+}
+
+extension NodeResponse {
+    var grantedToken: Int64? { if case .reply(.granted(let top)) = self { top } else { nil } }
+    var queuePlace: QueuePlace? { if case .reply(.queued(let place)) = self { place } else { nil } }
+}

@@ -1,0 +1,126 @@
+#if os(Linux)
+    import TestSupport
+    import Testing
+
+    @testable import RedisLocks
+
+    @Suite("The queue's script: requests that come twice or late, and owners that die", .timeLimit(.minutes(5)))
+    struct QueueScriptTests {
+        private let server: QueueServer
+
+        init() async throws { server = try await QueueServer.started() }
+
+        @Test("A repeated take uses no second permit and keeps its place; a repeated leave frees no second permit")
+        func repeated() throws {
+            let permit = LockTicket(limit: 2)
+            let (first, second) = (try QueueCaller(permit), try QueueCaller(permit))
+            let (third, fourth) = (try QueueCaller(permit), try QueueCaller(permit))
+            let tokens = try [first, first, second].map(grant)
+            #expect(tokens[0] < tokens[1] && tokens[1] < tokens[2])
+            #expect(try [third, fourth, third].map(position) == [1, 2, 1])
+            #expect(try server.execute(first.leave) == .reply(.released(1)))
+            #expect(try server.execute(first.leave) == .reply(.released(0)))
+            #expect(try position(fourth) == 1)
+            #expect(try grant(third) > tokens[2])
+        }
+
+        @Test("A take that comes after its leave disturbs no holder, and is gone after its ttl")
+        func takeAfterLeave() throws {
+            let (late, next) = (try QueueCaller(), try QueueCaller())
+            try grant(late)
+            try server.execute(late.leave)
+            try grant(next)
+            #expect(try position(late) == 1)
+            #expect(try server.execute(next.leave) == .reply(.released(1)))
+            // It is admitted now, but that is no lease.
+            #expect(try server.execute(late.renew) == .reply(.notOurs))
+            try server.advance(microseconds: 1_002_000)
+            #expect(try server.redis.command("KEYS", "*") == Keyspace.sequenceKey)
+        }
+
+        @Test("A yield lets an older ticket in, and keeps the place before a younger one")
+        func yielding() throws {
+            let callers = try (1...3).map { (number: Int64) in try QueueCaller().with { $0.number = number } }
+            try grant(callers[1])
+            #expect(try [callers[0], callers[2]].map(position) == [1, 2])
+            try server.execute(callers[1].giveWay)
+            #expect(try server.execute(callers[1].renew) == .reply(.notOurs))
+            try grant(callers[0])
+            #expect(try position(callers[2]) == 2)
+        }
+
+        @Test("A yield, leave or take of an earlier attempt does not take back what a later one has won")
+        func lateRequests() throws {
+            let early = try QueueCaller()
+            let (later, rival) = (early.with { $0.attempt += 1 }, try QueueCaller().with { $0.number = 1 })
+            try grant(early)
+            let token = try grant(later)
+            for request in [early.giveWay, early.leave, early.take, early.tryOnce] {
+                try server.execute(request)
+                #expect(try position(rival) == 1)
+                #expect(try server.execute(later.read).queue?.holders.map(\.fencingToken) == [token])
+                #expect(try server.execute(later.renew) == .reply(.extended))
+            }
+        }
+
+        @Test("A renewal of another attempt extends nothing", arguments: [1, 3] as [Int64])
+        func otherAttempt(attempt: Int64) throws {
+            let holder = try QueueCaller().with { $0.attempt = 2 }
+            try grant(holder)
+            try server.advance(microseconds: 400_000)
+            #expect(try server.execute(holder.with { $0.attempt = attempt }.renew) == .reply(.notOurs))
+            #expect(try server.execute(holder.read).queue?.holders.map(\.remaining) == [.milliseconds(600)])
+        }
+
+        @Test(
+            "One that dies between its admission and its take is never a holder, and delays the next by the rest of its ttl"
+        )
+        func deathAfterAdmission() throws {
+            let (holder, dying, next) = (try QueueCaller(), try QueueCaller(channel: "dying"), try QueueCaller())
+            try server.tellSubscriber("SUBSCRIBE", "dying")
+            let token = try grant(holder)
+            #expect(try [dying, next].map(position) == [1, 2])
+            try server.advance(microseconds: 400_000)
+            try server.execute(holder.leave)
+            #expect(try server.publications() == [dying.wakeUp])
+            try server.tellSubscriber("UNSUBSCRIBE", "dying")
+            #expect(try server.execute(next.read).queue == LockStatus.Queue(holders: [], admitted: 1, waiting: 1))
+            #expect(try server.execute(next.take).queuePlace?.nextExpiry == 601)
+            try server.advance(microseconds: 600_000)
+            #expect(try position(next) == 1)
+            try server.advance(microseconds: 1000)
+            #expect(try grant(next) > token)
+        }
+
+        @Test(
+            "Dead waiters cost no time, and one ttl in all if a pattern subscriber makes them look alive",
+            arguments: [false, true])
+        func deadWaiters(lookAlive: Bool) throws {
+            let (holder, next) = (try QueueCaller(), try QueueCaller(ttl: 5000))
+            let dead = try (1...20).map { try QueueCaller(channel: "dead:\($0)") }
+            if lookAlive { try server.tellSubscriber("PSUBSCRIBE", "*") }
+            try grant(holder)
+            #expect(try (dead + [next]).map(position) == Array(1...21))
+            try server.execute(holder.leave)
+            if lookAlive {
+                #expect(try server.publications() == [dead[0].wakeUp])
+                #expect(try position(next) == 20)
+                try server.advance(microseconds: 1_001_000)
+            }
+            try grant(next)
+            try server.execute(next.leave)
+            #expect(try server.redis.command("KEYS", "*") == Keyspace.sequenceKey)
+        }
+
+        @discardableResult
+        private func grant(_ caller: QueueCaller) throws -> Int64 {
+            let response = try server.execute(caller.take)
+            return try #require(response.grantedToken, "\(response)")
+        }
+
+        private func position(_ caller: QueueCaller) throws -> Int {
+            let response = try server.execute(caller.take)
+            return try #require(response.queuePlace, "\(response)").position
+        }
+    }
+#endif

@@ -38,6 +38,34 @@ struct PeriodicRunTests {
         }
     }
 
+    @Test("A run that was told to end is not done, though it exits with 0")
+    func toldToEnd() async throws {
+        let options = ["--occurrence", "1000", "--until-done"]
+        let arguments = ["run", "--key", "job"] + options + ["-c", "trap 'exit 0' TERM; sleep 600 & echo up; wait"]
+        try await JobLock.with { job in
+            let ended = try await Tool.run(arguments: arguments, environment: job.environment) { running, lines in
+                _ = try await lines.next()
+                try running.send(.terminate)
+            }
+            #expect(ended.status == 0, "\(ended)")
+            #expect(try await job.run(options.joined(separator: " "), "echo ran").output == "ran\n")
+        }
+    }
+
+    @Test("A run whose lease is lost keeps its key while the command is being ended")
+    func keyOutlastsLoss() async throws {
+        try await JobLock.with { job in
+            let redis = "redis-cli -p \(job.server.port)"
+            // Refused renewals end the lease, and the key does not expire meanwhile.
+            let script = """
+                trap 'trap "" TERM; \(redis) EXISTS job; exit' TERM
+                { \(redis) ACL SETUSER default -pexpire; \(redis) PERSIST job; } >/dev/null; sleep 600 & wait
+                """
+            let lost = try await job.run("--occurrence 1000 --ttl 4s", script)
+            #expect(lost.status == 74 && lost.output == "1\n", "\(lost)")
+        }
+    }
+
     @Test("A run that is ended for the loss of its lock is not done, whatever its status")
     func loss() async throws {
         let options = "--occurrence 1000 --until-done"

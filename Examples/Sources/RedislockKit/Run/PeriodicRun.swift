@@ -32,8 +32,9 @@ package struct PeriodicRun: Sendable {
                     for await error in loss.stream { throw error }
                 }
                 answer(.success(grant))
-                var verdicts = success.stream.makeAsyncIterator()
-                guard await verdicts.next() == true else { throw CancellationError() }
+                // In a task that a loss does not cancel: the key must stay while the command is being ended.
+                let verdict = Task { await success.stream.first { _ in true } }
+                guard await verdict.value == true else { throw CancellationError() }
             }
             if let sentence = conflict(outcome, key) { answer(.failure(Failure(.notObtained, sentence))) }
         } catch let error as LockError {

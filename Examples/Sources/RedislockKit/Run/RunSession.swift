@@ -131,7 +131,9 @@ package final class RunSession: Sendable {
                         if case .ended = outcome, !machine.isToldToEnd, let lease = grant?.lease {
                             isKept = await linger(with: lease, until: acquiredAt + request.minimumHold)
                         }
-                        let notReleased = await release(grant, after: outcome)
+                        // A command that was told to end may exit with 0 halfway.
+                        let isDone = outcome == .ended(.exited(0)) && !machine.isToldToEnd
+                        let notReleased = await release(grant, isDone: isDone)
                         group.cancelAll()
                         // What is lost when all is done, as at the end of the longest hold, costs nothing.
                         let result = report(
@@ -253,12 +255,11 @@ package final class RunSession: Sendable {
         return true
     }
 
-    /// Why the lock could not be released; `nil` when it was, or was not ours any more.
-    private func release(_ grant: Grant?, after outcome: Supervision.Outcome) async -> LockError? {
-        if case .leaseLost = outcome { return nil }
+    /// Why the lock could not be released; `nil` when it was.
+    private func release(_ grant: Grant?, isDone: Bool) async -> LockError? {
         guard let grant else { return nil }
         do {
-            try await grant.release(outcome == .ended(.exited(0)))
+            try await grant.release(isDone)
             logger.info("Released the lock.")
             return nil
         } catch {

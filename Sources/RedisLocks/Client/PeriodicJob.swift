@@ -3,8 +3,6 @@ import Reactor
 /// One caller's attempt to run one occurrence of a job. The job's lock keeps runs apart; the record keeps them from repeating.
 struct PeriodicJob {
     private static let longestPeriod: Duration = .seconds(366 * 86_400)
-    /// A request is repeated under the same claim, for its answer may have been lost.
-    private static let tries = 3
 
     private let client: LockClient
     private let occurrence: Occurrence
@@ -40,37 +38,45 @@ struct PeriodicJob {
         let request = try client.request([occurrence.name.string], ttl: ttl, wait: wait, hasBody: true)
         let scope = LeaseScope(client: client, request: request, mode: .confirmed, mayBeHeld: true)
         let outcome: RunOutcome<Result>? = try await scope.runIfGranted(isolation: isolation) { lease in
-            guard try await isDue(recording: guarantee == .atMostOnce, request.terms.times) else { return .alreadyDone }
+            guard try await isDue(recording: guarantee == .atMostOnce, lease, request.terms.times) else {
+                return .alreadyDone
+            }
             try lease.checkValid()
             let result = try await body(lease)
             // A body that was cancelled may have returned early.
-            if guarantee == .untilDone, !Task.isCancelled { await recordSuccess(request.terms.times) }
+            if guarantee == .untilDone, !Task.isCancelled { await recordSuccess(lease, request.terms.times) }
             return .ran(result)
         }
         return outcome ?? .runningElsewhere
     }
 
     /// The work is done, so a failure is not the caller's: an error would invite a repetition.
-    private func recordSuccess(_ times: LockTimes) async {
+    private func recordSuccess(_ lease: Lease, _ times: LockTimes) async {
         do {
-            _ = try await isDue(recording: true, times)
+            _ = try await isDue(recording: true, lease, times)
         } catch {
             client.observer.log(.warning, "A run was not recorded, and may be repeated", ["error": "\(error)"])
         }
     }
 
-    private func isDue(recording: Bool, _ times: LockTimes) async throws(LockError) -> Bool {
+    /// Asks for up to a ttl, under the same claim: only the answer may have been lost.
+    private func isDue(recording: Bool, _ lease: Lease, _ times: LockTimes) async throws(LockError) -> Bool {
         var occurrence = occurrence
         var generator = SystemRandomNumberGenerator()
         if recording { occurrence.claim = OwnerID(using: &generator) }
-        for _ in 1..<Self.tries {
+        var (failures, paused) = (0, Duration.zero)
+        while true {
             do {
                 return try await ask(occurrence, times)
             } catch {
-                guard error.code.isRetryable else { throw error }
+                guard error.code.isRetryable, lease.isValid, paused < times.ttl, !Task.isCancelled else { throw error }
             }
+            failures += 1
+            let pause = BackOff.delay(failures: failures, hint: nil, using: &generator)
+            paused += pause
+            // Not by the engine's timers, which end with the client.
+            try? await Task.sleep(for: pause)
         }
-        return try await ask(occurrence, times)
     }
 
     /// Due only if a majority says so, and no node knows better: the others may have forgotten.

@@ -90,6 +90,16 @@ struct LeaderAndJobTests {
         }
     }
 
+    @Test("A run that is done is recorded although the server refuses for a while")
+    func recordAfterOutage() async throws {
+        try await LockTestBed.with { bed in
+            try await bed.locks.runOnce("x", occurrence: 1, guarantee: .untilDone) { _ in
+                bed.nodes[0].inject(.loading, into: [.inspect], times: 4)
+            }
+            #expect(try await bed.locks.runOnce("x", occurrence: 1) { _ in 1 } == .alreadyDone)
+        }
+    }
+
     @Test("A scheduler far ahead of the server, a bad period and a bad occurrence are refused, and record nothing")
     func refusals() async throws {
         try await LockTestBed.with { bed in

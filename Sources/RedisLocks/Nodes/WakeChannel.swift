@@ -73,6 +73,8 @@ final class WakeChannel {
         guard !isHeard else { return isFailureReported = false }
         let reason = reply?.serverError?.message ?? "PUBLISH does not reach this client's subscriber."
         if reply != nil { report(reason) }
+        // A missing permission is tried again only on the next connection.
+        guard reply?.serverError?.outcome != .misconfigured else { return }
         retry = reactor.schedule(at: reactor.now + Self.retryInterval) { [weak self] in
             self?.retry = nil
             self?.reconnect(because: RedisError(.connectionLost, reason))

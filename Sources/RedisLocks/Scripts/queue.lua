@@ -110,10 +110,11 @@ local function admit()
     local ticket = id == owner and mine or read(id)
     local limit = ticket.limit
     if queue.admitted > 0 then limit = math.min(limit, select(2, member(order, 0)) - ADMITTED) end
-    -- One that has yielded comes in only by asking, so that an older ticket can still get before it.
-    if ticket.yielded or queue.weight + ticket.weight > limit or not may_step() then return end
-    if id ~= owner and ticket.channel ~= '' and redis.pcall('PUBLISH', ticket.channel, id) == 0 then
+    if queue.weight + ticket.weight > limit or not may_step() then return end
+    if id ~= owner and ticket.channel ~= '' and redis.pcall('PUBLISH', ticket.channel, ticket.yielded and '' or id) == 0 then
       drop(id)                                               -- nobody listens: its process has ended
+    elseif ticket.yielded then
+      return                                                 -- it comes in by asking, so that an older one can still get before it
     else
       set_admitted(ticket, 1)
       redis.call('ZADD', order, digits(ADMITTED + ticket.limit), id)
@@ -165,7 +166,7 @@ elseif asks then
   join()
 elseif operation == 'renew' and holds then
   redis.call('ZADD', expiries, digits(now + ARGV[4]), owner)
-  reply = {1, us}
+  reply, mine.proposed = {1, us}, nil
 elseif operation == 'leave' and mine then
   drop(owner)
   reply = holds and 1 or 0
@@ -175,6 +176,12 @@ elseif operation == 'yield' and mine and mine.admitted then
   redis.call('ZADD', order, mine.number, owner)
 end
 admit()
+-- Only who asks comes back for what the batch has left. Of the waiters, the newest is the likeliest to live.
+if steps > BATCH and not asks and queue.admitted < queue.count then
+  local id = member(order, -2)
+  local channel = read(id).channel
+  if channel ~= '' then redis.pcall('PUBLISH', channel, id) end
+end
 local is_granted = asks and mine and mine.admitted and not is_broken
 if asks and mine and not is_granted then
   reply = place()
@@ -190,6 +197,7 @@ if not is_granted then return reply end
 reply = tokens('1')
 if (reply[1] == 1 or reply[1] == 2) and redis.call('EXISTS', tickets) == 1 then
   mine.token = digits(math.max(tonumber(mine.token or 0), tonumber(reply[1] == 1 and reply[2] or ARGV[12])))
+  mine.proposed = reply[1] == 2 or nil                       -- refused here: only a renewal shows that other nodes accepted it
   write(owner, mine)
 end
 return reply

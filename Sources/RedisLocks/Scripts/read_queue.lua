@@ -18,7 +18,7 @@ for _, id in ipairs(redis.call('ZRANGE', KEYS[3], 0, math.min(admitted, 100) - 1
   local ticket, left = read(id), redis.call('ZSCORE', KEYS[4], id) - now
   if left < 0 then
     admitted = admitted - 1
-  elseif ticket.token then
+  elseif ticket.token and not ticket.proposed then
     holders[#holders + 1] = {ticket.token, ticket.weight, ticket.limit, left, ticket.role == 'candidate' and ticket.metadata}
   end
 end

@@ -156,11 +156,8 @@ extension InMemoryRedis {
         if case .queue(let queue)? = entry(Self.queueKey(of: name), at: now)?.value { queue } else { nil }
     }
 
-    /// Returns whether anybody listens.
-    mutating func publish(_ owner: OwnerID, on channel: String) -> Bool {
-        guard channels.contains(channel) else { return false }
-        outbox.append(Publication(channel: channel, owner: owner))
-        return true
+    mutating func publish(_ owner: OwnerID, on channel: String) {
+        if channels.contains(channel) { outbox.append(Publication(channel: channel, owner: owner)) }
     }
 
     mutating func setField(_ field: [UInt8], of key: [UInt8], to value: [UInt8], at now: WallTime) throws(ScriptError) {

@@ -43,10 +43,15 @@ struct QueueScript {
         if queue[owner] != nil || !isFull { join(ttl: request.ttl) }
         admit(on: &redis)
         var response = NodeResponse.reply(.queueIsFull)
-        if let mine = queue[owner], mine.isAdmitted, !isBroken {
+        if var mine = queue[owner], mine.isAdmitted, !isBroken {
             response = issue(&redis)
-            if case .reply(.granted(let top)) = response { queue[owner]?.token = max(mine.token ?? 0, top) }
-            if case .reply(.passed) = response { queue[owner]?.token = max(mine.token ?? 0, request.top) }
+            if case .reply(.granted(let top)) = response {
+                (mine.token, mine.isProposed) = (max(mine.token ?? 0, top), false)
+            }
+            if case .reply(.passed) = response {
+                (mine.token, mine.isProposed) = (max(mine.token ?? 0, request.top), true)
+            }
+            queue[owner] = mine
         } else if let mine = queue[owner] {
             response = .reply(.queued(place(of: mine, on: redis)))
             if !ticket.mayWait {
@@ -62,8 +67,12 @@ struct QueueScript {
         guard isCurrent else { return .notOurs }
         dropEnded()
         let expiry = now.milliseconds + ttl
-        if holds { queue[owner]?.expiry = expiry }
+        if holds {
+            queue[owner]?.expiry = expiry
+            queue[owner]?.isProposed = false
+        }
         admit(on: &redis)
+        handOnRest(on: &redis)
         save(to: &redis)
         return holds ? .extended : .notOurs
     }
@@ -80,6 +89,7 @@ struct QueueScript {
             queue[owner] = mine
         }
         admit(on: &redis)
+        handOnRest(on: &redis)
         save(to: &redis)
         return reply
     }
@@ -111,14 +121,21 @@ struct QueueScript {
 
     private mutating func admit(on redis: inout InMemoryRedis) {
         while !isShutOut, let next = queue.waiting.first {
-            guard !next.hasYielded, queue.hasRoom(for: next.ticket), mayStep() else { return }
+            guard queue.hasRoom(for: next.ticket), mayStep() else { return }
             let channel = next.ticket.channel
-            if next.owner != owner, !channel.isEmpty, !redis.publish(next.owner, on: channel) {
+            if next.owner != owner, !channel.isEmpty, !redis.channels.contains(channel) {
                 queue[next.owner] = nil
+            } else if next.hasYielded {
+                return
             } else {
+                if next.owner != owner { redis.publish(next.owner, on: channel) }
                 queue[next.owner]?.isAdmitted = true
             }
         }
+    }
+
+    private func handOnRest(on redis: inout InMemoryRedis) {
+        if isUnfinished, let last = queue.waiting.last { redis.publish(last.owner, on: last.ticket.channel) }
     }
 
     private func place(of mine: TicketQueue.Member, on redis: InMemoryRedis) -> QueuePlace {
@@ -131,7 +148,7 @@ struct QueueScript {
     }
 
     private mutating func save(to redis: inout InMemoryRedis) {
-        let expiry = queue.members.map(\.expiry).max().map { $0 + 1 }
+        let expiry = queue.members.map(\.expiry).max().flatMap { [now] in $0 < now.milliseconds ? nil : $0 + 1 }
         if !isShutOut, !isBroken {
             if expiry != nil, !queue.admitted.isEmpty || isUnfinished {
                 let gate = holder ?? InMemoryRedis.gatePrefix + "\(now.microseconds)".utf8

@@ -10,6 +10,8 @@ package struct TicketQueue: Sendable, Equatable {
         package var isAdmitted = false
         package var hasYielded = false
         package var token: Int64?
+        /// This node has refused the token, and no renewal has confirmed it.
+        var isProposed = false
 
         /// Admitted ones come first, by their limits.
         var score: Int64 { isAdmitted ? ticket.limit - 1 << 32 : ticket.number }
@@ -51,7 +53,7 @@ package struct TicketQueue: Sendable, Equatable {
         let admitted = holder == gate ? admitted : []
         let shown = admitted.prefix(LockTicket.batch)
         let live = shown.filter { $0.expiry >= now.milliseconds }
-        let holders = live.compactMap { member in
+        let holders = live.filter { !$0.isProposed }.compactMap { member in
             member.token.map {
                 LockStatus.Holder(member.ticket, token: $0, remaining: .milliseconds(member.expiry - now.milliseconds))
             }

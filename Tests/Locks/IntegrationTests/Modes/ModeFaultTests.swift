@@ -22,6 +22,17 @@ struct ModeFaultTests {
         }
     }
 
+    @Test("An observer has the server announce changes of the name")
+    func observerIsTold() async throws {
+        try await ModeFleet.with(.node) { fleet in
+            async let seen = fleet.second.leaders(of: "x").first { @Sendable in $0 != nil }
+            try await fleet.servers[0].waitUntilRegistered()
+            let lease = try await fleet.hold("x", as: .leader())
+            #expect(try await seen??.fencingToken == lease.fencingToken)
+            try await lease.release()
+        }
+    }
+
     @Test("Waiters whose subscribers reconnect after a flush return to their places")
     func flushAndReconnect() async throws {
         try await ModeFleet.with(.node) { fleet in

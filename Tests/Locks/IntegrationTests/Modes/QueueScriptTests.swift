@@ -112,6 +112,40 @@
             #expect(try server.redis.command("KEYS", "*") == Keyspace.sequenceKey)
         }
 
+        @Test("A release before more dead waiters than a batch wakes the last waiter, which clears the rest")
+        func manyDeadWaiters() throws {
+            let (holder, last) = (try QueueCaller(), try QueueCaller(channel: "last"))
+            try server.tellSubscriber("SUBSCRIBE", "last")
+            try grant(holder)
+            for _ in 1...150 { try server.execute(QueueCaller(channel: "dead").take) }
+            #expect(try position(last) == 151)
+            try server.execute(holder.leave)
+            #expect(try server.publications() == [last.wakeUp])
+            try grant(last)
+        }
+
+        @Test("A ticket that has yielded keeps its place only while its owner lives")
+        func deadAfterYield() throws {
+            let (first, next) = (try QueueCaller(channel: "first"), try QueueCaller())
+            try server.tellSubscriber("SUBSCRIBE", "first")
+            try grant(first)
+            try server.execute(first.giveWay)
+            #expect(try position(next) == 2)
+            #expect(try server.publications() == [])
+            try server.tellSubscriber("UNSUBSCRIBE", "first")
+            try grant(next)
+        }
+
+        @Test("Observers see a token that the node has refused only when its lease is renewed")
+        func refusedToken() throws {
+            var candidate = try QueueCaller(LockTicket(role: .candidate))
+            candidate.request.top = 7
+            try server.execute(candidate.take)
+            #expect(try server.execute(candidate.read).queue?.holders == [])
+            try server.execute(candidate.renew)
+            #expect(try server.execute(candidate.read).queue?.holders.map(\.fencingToken) == [7])
+        }
+
         @discardableResult
         private func grant(_ caller: QueueCaller) throws -> Int64 {
             let response = try server.execute(caller.take)

@@ -80,7 +80,8 @@
                 // Redis ignores an empty command, so this only reads on.
                 reply = try subscriber.send([])
             }
-            return messages
+            // An empty one only counts the listeners.
+            return messages.filter { !$0.hasSuffix(" ") }
         }
 
         @discardableResult

@@ -13,13 +13,14 @@ struct ScheduleTests {
         return result
     }
 
-    @Test("Nothing is violated, whatever goes wrong", arguments: SimulationRegime.allCases)
-    func fixedSeeds(regime: SimulationRegime) async throws {
+    @Test("Nothing is violated, whatever goes wrong", arguments: SimulationRegime.allCases, [false, true])
+    func fixedSeeds(regime: SimulationRegime, hasModes: Bool) async throws {
         let reactor = try Reactor(name: "simulation")
-        let campaign = SimulationCampaign(options: SimulationOptions(regime: regime))
-        let totals = await campaign.run(seeds: 1..<101, on: reactor)
+        let campaign = SimulationCampaign(options: SimulationOptions(regime: regime, hasModes: hasModes))
+        let count: UInt64 = hasModes ? 20 : 100
+        let totals = await campaign.run(seeds: 1..<count + 1, on: reactor)
         await reactor.stopAndWait()
-        #expect(totals.schedules == 100)
+        #expect(totals.schedules == Int(count))
         #expect(totals.fewestEvents >= 200)
         #expect(totals.grants > 0)
         for failure in totals.failures {

@@ -14,11 +14,9 @@ package struct LeaseOverlapChecker: Sendable {
     }
 
     private func overlaps(_ name: String, _ grants: [LockHistory.Grant]) -> [Violation] {
-        let held = grants.filter { $0.returned < $0.operation.holdEnd }
-            .sorted { ($0.returned, $0.id) < ($1.returned, $1.id) }
         var longest: LockHistory.Grant?
         var violations: [Violation] = []
-        for grant in held {
+        for grant in grants.heldInOrder {
             if let longest, grant.returned < longest.operation.holdEnd {
                 violations.append(overlap(name, longest, grant))
             }

@@ -7,7 +7,9 @@ extension LockHistory {
         let grants = grantsByName()
         var violations = TokenChecker().check(grants) + StoreChecker().check(self)
         if inside {
-            violations += LeaseOverlapChecker().check(grants) + FencedMutexChecker().check(grants)
+            let whole = grants.map { (name: $0.name, grants: $0.grants.filter { $0.operation.share == .whole }) }
+            violations += LeaseOverlapChecker().check(whole) + FencedMutexChecker().check(whole)
+            violations += CapacityChecker().check(grants.filter { $0.grants.contains { $0.operation.share != .whole } })
         }
         return violations
     }

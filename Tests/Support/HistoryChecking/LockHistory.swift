@@ -32,6 +32,8 @@ package struct LockOperation: Sendable, Equatable {
     /// `nil`: never returned.
     package var returned: Int64?
     package var outcome: Outcome
+    /// Not part of a history's lines, which are of exclusive locks.
+    package var share = LockShare.whole
 
     // MARK: Of a grant
 

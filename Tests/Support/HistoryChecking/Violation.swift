@@ -4,7 +4,7 @@ package struct Violation: Error, Sendable, Hashable, CustomStringConvertible {
         // Tokens
         case equalTokens, invertedTokens, invertedTokensOfClient
         // Exclusion
-        case overlappingLeases, notLinearizable
+        case overlappingLeases, overCapacity, notLinearizable
         /// The search gave up. It says nothing, and is no success.
         case undecided
         // Store
@@ -31,7 +31,7 @@ package struct Violation: Error, Sendable, Hashable, CustomStringConvertible {
         case unanswered
         /// Somebody waits for a name that is free.
         case sleeper
-        /// A task got the name before another one of its process that had asked earlier.
+        /// A task got the name before another one that had asked earlier: of its process, or in the same queue.
         case outOfOrder
         /// A task gave up before its time was over, or long after.
         case gaveUpAtWrongTime
@@ -93,4 +93,11 @@ extension LockHistory {
 
 extension LockHistory.Grant: CustomStringConvertible {
     var description: String { "operation \(id) of \(operation.client) (token \(token))" }
+}
+
+extension [LockHistory.Grant] {
+    /// Those that somebody believed to hold for some time, by when that began.
+    var heldInOrder: Self {
+        filter { $0.returned < $0.operation.holdEnd }.sorted { ($0.returned, $0.id) < ($1.returned, $1.id) }
+    }
 }

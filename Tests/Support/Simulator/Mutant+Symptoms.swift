@@ -37,6 +37,22 @@ extension Mutant {
             [.overlappingLeases]
         case .streamsNotRaised: [.invertedTokens]
         case .askingForgotten: [.lostInVain]
+        case .ownLimitOnly, .semaphoreUnderRedlock: [.overCapacity]
+        case .shortGate, .attemptIgnored: [.overCapacity, .overlappingLeases]
+        case .lastTicketFirst, .placeForgotten: [.outOfOrder]
+        case .admissionUnheard: [.sleeper]
+        case .ticketPolls: [.polling]
+        case .ticketLeftBehind: [.keyAfterRelease]
+        }
+    }
+
+    /// Whether it shows only where tasks take tickets.
+    package var needsModes: Bool {
+        switch self {
+        case .ownLimitOnly, .shortGate, .lastTicketFirst, .attemptIgnored, .semaphoreUnderRedlock, .admissionUnheard,
+            .placeForgotten, .ticketPolls, .ticketLeftBehind:
+            true
+        default: false
         }
     }
 

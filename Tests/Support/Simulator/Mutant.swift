@@ -78,6 +78,27 @@ package enum Mutant: String, CaseIterable, Sendable {
     /// Proposes tokens by an old look at the nodes' clocks, as if its own had not run ahead since.
     case driftSinceReadingIgnored
 
+    // MARK: Tickets
+
+    /// Admits by the ticket's own limit, whatever those of the holders are.
+    case ownLimitOnly
+    /// The name's key expires with the first ticket instead of the last.
+    case shortGate
+    /// Admits from the back of the queue.
+    case lastTicketFirst
+    /// What an earlier attempt has sent takes back the vote that a later one has won.
+    case attemptIgnored
+    /// Counts permits by majorities.
+    case semaphoreUnderRedlock
+    /// A waiter learns of its admission only when it refreshes its ticket.
+    case admissionUnheard
+    /// A ticket that was dropped returns at the back.
+    case placeForgotten
+    /// A waiter asks from time to time although its admission will be published.
+    case ticketPolls
+    /// A waiter that is cancelled lets its ticket expire.
+    case ticketLeftBehind
+
     // MARK: The failover guard's rule 1
 
     /// A grant counts although no replica has confirmed it.

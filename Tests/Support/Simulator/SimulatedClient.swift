@@ -37,6 +37,7 @@ final class SimulatedClient: TimerScheduler, TurnScheduler, @unchecked Sendable 
     private struct Origin {
         var invoked: Int64
         var granted: Int64
+        var owner: OwnerID?
     }
 
     /// By the waiters' ids, which are never used twice within a process.
@@ -44,8 +45,8 @@ final class SimulatedClient: TimerScheduler, TurnScheduler, @unchecked Sendable 
 
     private var timers: ContiguousArray<Timer> = []
     private var freeTimers: [Int32] = []
-    /// Who was asked for last, by first name: there is one attempt at a time for each.
-    private var lastOwners: [OwnerID?] = Array(repeating: nil, count: SimulationCatalogue.names.count)
+    /// Whose acquire was answered last: a grant follows the answer that decides it at once.
+    private var lastAnswered: OwnerID?
 
     init(world: Simulation, index: Int, plan: SimulationPlan.Client, seed: UInt64) {
         self.world = world
@@ -94,7 +95,8 @@ final class SimulatedClient: TimerScheduler, TurnScheduler, @unchecked Sendable 
     func noteLease(_ grant: Grant, of operation: Int) {
         let reading = clock.reading(at: world.now)
         guard let predecessor = grant.predecessor, let origin = origins[predecessor] else {
-            origins[grant.id] = Origin(invoked: world.history.operations[operation].invoked, granted: reading)
+            origins[grant.id] = Origin(
+                invoked: world.history.operations[operation].invoked, granted: reading, owner: lastAnswered)
             return
         }
         origins[grant.id] = origin
@@ -219,10 +221,7 @@ final class SimulatedClient: TimerScheduler, TurnScheduler, @unchecked Sendable 
 
     func noteSent(_ request: NodeRequest) {
         if case .look = request { questionsSent += 1 }
-        if case .acquire(let request) = request, !request.names.isEmpty {
-            questionsSent += 1
-            lastOwners[SimulationCatalogue.index(of: request.names)] = request.owner
-        }
+        if case .acquire(let request) = request, !request.names.isEmpty { questionsSent += 1 }
     }
 
     /// A lease is being extended (`nil`), or has been by a server.
@@ -244,12 +243,11 @@ final class SimulatedClient: TimerScheduler, TurnScheduler, @unchecked Sendable 
         world.push(.cutOff, at: world.now + renewalDelay + 5 * world.plan.latency, index)
     }
 
-    func lastOwner(_ names: [LockName]) -> OwnerID? {
-        lastOwners[SimulationCatalogue.index(of: names)]
-    }
+    func owner(of grant: Grant) -> OwnerID? { origins[grant.id]?.owner }
 
     /// A grant that comes when the lease is held already is the lease's own.
-    func noteLateGrant(_ request: AcquireRequest, _ response: NodeResponse) {
+    func noteAnswer(_ request: AcquireRequest, _ response: NodeResponse) {
+        lastAnswered = request.owner
         guard case .reply(let reply) = response else { return }
         switch reply {
         case .granted, .passed:

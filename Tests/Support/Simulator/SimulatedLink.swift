@@ -28,6 +28,8 @@ final class SimulatedLink: LockNode, @unchecked Sendable {
     private(set) var newestReading: ClockReading?
     var onChange: ((NodeChange) -> Void)?
     var watch: SimulatedWatch
+    /// Made for the first ticket that waits.
+    private(set) var wakeChannel: SimulatedWakeChannel?
 
     private var pending: ContiguousArray<Pending> = []
     private var free: [Int32] = []
@@ -70,7 +72,8 @@ final class SimulatedLink: LockNode, @unchecked Sendable {
         if server.isDown { return answer(slot, Self.refused, after: departure - world.now + 2 * latency) }
         client.noteSent(request)
         if server.index == 0 { client.noteExtension(request, by: nil) }
-        transmit(SimulatedMessage(self, slot, generation, connection, request), departure)
+        let named = wakeChannel.map { request.naming(channel: $0.name) } ?? request
+        transmit(SimulatedMessage(self, slot, generation, connection, named), departure)
     }
 
     private func open(_ completion: @escaping (NodeResponse, ClockReading?) -> Void) -> Int32 {
@@ -171,7 +174,10 @@ final class SimulatedLink: LockNode, @unchecked Sendable {
             newestReading = reading
         }
         if response == .reply(.extended) { client.noteExtension(message.request, by: server.index) }
-        if case .acquire(let request) = message.request { client.noteLateGrant(request, response) }
+        if case .acquire(let request) = message.request { client.noteAnswer(request, response) }
+        if case .reply(.queued) = response, wakeChannel == nil, world.plan.wakesTickets {
+            wakeChannel = SimulatedWakeChannel(self, channel: "\(client.label).\(firstGeneration)")
+        }
         complete(message.slot, response, reading)
     }
 
@@ -240,6 +246,7 @@ final class SimulatedLink: LockNode, @unchecked Sendable {
             pending[slot].generation &+= 1
         }
         ends[Int(connection)] = world.network.chance(500) ? .max : world.now
+        wakeChannel.take()?.processDied()
         onEvent = nil
         onChange = nil
     }

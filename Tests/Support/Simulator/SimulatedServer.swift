@@ -21,7 +21,9 @@ final class SimulatedServer: @unchecked Sendable {
     /// What it has noted for clients that want to be told.
     var reads: [SimulatedRead] = []
     /// Bits of the scripts that it knows.
-    var scripts: UInt8 = 0b111
+    var scripts: UInt8 = 0b1111
+    /// What becomes of a publication, by channel.
+    var listeners: [String: (OwnerID) -> Void] = [:]
 
     /// What is on the disk for certain, and since when.
     private var written: InMemoryRedis
@@ -60,7 +62,20 @@ final class SimulatedServer: @unchecked Sendable {
             written = redis
             lastWrite = now
         }
-        return redis.execute(request, at: wall(now))
+        guard request.queuedTicket != nil else { return redis.execute(request, at: wall(now)) }
+        // Only for this request: subscriptions are on no disk and in no backup.
+        redis.channels = Set(listeners.keys)
+        let response = redis.execute(request, at: wall(now))
+        for publication in redis.outbox { listeners[publication.channel]?(publication.owner) }
+        (redis.channels, redis.outbox) = ([], [])
+        return response
+    }
+
+    /// The names and queues that it has, for people.
+    func lockKeys(at now: Int64) -> [String] {
+        SimulationCatalogue.lockKeys.filter { redis.entry($0, at: wall(now)) != nil }.map {
+            "\(label)/\(String(decoding: $0, as: UTF8.self))"
+        }
     }
 
     func takeBackup() { backup = redis }
@@ -90,6 +105,7 @@ final class SimulatedServer: @unchecked Sendable {
         pausedUntil = 0
         backlog = []
         reads = []
+        listeners = [:]
         let before = redis
         defer { if redis != before { hasForgotten = true } }
         switch loss {

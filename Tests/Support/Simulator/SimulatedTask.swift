@@ -1,3 +1,4 @@
+import HistoryChecking
 import Reactor
 import RedisLocks
 
@@ -103,10 +104,13 @@ final class SimulatedTask: @unchecked Sendable {
     private func ask(_ names: [LockName], terms: LockTerms, wait: Int64) {
         var terms = terms
         terms.names = names
+        if world.plan.hasModes, !client.plan.isRaw {
+            terms = terms.with(client.random.pick(LockMode.mixed), nodes: world.servers.count)
+        }
         self.terms = terms
         phase = .asking
         (lease, raw, renewals) = (nil, nil, 0)
-        operation = world.begin(client: client, names: names)
+        operation = world.begin(client: client, terms)
         if client.plan.isRaw {
             let raw = RawAttempt(self, terms)
             self.raw = raw
@@ -153,7 +157,7 @@ final class SimulatedTask: @unchecked Sendable {
         phase = .working
         lease = state
         token = state.token
-        owner = client.lastOwner(names)
+        owner = grant.flatMap(client.owner)
         deadline = SimulationTime.nanoseconds(state.deadline)
         world.grant(operation, token: token, deadline: client.clock.instant(of: deadline))
         checkDeadline(isNew: true)
@@ -221,7 +225,8 @@ final class SimulatedTask: @unchecked Sendable {
         world.seenHeld(operation)
         if phase == .windingDown { world.resurrected(operation) }
         if world.now >= holdUntil || world.isHealed { return release() }
-        if client.random.chance(600) { world.askStore(.claim, self) } else { workOrWait() }
+        // The store has one fence, by which those who share a name would keep each other out.
+        if terms.share == .whole, client.random.chance(600) { world.askStore(.claim, self) } else { workOrWait() }
     }
 
     private func workOrWait() {

@@ -43,11 +43,14 @@ extension SimulatedLink {
         world.push(.watchBegins, at: moment, client.index, 0, server.index, watch.registration)
     }
 
+    var maySubscribe: Bool {
+        !server.isDown && !server.isPaused(world.now) && max(upAt, watch.refusedUntil) <= world.now
+    }
+
     /// Returns `false` when that was planned before something else happened.
     func watchBegins(_ registration: UInt32) -> Bool {
         guard registration == watch.registration, watch.isWanted, !watch.isOn, !isClosed else { return false }
-        let isReachable = !server.isDown && !server.isPaused(world.now) && upAt <= world.now
-        guard isReachable, watch.refusedUntil <= world.now else {
+        guard maySubscribe else {
             planBeginning(after: world.network.between(50_000_000, 400_000_000))
             return true
         }
@@ -81,6 +84,7 @@ extension SimulatedLink {
         watch.deafUntil = 0
         watch.lastTelling = world.now
         endWatch()
+        wakeChannel?.interrupt()
     }
 
     /// What is told is lost, until the client gives the second connection up.

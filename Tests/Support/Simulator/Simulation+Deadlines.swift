@@ -1,5 +1,6 @@
 import HistoryChecking
 import RedisLocks
+import RedisLocksTesting
 
 /// What a holder is told of its lease, by the client's clock.
 struct SimulatedTenure {
@@ -46,8 +47,11 @@ extension Simulation {
 
 extension SimulatedServer {
     fileprivate func keeps(_ name: LockName, for owner: OwnerID, until end: Int64, at now: Int64) -> Bool {
-        guard let entry = redis.entry(name.bytes, at: wall(now)), entry.value == .string(owner.bytes) else {
-            return false
+        guard let entry = redis.entry(name.bytes, at: wall(now)) else { return false }
+        if entry.value != .string(owner.bytes) {
+            guard let queue = redis.queue(of: name, at: wall(now)), entry.value == .string(queue.gate ?? []),
+                let ticket = queue[owner], ticket.isAdmitted, wall(end).milliseconds <= ticket.expiry
+            else { return false }
         }
         // Redis keeps a key through its last millisecond.
         return entry.expiry.map { wall(end).milliseconds <= $0 } ?? true

@@ -33,7 +33,9 @@ extension Simulation {
                 link.goDeaf(forHowLong: duration)
                 let connection = UInt32(link.connection)
                 push(.breakage, at: now + duration, client.index, 0, link.server.index, connection)
-            case .partition: link.breakConnection(forHowLong: duration)
+            case .partition:
+                link.breakConnection(forHowLong: duration)
+                link.wakeChannel?.interrupt()
             default: link.breakConnection(forHowLong: someTime(10 * plan.latency))
             }
         }
@@ -98,11 +100,15 @@ extension Simulation {
 
     private func crash(_ server: SimulatedServer, _ loss: SimulatedServer.Loss) {
         guard !server.isDown else { return }
+        kill(server, loss)
+        push(.serverStarts, at: now + downTime(server), server.index)
+    }
+
+    func kill(_ server: SimulatedServer, _ loss: SimulatedServer.Loss) {
         server.crash(loss, at: now)
         for client in clients {
             for link in client.links where link.server === server { link.serverDied() }
         }
-        push(.serverStarts, at: now + downTime(server), server.index)
     }
 
     /// Tokens that were lost come back with a clock beyond all that was granted: by the difference of the nodes' clocks.

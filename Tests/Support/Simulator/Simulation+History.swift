@@ -12,13 +12,14 @@ extension Simulation {
 
     private static let nameStrings = SimulationCatalogue.names.map(\.string)
 
-    func begin(client: SimulatedClient, names: [LockName]) -> Int {
+    func begin(client: SimulatedClient, _ terms: LockTerms) -> Int {
         let id = history.operations.count
         history.operations.append(
             LockOperation(
                 id: id, client: client.label,
-                names: names.map { Self.nameStrings[SimulationCatalogue.index(of: [$0])] },
+                names: terms.names.map { Self.nameStrings[SimulationCatalogue.index(of: [$0])] },
                 invoked: now))
+        history.operations[id].share = terms.share
         return id
     }
 
@@ -141,15 +142,10 @@ extension Simulation {
     func checkEnd() {
         violations += history.check(inside: plan.world == .sound)
         if plan.world != .sound {
-            sometimes.note(.doubleHoldOutside, times: LeaseOverlapChecker().check(history).count)
+            let whole = LockHistory(operations: history.operations.filter { $0.share == .whole })
+            sometimes.note(.doubleHoldOutside, times: LeaseOverlapChecker().check(whole).count)
         } else {
-            var left: [String] = []
-            for server in servers {
-                let later = server.wall(now + plan.catalogue.maximumTTL * 2)
-                for name in SimulationCatalogue.names where server.redis.entry(name.bytes, at: later) != nil {
-                    left.append("\(server.label)/\(name.string)")
-                }
-            }
+            let left = servers.flatMap { $0.lockKeys(at: now + plan.catalogue.maximumTTL * 2) }
             violations += LeakChecker(remainingLockKeys: left).check()
         }
         for client in clients where client.links.contains(where: { !$0.isIdle }) {

@@ -50,6 +50,10 @@ extension Simulation {
 
     private func look(at response: NodeResponse, to message: SimulatedMessage, _ server: SimulatedServer) {
         guard case .reply(let reply) = response else { return }
+        if let ticket = message.request.queuedTicket {
+            if ticket.yields { sometimes.note(.yielded) }
+            if ticket.role == .plain, case .granted = reply { sometimes.note(.plainTicket) }
+        }
         switch reply {
         case .granted(let top):
             note(top)
@@ -110,6 +114,7 @@ extension Simulation {
 extension NodeRequest {
     fileprivate var scriptBit: UInt8? {
         switch self {
+        case _ where queuedTicket != nil: 8
         case .acquire: 1
         case .extend: 2
         case .release: 4

@@ -111,6 +111,12 @@ package final class Simulation: @unchecked Sendable {
     /// Whether clients go on although they have done what the plan says.
     var isTooShort: Bool { !plan.isShortened && eventCount < Self.fewestEvents }
 
+    /// Whether minutes may pass: nodes whose clocks run apart are distrusted in the end, and rightly so.
+    var doClocksAgree: Bool {
+        let rates = servers.map(\.clock.fastness)
+        return (rates.max() ?? 0) - (rates.min() ?? 0) <= 50
+    }
+
     func run() {
         for client in clients { client.start() }
         for (index, fault) in plan.timedFaults.enumerated() { push(.fault, at: fault.time, index) }
@@ -120,6 +126,7 @@ package final class Simulation: @unchecked Sendable {
         runFinale()
         if violations.isEmpty, plan.hasVigil { SimulationVigil(world: self)?.run() }
         if violations.isEmpty, plan.hasCalm { SimulationCalm(world: self)?.run() }
+        if violations.isEmpty, plan.hasLine { SimulationLine(world: self)?.run() }
         checkEnd()
         for client in clients { client.dismantle() }
         clients = []

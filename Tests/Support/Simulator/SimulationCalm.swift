@@ -9,27 +9,6 @@ import RedisLocks
 ///
 /// Guard: a simulation and all of its parts are used on one reactor, in one job.
 final class SimulationCalm: @unchecked Sendable {
-    /// A request for the lock, and what became of it.
-    private final class Hold: @unchecked Sendable {  // Guard: as above.
-        let client: SimulatedClient
-        let operation: Int
-        var id: UInt64 = 0
-        var grant: Grant?
-        var isConfirmed = false
-        /// By the client's clock.
-        let asked: Int64
-        var refused: Int64?
-        var reason: LockError.Code?
-
-        init(_ client: SimulatedClient, _ operation: Int) {
-            self.client = client
-            self.operation = operation
-            asked = client.clock.reading(at: client.world.now)
-        }
-
-        var isHeld: Bool { grant?.state.status(at: client.now) == .held }
-    }
-
     private let world: Simulation
     private let clients: [SimulatedClient]
     private let terms: LockTerms
@@ -39,9 +18,7 @@ final class SimulationCalm: @unchecked Sendable {
 
     init?(world: Simulation) {
         clients = world.clients.filter { !$0.plan.isRaw && !$0.isDead }
-        // Nodes whose clocks run apart are distrusted in the end, and rightly so.
-        let rates = world.servers.map(\.clock.fastness)
-        guard !clients.isEmpty, (rates.max() ?? 0) - (rates.min() ?? 0) <= 50 else { return nil }
+        guard !clients.isEmpty, world.doClocksAgree else { return nil }
         self.world = world
         var terms = world.plan.catalogue.terms[world.plan.catalogue.terms.count - 1]
         terms.names = [SimulationCatalogue.names[0]]
@@ -210,45 +187,25 @@ final class SimulationCalm: @unchecked Sendable {
         releaseAll()
     }
 
-    private func report(_ kind: Violation.Kind, _ sentence: String, _ hold: Hold) {
+    private func report(_ kind: Violation.Kind, _ sentence: String, _ hold: SimulatedHold) {
         world.violations.append(Violation(kind, sentence, operations: [hold.operation]))
     }
 
     // MARK: Taking and giving back
 
-    private var holds: [Hold] = []
+    private var holds: [SimulatedHold] = []
 
     /// What is free is granted within a moment.
     @discardableResult
-    private func take(_ client: SimulatedClient, wait: Int64 = 1_000_000_000) -> Hold {
-        let hold = Hold(client, world.begin(client: client, names: terms.names))
+    private func take(_ client: SimulatedClient, wait: Int64 = 1_000_000_000) -> SimulatedHold {
+        let hold = SimulatedHold(client, terms, wait: wait)
         holds.append(hold)
-        hold.id = client.acquire(terms, wait: .nanoseconds(wait)) { [self] in answered(hold, $0) }
         world.drain(until: world.now + moment)
         return hold
     }
 
-    private func answered(_ hold: Hold, _ result: AcquireResult) {
-        guard case .granted(let grant) = result else {
-            if case .failed(let error) = result { hold.reason = error.code }
-            hold.refused = hold.client.clock.reading(at: world.now)
-            return world.refused(hold.operation)
-        }
-        hold.grant = grant
-        hold.client.noteLease(grant, of: hold.operation)
-        let deadline = hold.client.clock.instant(of: SimulationTime.nanoseconds(grant.state.deadline))
-        world.grant(hold.operation, token: grant.state.token, deadline: deadline)
-    }
-
     private func releaseAll() {
-        for hold in holds {
-            world.releasing(hold.operation)
-            if let grant = hold.grant {
-                hold.client.engine?.release(grant) { hold.isConfirmed = $0 == .released }
-            } else {
-                hold.client.engine?.cancel(hold.id)
-            }
-        }
+        for hold in holds { hold.end() }
         holds = []
         // Whoever asks again at once may have to let other processes go first.
         world.drain(until: world.now + moment + 5_000_000)

@@ -76,6 +76,7 @@ package struct SimulationCampaign: Sendable {
             var campaign = self
             campaign.stopsAtFailure = true
             campaign.symptoms = mutant.symptoms
+            if mutant.needsModes { campaign.options.hasModes = true }
             Mutant.current = mutant
             defer { Mutant.current = nil }
             return await campaign.run(seeds: seeds, on: reactor)

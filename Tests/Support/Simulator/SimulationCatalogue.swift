@@ -1,4 +1,5 @@
 import RedisLocks
+import RedisLocksTesting
 
 /// The settings of locks that schedules choose from. Made once: checking a configuration costs more than a whole acquire.
 struct SimulationCatalogue: Sendable {
@@ -27,6 +28,7 @@ struct SimulationCatalogue: Sendable {
     static let ttls: [[Int64]] = [[100, 300], [200, 600], [500, 1000], [1000, 2000]]
     static let drifts = [0.01, 0.05, 0.1]
     static let names: [LockName] = ["a", "b", "c", "d"].compactMap { try? LockName($0) }
+    static let lockKeys = names.flatMap { [$0.bytes, InMemoryRedis.queueKey(of: $0)] }
 
     static let shared = SimulationCatalogue()
 

@@ -138,6 +138,17 @@ package enum Sometimes: Int, CaseIterable, Sendable {
     case doubleHoldOutside
     /// The store refused a holder that was late.
     case storeRefusal
+
+    /// A waiter was told of its admission, or that got lost.
+    case woken, wakeUpLost
+    /// A ticket gave back what a minority may have granted.
+    case yielded
+    /// A plain lock was granted by a queue.
+    case plainTicket
+    /// Tasks of all modes stood in line in a world without faults.
+    case line
+
+    package var needsModes: Bool { [.woken, .wakeUpLost, .yielded, .plainTicket, .line].contains(self) }
 }
 
 package struct SometimesCounts: Sendable {

@@ -22,8 +22,11 @@ package struct SimulationOptions: Sendable, Hashable {
     package var withoutFaults: SimulationFaults = []
     package var maximumClients = Int.max
     package var maximumOperations = Int.max
+    /// Whether tasks also take fair, shared and counted locks. A seed then means another schedule.
+    package var hasModes: Bool
 
-    package init(regime: SimulationRegime? = nil) {
+    package init(regime: SimulationRegime? = nil, hasModes: Bool = false) {
+        self.hasModes = hasModes
         self.regime = regime
     }
 }
@@ -80,6 +83,11 @@ struct SimulationPlan {
     let hasVigil: Bool
     /// Whether it ends with a ``SimulationCalm``.
     let hasCalm: Bool
+    let hasModes: Bool
+    /// Whether clients may subscribe to the admissions of their tickets.
+    let wakesTickets: Bool
+    /// Whether it ends with a ``SimulationLine``.
+    let hasLine: Bool
 
     var isGuarded: Bool { catalogue.guardTime != nil }
     var majority: Int { servers.count / 2 + 1 }
@@ -90,7 +98,8 @@ struct SimulationPlan {
         regime = options.regime ?? drawnRegime
         world = regime == .inside ? .sound : random.chance(700) ? .brokenClocks : .lostCounters
         isTokenStorm = world == .brokenClocks && random.chance(450)
-        let count = isTokenStorm ? 3 : random.pick([1, 2, 3, 3, 3, 3, 3, 3, 4, 5])
+        hasModes = options.hasModes
+        let count = isTokenStorm ? 3 : hasModes && random.chance(350) ? 1 : random.pick([1, 2, 3, 3, 3, 3, 3, 3, 4, 5])
         let isGuarded = world == .lostCounters ? false : random.chance(650)
         var drawn = Self.drawFaults(&random, world: world, isGuarded: isGuarded)
         if isTokenStorm {
@@ -100,12 +109,14 @@ struct SimulationPlan {
         // A stream of their own: a schedule in which nobody tells is what it was before anybody could.
         var telling = SimulationRandom(seed: seed, stream: 5)
         tellsOfChanges = telling.chance(750)
-        hasVigil = tellsOfChanges && world == .sound && telling.chance(500)
+        hasVigil = tellsOfChanges && world == .sound && telling.chance(500) && !options.hasModes
         if tellsOfChanges { drawn.formUnion(SimulationFaults(Self.telling.filter { _ in telling.chance(250) })) }
         // Likewise: what came later draws for itself.
         var late = SimulationRandom(seed: seed, stream: 6)
-        hasCalm = world == .sound && late.chance(250)
+        hasCalm = world == .sound && late.chance(250) && !options.hasModes
         if world == .sound, late.chance(150) { drawn.insert(SimulationFaults(.lateRenewal)) }
+        wakesTickets = tellsOfChanges || late.chance(500)
+        hasLine = tellsOfChanges && world == .sound && late.chance(500) && options.hasModes
         faults = drawn.subtracting(options.withoutFaults)
         catalogue =
             SimulationCatalogue.shared[
@@ -218,7 +229,7 @@ struct SimulationPlan {
     private func client(_ random: inout SimulationRandom) -> Client {
         let limit = tolerated
         // Where leases are lost late, somebody of the same process waits for them, too.
-        let pairs = faults.has(.lateRenewal) ? 600 : 150
+        let pairs = hasModes || faults.has(.lateRenewal) ? 600 : 150
         return Client(
             fastness: random.between(-limit, limit), tasks: random.chance(pairs) ? 2 : 1, isRaw: random.chance(120))
     }

@@ -26,6 +26,7 @@ extension SimulationOptions {
     /// The arguments of `scripts/simulate` that run this one schedule.
     package func arguments(seed: UInt64) -> String {
         var words = ["--seed \(seed)", "--schedules 1", "--trace"]
+        if hasModes { words.append("--modes") }
         if let regime { words.append("--regime \(regime.rawValue)") }
         if !withoutFaults.isEmpty { words.append("--without \(withoutFaults)") }
         if maximumClients < .max { words.append("--clients \(maximumClients)") }

@@ -28,17 +28,26 @@ package struct SimulationTrace: Sendable {
 extension NodeRequest {
     /// For people who follow a schedule: its owner values are worth nothing outside of it.
     var summary: String {
+        guard let ticket = queuedTicket else { return command }
+        return "\(command), \(ticket.role) ticket \(ticket.weight) of \(ticket.limit), attempt \(ticket.attempt)"
+            + (ticket.yields ? ", yields" : ticket.mayWait ? "" : ", does not wait")
+    }
+
+    private var command: String {
         func list(_ names: [LockName]) -> String { names.map(\.string).joined(separator: "+") }
-        func short(_ owner: OwnerID) -> String { String(decoding: owner.bytes.prefix(6), as: UTF8.self) }
         return switch self {
         case .acquire(let request):
-            "ACQUIRE \(list(request.names)) by \(short(request.owner)), ttl \(request.ttl), block \(request.block), top "
+            "ACQUIRE \(list(request.names)) by \(request.owner.summary), ttl \(request.ttl), block \(request.block), top "
                 + "\(request.top), guard \(request.guardTime)\(request.isDurable ? ", durable" : "")"
-        case .extend(let names, let owner, let ttl, _): "EXTEND \(list(names)) by \(short(owner)), ttl \(ttl)"
-        case .release(let names, let owner, _): "RELEASE \(list(names)) by \(short(owner))"
+        case .extend(let names, let owner, let ttl, _): "EXTEND \(list(names)) by \(owner.summary), ttl \(ttl)"
+        case .release(let names, let owner, _): "RELEASE \(list(names)) by \(owner.summary)"
         default: "\(self)"
         }
     }
+}
+
+extension OwnerID {
+    var summary: String { String(decoding: bytes.prefix(6), as: UTF8.self) }
 }
 
 extension NodeResponse {

@@ -43,9 +43,7 @@ final class SimulationVigil: @unchecked Sendable {
 
     init?(world: Simulation) {
         watchers = world.clients.filter { !$0.plan.isRaw && !$0.isDead }
-        // Minutes pass: where clocks run apart, nodes would be distrusted in the end, and rightly so.
-        let rates = world.servers.map(\.clock.fastness)
-        guard !watchers.isEmpty, (rates.max() ?? 0) - (rates.min() ?? 0) <= 50 else { return nil }
+        guard !watchers.isEmpty, world.doClocksAgree else { return nil }
         self.world = world
         name = SimulationCatalogue.names[0]
     }
@@ -89,7 +87,7 @@ final class SimulationVigil: @unchecked Sendable {
     private func join(_ client: SimulatedClient) {
         var terms = world.plan.catalogue.terms[0]
         terms.names = [name]
-        let operation = world.begin(client: client, names: [name])
+        let operation = world.begin(client: client, terms)
         let place = waiters.count
         let id = client.acquire(terms, wait: .seconds(600)) { [self] in answered($0, place) }
         waiters.append(Waiter(client: client, id: id, operation: operation))

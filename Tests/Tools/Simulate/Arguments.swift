@@ -28,6 +28,7 @@ struct Arguments {
             switch word {
             case "--mutants": isMutantTable = true
             case "--unguarded": isGuarded = false
+            case "--modes": options.hasModes = true
             case "--trace": isTraced = true
             case "--digest": isDigestOnly = true
             default:
@@ -40,7 +41,8 @@ struct Arguments {
         if scenarios.isEmpty, let scenario = mutant?.scenario { scenarios = [scenario] }
         guard isGuarded || !scenarios.isEmpty else { throw Mistake(sentence: "--unguarded needs --scenario") }
         guard scenarios.isEmpty || options == SimulationOptions() else {
-            throw Mistake(sentence: "--regime, --without, --clients and --operations do not apply to a scenario")
+            throw Mistake(
+                sentence: "--modes, --regime, --without, --clients and --operations do not apply to a scenario")
         }
     }
 

@@ -9,6 +9,7 @@ struct Check {
     let session: Session
     /// The same for the shipped code as for the mutants: otherwise a mistake would be missed that is said to be caught.
     private static let seeds: Range<UInt64> = 1..<20_001
+    private static let modeSeeds: Range<UInt64> = 1..<5001
     private static let repeatedSeeds: Range<UInt64> = 1..<1001
     private static let failoverSeeds = 1..<FailoverSession.schedules + 1
     private static let randomFailoverSeeds: Range<UInt64> = 1..<1001
@@ -20,13 +21,7 @@ struct Check {
             print(condition ? "passed: \(sentence)" : "FAILED: \(sentence)")
         }
 
-        let totals = await SimulationCampaign().run(seeds: Self.seeds, on: reactor)
-        expect(totals.failureCount == 0, "nothing is violated in \(totals.schedules) schedules")
-        expect(totals.fewestEvents >= 200, "no schedule has fewer than 200 events")
-        for happening in Sometimes.allCases {
-            expect(totals.sometimes[happening] > 0, "\(happening) happens: \(totals.sometimes[happening]) times")
-        }
-        if let failure = totals.failures.first { await session.explain(failure) }
+        for hasModes in [false, true] { await checkSchedules(hasModes: hasModes, expect) }
 
         for entry in corpus.entries {
             let options = SimulationOptions(regime: entry.regime)
@@ -42,12 +37,25 @@ struct Check {
         expect(digests[0] == digests[1], "the same seeds do the same")
 
         for mutant in Mutant.allCases where mutant.scenario == nil {
-            let totals = await SimulationCampaign().run(seeds: Self.seeds, with: mutant, on: reactor)
+            let totals = await SimulationCampaign().run(
+                seeds: mutant.needsModes ? Self.modeSeeds : Self.seeds, with: mutant, on: reactor)
             expect(totals.failureCount > 0, "the mutant \(mutant.rawValue) is caught (schedule \(totals.schedules))")
         }
         await checkFailover(expect)
         print("\(passed) passed, \(failed) failed")
         return failed == 0
+    }
+
+    private func checkSchedules(hasModes: Bool, _ expect: (Bool, String) -> Void) async {
+        let totals = await SimulationCampaign(options: SimulationOptions(hasModes: hasModes))
+            .run(seeds: hasModes ? Self.modeSeeds : Self.seeds, on: reactor)
+        let locks = hasModes ? "mixed modes" : "plain locks"
+        expect(totals.failureCount == 0, "nothing is violated in \(totals.schedules) schedules of \(locks)")
+        expect(totals.fewestEvents >= 200, "no schedule of \(locks) has fewer than 200 events")
+        for happening in Sometimes.allCases where happening.needsModes == hasModes {
+            expect(totals.sometimes[happening] > 0, "\(happening) happens: \(totals.sometimes[happening]) times")
+        }
+        if let failure = totals.failures.first { await session.explain(failure) }
     }
 
     private func checkFailover(_ expect: (Bool, String) -> Void) async {

@@ -19,8 +19,8 @@ struct Dataset {
 
     /// A master deletes what has expired by its clock, also at replicas whose clocks are behind.
     mutating func expire(in tag: Int, at now: WallTime) {
-        for name in Self.names where tags[tag].entry(name.bytes, at: now) == nil {
-            tags[tag].delete(name.bytes, at: now)
+        for key in SimulationCatalogue.lockKeys where tags[tag].entry(key, at: now) == nil {
+            tags[tag].delete(key, at: now)
         }
     }
 }

@@ -4,6 +4,8 @@
 package enum FailoverScenario: String, CaseIterable, Sendable {
     /// Crashes, restarts, cuts, stalls and promotions by chance, with one to four replicas.
     case random
+    /// The same with fair, shared and counted locks among the plain ones.
+    case randomModes
     /// The master crashes, and its replicas have everything: no pause is needed.
     case cleanFailover
     /// The replica that is promoted lacks a lease.
@@ -43,7 +45,7 @@ package enum FailoverScenario: String, CaseIterable, Sendable {
     /// One of these for each master.
     var replicas: [Int] {
         switch self {
-        case .random: [1, 2, 2, 2, 3, 4]
+        case .random, .randomModes: [1, 2, 2, 2, 3, 4]
         case .lateMajority: [2, 4]
         case .minorityOfWitnesses: [4]
         default: [2]

@@ -13,6 +13,8 @@ final class FailoverTask: @unchecked Sendable {
         var wait: ClosedRange<Int64>
         var hold: ClosedRange<Int64>
         var repeats = true
+        /// One of these each time; none for plain locks only.
+        var modes: [LockMode] = []
     }
 
     /// Of all tasks.
@@ -48,10 +50,12 @@ final class FailoverTask: @unchecked Sendable {
 
     func begin() {
         guard !isStopped else { return isDone = true }
-        terms.names = loop.random.pick(habit.names)
+        self.terms.names = loop.random.pick(habit.names)
+        let terms = habit.modes.isEmpty ? self.terms : self.terms.with(loop.random.pick(habit.modes), nodes: 1)
         operation = log.history.operations.count
         log.history.operations.append(
             LockOperation(id: operation, client: label, names: terms.nameStrings, invoked: loop.now))
+        log.history.operations[operation].share = terms.share
         let request = engine.request(terms, wait: .nanoseconds(draw(habit.wait)), hasBody: false)
         engine.acquire(request) { [self] result in
             log.history.operations[operation].returned = loop.now

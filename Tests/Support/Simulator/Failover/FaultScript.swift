@@ -31,6 +31,7 @@ struct FaultScript {
         wait(0...Int64.ms(1000))
         switch scenario {
         case .random: RandomFaults(world).play()
+        case .randomModes: RandomFaults(world).play(modes: LockMode.mixed)
         case .cleanFailover: cleanFailover()
         case .laggingReplica: laggingReplica()
         case .isolatedMaster: isolatedMaster()

@@ -1,3 +1,5 @@
+import RedisLocks
+
 /// Strikes a group by chance, while clients that hear of new masters, and some that do not, want the same names.
 struct RandomFaults {
     private let world: FailoverSimulation
@@ -9,11 +11,12 @@ struct RandomFaults {
         group = world.groups[0]
     }
 
-    func play() {
+    func play(modes: [LockMode] = []) {
         let (first, second) = (Dataset.names[0], Dataset.names[1])
         let habit = FailoverTask.Habit(
-            names: [[first], [second], [first, second]], wait: 0...Int64.ms(500), hold: 0...FailoverSimulation.ttl)
-        let hosts = (0..<3).map { _ in world.addClient([habit]) }
+            names: [[first], [second], [first, second]], wait: 0...Int64.ms(500), hold: 0...FailoverSimulation.ttl,
+            modes: modes)
+        let hosts = (0..<3).map { _ in world.addClient(modes.isEmpty ? [habit] : [habit, habit]) }
         for _ in 0..<loop.random.between(5, 20) {
             if loop.random.chance(300) {
                 let pinned = loop.random.chance(500) ? group.announced : nil

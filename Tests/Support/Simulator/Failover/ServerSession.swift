@@ -53,7 +53,8 @@ final class ServerSession {
         var keys = server.data.tags[tag]
         let response = keys.execute(request, at: now)
         switch response {
-        case .reply(.granted), .reply(.extended), .reply(.released(1...)):
+        case .reply(.granted), .reply(.extended), .reply(.released(1...)),
+            _ where request.queuedTicket != nil && keys != server.data.tags[tag]:
             write {
                 $0.tags[tag] = keys
                 $0.expire(in: tag, at: now)

@@ -1,0 +1,26 @@
+/// Nobody gets a name while somebody who came earlier still waits. It holds for tickets on one node, while nothing fails. O(n²).
+package struct ArrivalOrderChecker: Sendable {
+    private let slack: Int64
+
+    /// - Parameter slack: the longest time from a request to its ticket, and from an admission to its grant, in nanoseconds.
+    ///   What is closer together has no order that clients could see.
+    package init(slack: Int64) {
+        self.slack = slack
+    }
+
+    package func check(_ history: LockHistory) -> [Violation] {
+        history.grantsByName().flatMap { name, grants in
+            grants.compactMap { grant in
+                let passed = history.operations.first {
+                    $0.names.contains(name) && $0.invoked + slack < grant.operation.invoked
+                        && grant.returned < ($0.returned ?? $0.ended ?? .max) - slack
+                }
+                return passed.map {
+                    Violation(
+                        .outOfOrder, "“\(name)”: \(grant) has passed operation \($0.id) of \($0.client).",
+                        operations: [$0.id, grant.id])
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,64 @@
+import Reactor
+import RedisLocks
+
+/// The subscription by which one server wakes the tickets of one process, as the shipped `WakeChannel` keeps it.
+///
+/// Server and client learn of its beginning and its end at different times.
+final class SimulatedWakeChannel {
+    private unowned let link: SimulatedLink
+    private let channel: String
+    private var isHeard = false { didSet { if isHeard != oldValue { link.onChange?(.channelChanged) } } }
+    /// What was on its way on an earlier connection does not arrive.
+    private var connection = 0
+
+    private var world: Simulation { link.world }
+
+    init(_ link: SimulatedLink, channel: String) {
+        self.link = link
+        self.channel = channel
+        subscribe(after: 2 * link.latency)
+    }
+
+    /// What tickets name.
+    var name: String { isHeard ? channel : "" }
+
+    func publish(_ owner: OwnerID) {
+        guard link.watch.deafUntil <= world.now else { return world.sometimes.note(.wakeUpLost) }
+        later(by: world.mayFail(.delay) ? world.longDelay() : 0) { [self] in
+            world.sometimes.note(.woken)
+            world.trace?.add(world.now, "\(link.client.label) is woken by \(link.label) for \(owner.summary)")
+            link.onChange?(.admitted(owner.bytes))
+        }
+    }
+
+    func interrupt() {
+        link.server.listeners[channel] = nil
+        connection += 1
+        later { [self] in
+            isHeard = false
+            subscribe(after: 2 * link.latency)
+        }
+    }
+
+    /// If its machine has gone with it, the server goes on publishing to nobody.
+    func processDied() {
+        link.server.listeners[channel] = nil
+        if !world.isHealed, world.network.chance(300) { link.server.listeners[channel] = { _ in } }
+    }
+
+    private func subscribe(after delay: Int64) {
+        later(by: delay) { [self] in
+            guard link.maySubscribe else { return subscribe(after: world.network.between(50_000_000, 400_000_000)) }
+            link.server.listeners[channel] = publish
+            later { [self] in isHeard = true }
+        }
+    }
+
+    /// After one way through the network. As a timer of the client's, it waits for a pause and ends with a crash.
+    private func later(by delay: Int64 = 0, _ action: @escaping () -> Void) {
+        let delay = delay + world.network.between(link.latency, 2 * link.latency)
+        _ = link.client.schedule(at: link.client.now + .nanoseconds(delay)) { [self, connection] in
+            if connection == self.connection { action() }
+        }
+    }
+}

@@ -43,9 +43,9 @@ package enum Keyspace {
     /// The last occurrence of a periodic job that has run.
     package static func occurrenceKey(of name: LockName) -> String { key("done", of: name) }
 
-    /// In the name's slot. No lock can have this name, and ``fencePattern`` does not match it.
+    /// The first braces put it in the name's slot. With the second, a plain lock's permission `~{prefix*}:fence` covers it.
     private static func key(_ purpose: String, of name: LockName) -> String {
-        "{\(String(decoding: name.tag, as: UTF8.self))}:\(name.string):\(purpose)\(fenceSuffix)"
+        "{\(String(decoding: name.tag, as: UTF8.self))}:\(name.string):{\(purpose)}\(fenceSuffix)"
     }
 
     /// The id of a sequence's entry that stands for a token.

@@ -93,11 +93,12 @@ struct ModeFaultTests {
     }
 
     @Test(
-        "A user of plain locks is refused a mode, and waits for a queue without harming it", arguments: ["", "allkeys"])
-    func plainUser(_ addition: String) async throws {
+        "A user of plain locks is refused a mode, and waits for a queue without harming it",
+        arguments: ["", "resetkeys ~seat:1 ~{seat:1}:fence ~{redis-locks:*}:fence ~redis-locks:boot"])
+    func plainUser(_ restriction: String) async throws {
         try await ModeFleet.with(.node) { fleet in
             let server = fleet.servers[0]
-            let url = try makeUser(on: server, hasModes: false, addition)
+            let url = try makeUser(on: server, hasModes: false, restriction)
             try await RedisLocks.with(.node(url), configuration: ModeFleet.configuration) { plain in
                 let lease = try await fleet.hold("seat:1", as: .shared)
                 let error = await #expect(throws: LockError.self) { try await plain.acquire("seat:1", as: .shared) }

@@ -40,6 +40,9 @@ enum Answers {
         let createdAt: Int64
         let resolvedAt: Int64?
         let lines: [Line]?
+        let reference: String?
+        let replaces: ReservationID?
+        let replacedBy: ReservationID?
     }
 
     private struct ShortageAnswer: Decodable {
@@ -51,6 +54,7 @@ enum Answers {
         let others: Int
         let next: Int64?
         let asOf: Int64
+        let restriction: ItemRestriction?
     }
 
     private struct FenceAnswer: Decodable {
@@ -67,7 +71,8 @@ enum Answers {
         return Reservation(
             id: answer.id, holder: answer.holder, lines: Cart(trusted: lines).lines, state: answer.state,
             expiresAt: date(answer.expiresAt), hardDeadline: date(answer.hardDeadline),
-            createdAt: date(answer.createdAt), resolvedAt: answer.resolvedAt.map(date))
+            createdAt: date(answer.createdAt), resolvedAt: answer.resolvedAt.map(date)
+        ).linked(reference: answer.reference, replaces: answer.replaces, replacedBy: answer.replacedBy)
     }
 
     static func shortages(_ json: String?) throws(StoreError) -> [Shortage] {
@@ -79,7 +84,8 @@ enum Answers {
                     bucket: bucket, requested: answer.requested,
                     state: try answer.counts.map { (counts) throws(StoreError) in try state(bucket, counts) },
                     heldByHolder: answer.own, heldByOthers: answer.others, nextReleaseAt: answer.next.map(date),
-                    asOf: date(answer.asOf)))
+                    asOf: date(answer.asOf)
+                ).restricted(by: answer.restriction))
         }
         return shortages
     }
@@ -113,6 +119,11 @@ enum Answers {
     /// - Parameter row: kind, item, label, night, capacity, held, sold, version, fence.
     static func state(_ row: ArraySlice<String?>) throws(StoreError) -> BucketState {
         try state(bucket(row), row.dropFirst(4).compactMap { $0.flatMap { Int64($0) } })
+    }
+
+    static func number(_ text: String?) throws(StoreError) -> Int64 {
+        guard let number = text.flatMap({ Int64($0) }) else { throw .nonsense }
+        return number
     }
 
     /// The databases' microseconds. Always by this one division, so that equal times are equal dates.

@@ -49,13 +49,13 @@ struct Migration {
                 "The schema has version \(version), which is not supported and accepts invalid data: save what "
                     + "you need of it, drop it with DROP SCHEMA \(quoted) CASCADE, and migrate again.")
         }
-        let replacesFunctions = try await version == 0 ? true : replacesFunctions()
-        if replacesFunctions { try await execute(SchemaSource.triggerFunctions) }
+        // Steps come with a revision, and need the same rights.
+        guard try await version == 0 ? true : replacesFunctions() else { return }
+        try await execute(SchemaSource.triggerFunctions)
         for (step, next) in zip(SchemaSource.steps, SchemaSource.firstVersion...) where next > version {
             try await execute(step)
             try await execute("INSERT INTO schema_version VALUES (\(next), \(SchemaSource.usableFrom))")
         }
-        guard replacesFunctions else { return }
         for script in SchemaSource.functions { try await execute(script) }
         // A function, and no column: it needs no step, and no grant.
         try await execute(

@@ -175,3 +175,39 @@ public final class PostgreSQLReservationStore: ReservationStore {
         }
     }
 }
+
+extension PostgreSQLReservationStore: OrderStore, InventoryStore {
+    /// See `OrderStore.replace(_:)`.
+    public func replace(_ replacement: Replacement) async throws(StoreError) -> ResolutionOutcome {
+        try await OrderQueries(store: self).replace(replacement)
+    }
+
+    /// See `OrderStore.reservations(matching:after:limit:)`.
+    public func reservations(
+        matching query: ReservationQuery, after last: ReservationID?, limit: Int
+    ) async throws(StoreError) -> [Reservation] {
+        try await OrderQueries(store: self).reservations(matching: query, after: last, limit: limit)
+    }
+
+    /// See `OrderStore.events(after:limit:)`.
+    public func events(after cursor: Int64, limit: Int) async throws(StoreError) -> EventPage {
+        try await OrderQueries(store: self).events(after: cursor, limit: limit)
+    }
+
+    /// See `InventoryStore.setStock(_:terms:actor:dryRun:)`.
+    public func setStock(
+        _ levels: [StockLevel], terms: [ItemTerms], actor: String, dryRun: Bool
+    ) async throws(StoreError) -> StockLevelOutcome {
+        try await InventoryQueries(store: self).set(levels, terms: terms, actor: actor, dryRun: dryRun)
+    }
+
+    /// See `InventoryStore.setClosed(_:item:actor:)`.
+    public func setClosed(_ isClosed: Bool, item: String, actor: String) async throws(StoreError) -> Bool {
+        try await InventoryQueries(store: self).setClosed(isClosed, item: item, actor: actor)
+    }
+
+    /// See `InventoryStore.itemStates(after:limit:)`.
+    public func itemStates(after last: String?, limit: Int) async throws(StoreError) -> [ItemState] {
+        try await InventoryQueries(store: self).items(after: last, limit: limit)
+    }
+}

@@ -1,7 +1,7 @@
 /// The SQL of the schema: steps for tables, which are frozen, and functions, which are replaced.
 package enum SchemaSource {
     /// A new step is added at the end; one that has landed is never changed. The first makes ``firstVersion``.
-    package static let steps = [PackageResources.schema_6_sql].map(text)
+    package static let steps = [PackageResources.schema_6_sql, PackageResources.schema_7_sql].map(text)
 
     /// Those before it were drafts that no release had: they are not brought up to date.
     static let firstVersion = 6
@@ -12,8 +12,8 @@ package enum SchemaSource {
 
     static var latestVersion: Int { firstVersion + steps.count - 1 }
 
-    /// Raise it with every change of a function. Older programs go on calling them: one with other parameters or answers gets a new name.
-    package static let revision = 2
+    /// Raise it with every step, and every change of a function. Older programs go on calling them: one with other parameters or answers gets a new name.
+    package static let revision = 3
 
     /// Needed by the steps.
     package static let triggerFunctions = text(PackageResources.triggers_sql)
@@ -22,6 +22,7 @@ package enum SchemaSource {
     package static let functions = [
         PackageResources.answers_sql, PackageResources.claim_sql, PackageResources.resolve_sql,
         PackageResources.audit_sql, PackageResources.queue_sql, PackageResources.decide_sql,
+        PackageResources.inventory_sql, PackageResources.orders_sql,
     ].map(text)
 
     private static func text(_ bytes: [UInt8]) -> String { String(decoding: bytes, as: UTF8.self) }

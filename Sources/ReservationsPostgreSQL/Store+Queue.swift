@@ -6,7 +6,7 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
         let rows = try await write("SELECT unnest(prepare_partitions($1))", ["\(count)"])
         guard rows.count == count else { throw .otherPartitions(there: rows.count, wanted: count) }
         var served: [Int64] = []
-        for row in 0..<rows.count { served.append(try Self.number(rows[row, 0])) }
+        for row in 0..<rows.count { served.append(try Answers.number(rows[row, 0])) }
         return served
     }
 
@@ -63,16 +63,16 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
         let rows = try await write(
             "SELECT keep_for_all($1, $2)",
             [Statement.array(requests.map(\.caller)), Statement.array(requests.map(\.key))])
-        return try Self.number(rows[0, 0]) == claims.count
+        return try Answers.number(rows[0, 0]) == claims.count
     }
 
     private static func intake(_ row: ArraySlice<String?>) throws(StoreError) -> IntakeOutcome {
         let row = Array(row)
         switch row[0] {
-        case "waiting", "elsewhere": return .waiting(number: try number(row[1]))
+        case "waiting", "elsewhere": return .waiting(number: try Answers.number(row[1]))
         case "decided": return .decided(try decided(row[2], row[3]))
-        case "full": return .full(waiting: Int(clamping: try number(row[1])))
-        case "callerLimit": return .callerLimit(current: Int(clamping: try number(row[1])))
+        case "full": return .full(waiting: Int(clamping: try Answers.number(row[1])))
+        case "callerLimit": return .callerLimit(current: Int(clamping: try Answers.number(row[1])))
         case let problem?: return .key(try keyProblem(problem))
         case nil: throw .nonsense
         }
@@ -86,8 +86,8 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
         switch rows[0, 0] {
         case "taken":
             guard let position = rows[0, 2].flatMap(QueuePosition.init) else { throw .nonsense }
-            return .taken(position: position, served: try Self.number(rows[0, 3]))
-        case "staleFence": return .staleFence(seen: try Self.number(rows[0, 1]))
+            return .taken(position: position, served: try Answers.number(rows[0, 3]))
+        case "staleFence": return .staleFence(seen: try Answers.number(rows[0, 1]))
         default: throw .unknownPartition(partition)
         }
     }
@@ -115,7 +115,7 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
                 Statement.array(batch.turns.map { Self.word($0.treatment) }), batch.isFinal ? "t" : "f",
             ])
         switch rows[0, 0] {
-        case "decided": return .decided(served: try Self.number(rows[0, 1]), try Self.verdicts(rows, of: requests))
+        case "decided": return .decided(served: try Answers.number(rows[0, 1]), try Self.verdicts(rows, of: requests))
         case "overdue": return .overdue(try Answers.buckets(rows[0, 2]))
         case "superseded": return .superseded
         default: throw .nonsense
@@ -139,7 +139,7 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
         // When it is sold out, many are told the same.
         var refusals: [String: ClaimOutcome] = [:]
         for row in 1..<max(rows.count, 1) {
-            let place = Int(clamping: try number(rows[row, 3]))
+            let place = Int(clamping: try Answers.number(rows[row, 3]))
             guard requests.indices.contains(place), let kind = rows[row, 0].flatMap(BatchOutcome.Verdict.Kind.init)
             else { throw .nonsense }
             verdicts.append(.init(requests[place], kind, try answer(kind, rows[row], &refusals)))
@@ -184,7 +184,7 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
         for row in 0..<rows.count {
             guard let caller = rows[row, 0], let key = rows[row, 1] else { throw .nonsense }
             let name = RequestName(caller: caller, key: key)
-            waiting.append(WaitingRequest(name: name, number: try Self.number(rows[row, 2])))
+            waiting.append(WaitingRequest(name: name, number: try Answers.number(rows[row, 2])))
         }
         return waiting
     }
@@ -201,7 +201,7 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
         var lags: [LineLag] = []
         for row in 0..<rows.count {
             let oldest = rows[row, 1].flatMap { Int64($0) }.map { Duration.microseconds($0) }
-            lags.append(LineLag(waiting: Int(clamping: try Self.number(rows[row, 0])), oldest: oldest))
+            lags.append(LineLag(waiting: Int(clamping: try Answers.number(rows[row, 0])), oldest: oldest))
         }
         return lags
     }
@@ -218,7 +218,7 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
             [Statement.array(names.map(\.caller)), Statement.array(names.map(\.key))])
         var requests: [QueuedRequest?] = Array(repeating: nil, count: names.count)
         for row in 0..<rows.count {
-            let place = Int(clamping: try Self.number(rows[row, 0]) - 1)
+            let place = Int(clamping: try Answers.number(rows[row, 0]) - 1)
             guard requests.indices.contains(place) else { throw .nonsense }
             requests[place] = try Self.request(Array(rows[row]))
         }
@@ -236,7 +236,7 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
         default: throw .nonsense
         }
         var request = QueuedRequest(
-            partition: Int(clamping: try number(row[2])), number: try number(row[3]), state: state)
+            partition: Int(clamping: try Answers.number(row[2])), number: try Answers.number(row[3]), state: state)
         if row[6] != nil { request.seats = try Answers.buckets(row[6]).filter { $0.kind == .seat } }
         return request
     }
@@ -248,14 +248,9 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
         let refusal = try Answers.decode(RefusalAnswer.self, stored)
         switch refusal.outcome {
         case "short": return .short(try Answers.shortages(refusal.answer))
-        case "holdLimit": return .holdLimit(current: Int(clamping: try number(refusal.answer)))
+        case "holdLimit": return .holdLimit(current: Int(clamping: try Answers.number(refusal.answer)))
         default: throw .nonsense
         }
-    }
-
-    private static func number(_ text: String?) throws(StoreError) -> Int64 {
-        guard let number = text.flatMap({ Int64($0) }) else { throw .nonsense }
-        return number
     }
 
     private struct RefusalAnswer: Decodable {

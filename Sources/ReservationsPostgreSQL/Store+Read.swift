@@ -127,6 +127,7 @@ extension PostgreSQLReservationStore {
     public func audit(grace: Duration) async throws(StoreError) -> AuditReport {
         let timeout = configuration.auditTimeout
         let client = client
+        let orders = try await OrderQueries(store: self).audit(grace: grace)
         let statements = [
             // One snapshot for all of it.
             Statement("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"),
@@ -135,6 +136,7 @@ extension PostgreSQLReservationStore {
                 "SELECT rule, detail FROM audit($1::bigint * interval '1 microsecond', $2)",
                 [Answers.micros(grace), "\(AuditReport.maximumFindings)"]),
             Statement("SELECT (SELECT count(*) FROM bucket), (SELECT count(*) FROM reservation)"),
+            orders,
             Statement("COMMIT"),
         ]
         let results: [Rows]
@@ -155,6 +157,8 @@ extension PostgreSQLReservationStore {
             else { throw .nonsense }
             findings.append(AuditReport.Finding(rule, detail))
         }
-        return AuditReport(findings: findings, buckets: buckets, reservations: reservations)
+        return AuditReport(
+            findings: findings, orderFindings: try OrderQueries.findings(results[4]), buckets: buckets,
+            reservations: reservations)
     }
 }

@@ -21,7 +21,7 @@ extension PostgreSQLReservationStore {
         return try Self.outcome(rows)
     }
 
-    private static func outcome(_ rows: Rows) throws(StoreError) -> ResolutionOutcome {
+    static func outcome(_ rows: Rows) throws(StoreError) -> ResolutionOutcome {
         guard rows.count == 1, let outcome = rows[0, 0] else { throw .nonsense }
         let answer = rows[0, 1]
         switch outcome {

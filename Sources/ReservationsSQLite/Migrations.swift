@@ -7,7 +7,7 @@ import Reservations
 /// the same file.
 struct Migrations {
     /// A new step is added at the end; what was released is never changed. The first makes version ``first``.
-    private static let steps: [[UInt8]] = [PackageResources.schema_5_sql]
+    private static let steps: [[UInt8]] = [PackageResources.schema_5_sql, PackageResources.schema_6_sql]
 
     /// Those before it were drafts that no release had: they are not brought up to date.
     private static let first = 5

@@ -230,3 +230,44 @@ extension ClaimRule {
         if case .pessimistic(let lockTimeout) = self { lockTimeout } else { nil }
     }
 }
+
+extension SQLiteReservationStore: OrderStore, InventoryStore {
+    /// See `OrderStore.replace(_:)`.
+    public func replace(_ replacement: Replacement) async throws(StoreError) -> ResolutionOutcome {
+        try await connections.write { try Rules($0).replace(replacement) }
+    }
+
+    /// See `OrderStore.reservations(matching:after:limit:)`.
+    public func reservations(
+        matching query: ReservationQuery, after last: ReservationID?, limit: Int
+    ) async throws(StoreError) -> [Reservation] {
+        try await connections.read {
+            try OrderQueries(tables: $0).reservations(matching: query, after: last, limit: limit)
+        }
+    }
+
+    /// See `OrderStore.events(after:limit:)`.
+    public func events(after cursor: Int64, limit: Int) async throws(StoreError) -> EventPage {
+        try await connections.read { try OrderQueries(tables: $0).events(after: cursor, limit: limit) }
+    }
+
+    /// See `InventoryStore.setStock(_:terms:actor:dryRun:)`.
+    public func setStock(
+        _ levels: [StockLevel], terms: [ItemTerms], actor: String, dryRun: Bool
+    ) async throws(StoreError) -> StockLevelOutcome {
+        let set: @Sendable (Tables) throws -> StockLevelOutcome = {
+            try InventoryRules($0).set(levels, terms: terms, actor: actor, dryRun: dryRun)
+        }
+        return try await dryRun ? connections.read(set) : connections.write(nil, isShort: false, set)
+    }
+
+    /// See `InventoryStore.setClosed(_:item:actor:)`.
+    public func setClosed(_ isClosed: Bool, item: String, actor: String) async throws(StoreError) -> Bool {
+        try await connections.write { try InventoryRules($0).setClosed(isClosed, item: item, actor: actor) }
+    }
+
+    /// See `InventoryStore.itemStates(after:limit:)`.
+    public func itemStates(after last: String?, limit: Int) async throws(StoreError) -> [ItemState] {
+        try await connections.read { try $0.itemStates(after: last, limit: limit) }
+    }
+}

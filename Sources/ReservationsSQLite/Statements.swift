@@ -25,24 +25,46 @@ package enum SQL {
         WHERE item = ? AND (label, night) < (?, ?) AND kind = ? ORDER BY label DESC, night DESC LIMIT ?
         """
 
+    // MARK: Items
+
+    static let restrictions = "SELECT closed, buyer_limit FROM reservation_item WHERE item = ?"
+    static let itemStates =
+        "SELECT item, buyer_limit, attributes, closed FROM reservation_item WHERE item > ? ORDER BY item LIMIT ?"
+    static let writeTerms = """
+        INSERT INTO reservation_item (item, buyer_limit, attributes, limited_at) VALUES (?1, ?2, ?3, ?4)
+        ON CONFLICT (item) DO UPDATE SET buyer_limit = ?2, attributes = ?3, limited_at = iif(buyer_limit IS ?2, limited_at, ?4)
+        """
+    static let writeClosed =
+        "INSERT INTO reservation_item (item, closed) VALUES (?1, ?2) ON CONFLICT (item) DO UPDATE SET closed = ?2"
+    /// `state <> 'held'` lets SQLite use that index.
+    static let unitsOfHolder = """
+        SELECT coalesce(sum(l.quantity), 0) FROM reservation_line l CROSS JOIN bucket b ON b.id = l.bucket_id
+        WHERE b.item = ?1 AND l.reservation_id IN (
+            SELECT id FROM reservation WHERE holder = ?2 AND state = 'held' AND expires_at > ?3
+            UNION ALL SELECT id FROM reservation WHERE holder = ?2 AND state <> 'held' AND +state = 'confirmed'
+        )
+        """
+
     // MARK: Reservations
 
     static let reservation = """
-        SELECT holder, state, expires_at, hard_deadline, created_at, resolved_at FROM reservation WHERE id = ?
+        SELECT holder, state, expires_at, hard_deadline, created_at, resolved_at, reference, replaces, replaced_by
+        FROM reservation WHERE id = ?
         """
     static let lines = """
         SELECT b.item, b.kind, b.label, b.night, l.quantity, b.id
         FROM reservation_line l JOIN bucket b ON b.id = l.bucket_id WHERE l.reservation_id = ?
         """
     static let insertReservation = """
-        INSERT INTO reservation (id, holder, state, expires_at, hard_deadline, created_at, resolved_at)
-        VALUES (?, ?, ?, ?, ?, ?, ?)
+        INSERT INTO reservation (id, holder, state, expires_at, hard_deadline, created_at, resolved_at, reference, replaces)
+        VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)
         """
     static let insertLine = """
         INSERT INTO reservation_line (reservation_id, bucket_id, quantity, exclusive, state, expires_at)
         VALUES (?1, ?2, ?3, ?4, ?5, (SELECT expires_at FROM reservation WHERE id = ?1))
         """
-    static let endReservation = "UPDATE reservation SET state = ?, resolved_at = ? WHERE id = ?"
+    static let endReservation =
+        "UPDATE reservation SET state = ?, resolved_at = ?, reference = ?, replaced_by = ? WHERE id = ?"
     static let endLines = "UPDATE reservation_line SET state = ? WHERE reservation_id = ?"
     static let extend = "UPDATE reservation SET expires_at = ? WHERE id = ? AND state = 'held'"
     static let liveHolds = "SELECT count(*) FROM reservation WHERE holder = ? AND state = 'held' AND expires_at > ?"
@@ -139,7 +161,6 @@ package enum SQL {
         bucketByName, moveBucket, bucketsOfItem, bucketsOfItemAfter, bucketsAfter, bucketsBefore, reservation, lines,
         insertReservation, insertLine, endReservation, endLines, extend, liveHolds, due, dueOfBucket, heldBy,
         ownOnBucket, overdueOnBucket, nextRelease, enter, ledger, ledgerOfItem, ledgerOfItemNear, request, bucketByID,
-        writeRequest,
-        forget,
+        writeRequest, forget, restrictions, unitsOfHolder, OrderQueries.steps,
     ]
 }

@@ -14,7 +14,8 @@ extension Tables {
         var findings = deviations.flatMap { $0 }
         findings += try strayLines() + strayRequests() + overdue(before: milliseconds - grace.milliseconds)
         return AuditReport(
-            findings: findings, buckets: try number("SELECT count(*) FROM bucket", []),
+            findings: findings, orderFindings: try OrderQueries(tables: self).findings(grace: grace),
+            buckets: try number("SELECT count(*) FROM bucket", []),
             reservations: try number("SELECT count(*) FROM reservation", []))
     }
 

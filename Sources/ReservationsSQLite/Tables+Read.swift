@@ -32,6 +32,15 @@ extension Tables {
         try all(SQL.items, [last ?? "", max(limit, 0)]) { try $0.decode(atIndex: 0) }
     }
 
+    func itemStates(after last: String?, limit: Int) throws -> [ItemState] {
+        try all(SQL.itemStates, [last ?? "", max(limit, 0)]) { row in
+            let terms = ItemTerms(
+                try row.decode(atIndex: 0), limitPerBuyer: try row.decode(atIndex: 1),
+                attributes: try StoreError.decode([String: String].self, row.decode(atIndex: 2)))
+            return ItemState(terms: terms, isClosed: try row.decode(atIndex: 3))
+        }
+    }
+
     func ledger(ofItem item: String?, after sequence: Int64, limit: Int) throws -> [LedgerEntry] {
         guard let item else { return try all(SQL.ledger, [sequence, max(limit, 0)], LedgerEntry.init) }
         // The entries that come next, of whatever item: to ask every seat of a hall for every page would take quadratic time.

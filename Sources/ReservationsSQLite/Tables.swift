@@ -70,6 +70,7 @@ final class Tables: StoreTransaction {
             let bucket = move.bucket
             if try id(of: bucket) == nil {
                 try run(SQL.insertBucket, [bucket.item, bucket.kind.rawValue, bucket.label, bucket.night])
+                ids[bucket] = db.lastInsertedRowID
             }
             try run(SQL.moveBucket, [move.capacity, move.held, move.sold, fence, try id(of: bucket)])
         }
@@ -86,6 +87,25 @@ final class Tables: StoreTransaction {
         }
     }
 
+    // MARK: Items
+
+    func restrictions(of item: String) throws -> (isClosed: Bool, limit: Int?) {
+        try first(SQL.restrictions, [item]) {
+            (try $0.decode(Bool.self, atIndex: 0), try $0.decode(Int?.self, atIndex: 1))
+        } ?? (false, nil)
+    }
+
+    func write(_ terms: ItemTerms) throws {
+        try run(
+            SQL.writeTerms, [terms.item, terms.limitPerBuyer, try StoreError.encode(terms.attributes), milliseconds])
+    }
+
+    func write(isClosed: Bool, item: String) throws { try run(SQL.writeClosed, [item, isClosed]) }
+
+    func units(of item: String, holder: String) throws -> Int {
+        try number(SQL.unitsOfHolder, [item, holder, milliseconds])
+    }
+
     // MARK: Reservations
 
     func stored(_ id: ReservationID) throws -> Reservation? {
@@ -93,7 +113,11 @@ final class Tables: StoreTransaction {
             Reservation(
                 id: id, holder: try row.decode(atIndex: 0), lines: try lines(of: id),
                 state: try row.decode(Reservation.State.self, 1), expiresAt: try row.date(2),
-                hardDeadline: try row.date(3), createdAt: try row.date(4), resolvedAt: try row.optionalDate(5))
+                hardDeadline: try row.date(3), createdAt: try row.date(4), resolvedAt: try row.optionalDate(5)
+            ).linked(
+                reference: try row.decode(atIndex: 6),
+                replaces: try row.decode(UUID?.self, atIndex: 7).map(ReservationID.init),
+                replacedBy: try row.decode(UUID?.self, atIndex: 8).map(ReservationID.init))
         }
     }
 
@@ -112,7 +136,7 @@ final class Tables: StoreTransaction {
             [
                 id, reservation.holder, reservation.state.rawValue, reservation.expiresAt.milliseconds,
                 reservation.hardDeadline.milliseconds, reservation.createdAt.milliseconds,
-                reservation.resolvedAt?.milliseconds,
+                reservation.resolvedAt?.milliseconds, reservation.reference, reservation.replaces?.uuid,
             ])
         for line in reservation.lines {
             try run(
@@ -127,7 +151,9 @@ final class Tables: StoreTransaction {
             try run(SQL.extend, [reservation.expiresAt.milliseconds, id])
             return
         }
-        try run(SQL.endReservation, [reservation.state.rawValue, end.milliseconds, id])
+        try run(
+            SQL.endReservation,
+            [reservation.state.rawValue, end.milliseconds, reservation.reference, reservation.replacedBy?.uuid, id])
         try run(SQL.endLines, [reservation.lineState, id])
     }
 

@@ -91,3 +91,14 @@ public struct Cart: Hashable, Sendable {
         self.lines = lines.sorted { $0.bucket < $1.bucket }
     }
 }
+
+extension [Line] {
+    func units(of item: String) -> Int { reduce(0) { $0 + ($1.bucket.item.hasSameBytes(as: item) ? $1.quantity : 0) } }
+
+    /// The buckets that differ, sorted; negative where the others have more.
+    func subtracting(_ others: [Line]) -> [Line] {
+        let signed = map { ($0.bucket, $0.quantity) } + others.map { ($0.bucket, -$0.quantity) }
+        let sums = Dictionary(signed, uniquingKeysWith: +).filter { $0.value != 0 }
+        return Cart(trusted: sums.map { Line($0.key, quantity: $0.value) }).lines
+    }
+}

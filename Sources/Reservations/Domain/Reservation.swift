@@ -114,6 +114,15 @@ public struct Reservation: Hashable, Sendable, Codable {
     public let createdAt: Date
     /// When it came to its present state, by the database's clock; `nil` while it is held.
     public let resolvedAt: Date?
+    /// The key of its confirmation, such as the id of a payment or an order. Kept for ever, and by the rest of a partial return.
+    public var reference: String?
+    /// The reservation whose place it took: by a change, a partial return or a late confirmation.
+    public var replaces: ReservationID?
+    /// The reservation that took its place.
+    public var replacedBy: ReservationID?
+
+    /// Whether it has its units.
+    var isLive: Bool { state == .held || state == .confirmed }
 
     /// For stores.
     public init(
@@ -141,14 +150,22 @@ public struct Reservation: Hashable, Sendable, Codable {
     package func with(_ state: State, at time: Date?) -> Reservation {
         Reservation(
             id: id, holder: holder, lines: lines, state: state, expiresAt: expiresAt, hardDeadline: hardDeadline,
-            createdAt: createdAt, resolvedAt: time)
+            createdAt: createdAt, resolvedAt: time
+        ).linked(reference: reference, replaces: replaces, replacedBy: replacedBy)
     }
 
     /// The same, held until another time.
     package func held(until time: Date) -> Reservation {
         Reservation(
             id: id, holder: holder, lines: lines, state: state, expiresAt: time, hardDeadline: hardDeadline,
-            createdAt: createdAt, resolvedAt: resolvedAt)
+            createdAt: createdAt, resolvedAt: resolvedAt
+        ).linked(reference: reference, replaces: replaces, replacedBy: replacedBy)
+    }
+
+    package func linked(reference: String?, replaces: ReservationID?, replacedBy: ReservationID? = nil) -> Reservation {
+        var linked = self
+        (linked.reference, linked.replaces, linked.replacedBy) = (reference, replaces, replacedBy)
+        return linked
     }
 }
 

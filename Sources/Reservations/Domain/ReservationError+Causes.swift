@@ -43,9 +43,35 @@ extension ReservationError {
             retryAfter: RetryAdvice.busy(attempts: attempts), attempts: attempts)
     }
 
-    static func aboveMaximum(_ bucket: Bucket, attempts: Int = 0) -> ReservationError {
+    static func hasLine(_ item: String) -> ReservationError {
         .invalid(
-            "/delta", "The capacity of \(bucket) can be from 0 to \(bucket.maximumCapacity).",
+            "/lines", "'\(item)' has a waiting line: reserve it by itself.",
+            korean: "'\(item)'은(는) 대기열로 판매되므로 따로 예약해 주세요.")
+    }
+
+    static func unknown(_ bucket: Bucket, attempts: Int) -> ReservationError {
+        ReservationError(.unknownBucket(bucket), "\(bucket) has never been stocked.", attempts: attempts)
+    }
+
+    static func belowCommitments(_ bucket: Bucket, committed: Int, attempts: Int) -> ReservationError {
+        ReservationError(
+            .capacityBelowCommitments(bucket, committed: committed),
+            "\(bucket) has \(committed) held or sold; its capacity cannot be less.", attempts: attempts)
+    }
+
+    private static func restricted(_ item: String, by restriction: ItemRestriction, attempts: Int) -> ReservationError {
+        switch restriction {
+        case .closed: ReservationError(.itemClosed(item), "\(item) is closed.", attempts: attempts)
+        case .buyerLimit(let limit, let current):
+            ReservationError(
+                .buyerLimit(item: item, limit: limit, current: current),
+                "This holder has \(current) of \(item), and may have \(limit) at most.", attempts: attempts)
+        }
+    }
+
+    static func aboveMaximum(_ bucket: Bucket, at pointer: String = "/delta", attempts: Int = 0) -> ReservationError {
+        .invalid(
+            pointer, "The capacity of \(bucket) can be from 0 to \(bucket.maximumCapacity).",
             korean: "'\(bucket)' 수량은 0개부터 \(bucket.maximumCapacity)개까지 가능합니다.", attempts: attempts)
     }
 
@@ -124,8 +150,10 @@ extension ReservationError {
         _ shortages: [Shortage], alternatives: [Bucket] = [], attempts: Int
     ) -> ReservationError {
         if let unknown = shortages.first(where: { $0.state == nil }) {
-            return ReservationError(
-                .unknownBucket(unknown.bucket), "\(unknown.bucket) has never been stocked.", attempts: attempts)
+            return .unknown(unknown.bucket, attempts: attempts)
+        }
+        if let first = shortages.first, let restriction = first.restriction {
+            return .restricted(first.bucket.item, by: restriction, attempts: attempts)
         }
         if shortages.allSatisfy({ $0.bucket.kind == .seat }) {
             let taken = shortages.map(\.bucket)
@@ -145,6 +173,11 @@ extension ReservationError {
 
     /// - Parameter reservation: as it is; its state forbids what was asked.
     static func conflict(_ reservation: Reservation, _ operation: String, attempts: Int) -> ReservationError {
+        if let next = reservation.replacedBy, reservation.state != .expired {
+            return ReservationError(
+                .alreadyChanged(to: next), "Reservation \(reservation.id) was changed, and is \(next) now.",
+                attempts: attempts)
+        }
         let time = reservation.resolvedAt ?? reservation.expiresAt
         let (code, message): (Code, String) =
             switch reservation.state {

@@ -67,6 +67,13 @@ public struct ReservationError: Error, Sendable {
         case misconfigured
         /// The store failed in a way that only its message tells. Nothing was changed.
         case failed
+        /// The holder has `current` units of the item, held or sold, and would have more than ``ItemTerms/limitPerBuyer``.
+        case buyerLimit(item: String, limit: Int, current: Int)
+        /// The item is offered no more.
+        case itemClosed(String)
+        /// A change or a partial return has put another reservation in its place. If `confirm` throws this, the payment was
+        /// for other lines, and has bought nothing.
+        case alreadyChanged(to: ReservationID)
     }
 
     /// A bucket that has less than was asked for.
@@ -212,6 +219,9 @@ extension ReservationError.Code {
         case .closed: "closed"
         case .misconfigured: "misconfigured"
         case .failed: "failed"
+        case .buyerLimit: "buyer-limit"
+        case .itemClosed: "item-closed"
+        case .alreadyChanged: "already-changed"
         }
     }
 }

@@ -36,3 +36,52 @@ public struct ReservationLimits: Sendable, Hashable {
         guard condition else { throw .invalid("/limits", sentence) }
     }
 }
+
+/// Checks of what callers send.
+extension ReservationLimits {
+    func check(holder: String, key: String?) throws(ReservationError) {
+        try check(holder, "/holder", Wording("The holder", korean: "예약자"))
+        if let key { try check(key: key) }
+    }
+
+    func check(actor: String, key: String? = nil) throws(ReservationError) {
+        try check(actor, "/actor", Wording("The actor", korean: "담당자"))
+        if let key { try check(key: key) }
+    }
+
+    private func check(key: String) throws(ReservationError) {
+        try check(key, "/key", Wording("The idempotency key", korean: "요청 번호"))
+    }
+
+    func check(reference: String) throws(ReservationError) {
+        try check(reference, "/reference", Wording("The reference", korean: "주문 번호"))
+    }
+
+    func check(item: String) throws(ReservationError) {
+        if let flaw = Bucket.counted(item).flaw { throw .invalid("/item", flaw) }
+    }
+
+    func check(_ text: String, _ pointer: String, _ name: Wording) throws(ReservationError) {
+        let limit = textLength
+        guard !text.isEmpty, text.utf8.count <= limit else {
+            throw .invalid(
+                pointer,
+                name.appending(
+                    " must have from 1 to \(limit) bytes.", korean: " 항목은 1바이트부터 \(limit)바이트까지 가능합니다."))
+        }
+        guard !text.unicodeScalars.contains(where: { $0.value < 0x20 || $0.value == 0x7F }) else {
+            throw .invalid(
+                pointer, name.appending(" has a control character.", korean: " 항목에 제어 문자를 쓸 수 없습니다."))
+        }
+    }
+
+    func check(hold ttl: Duration) throws(ReservationError) {
+        guard ttl >= minimumHold, ttl <= maximumHold else {
+            throw .invalid(
+                "/ttl",
+                "The hold is \(ttl); it must be from \(minimumHold) to \(maximumHold).",
+                korean: "예약 시간은 \(KoreanSentences.text(minimumHold))부터 "
+                    + "\(KoreanSentences.text(maximumHold))까지 가능합니다.")
+        }
+    }
+}

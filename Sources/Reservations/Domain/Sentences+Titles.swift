@@ -19,6 +19,9 @@ extension ReservationError.Code {
         case .unknownBucket(let bucket): .unknownBucket(bucket.renaming(name))
         case .capacityBelowCommitments(let bucket, let committed):
             .capacityBelowCommitments(bucket.renaming(name), committed: committed)
+        case .itemClosed(let item): .itemClosed(name(item))
+        case .buyerLimit(let item, let limit, let current):
+            .buyerLimit(item: name(item), limit: limit, current: current)
         // Seats go by their labels, and no other sentence has an item in it.
         default: self
         }

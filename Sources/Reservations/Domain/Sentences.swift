@@ -57,6 +57,11 @@ enum EnglishSentences {
         case .alreadyReturned: "This reservation was returned before."
         case .notConfirmed: "This reservation is not confirmed, so there is nothing to return."
         case .extensionLimit: "This reservation cannot be held any longer. Please confirm it in time."
+        case .alreadyChanged: "This reservation was changed meanwhile. Please look at your reservations again."
+        case .itemClosed(let item): "\"\(item)\" is no longer on sale."
+        case .buyerLimit(let item, let limit, let current):
+            "Each buyer can have \(limit) of \"\(item)\" at most."
+                + (current > 0 ? " You have \(current) already." : "")
         case .notFound: "There is no such reservation."
         case .idempotencyKeyReused: "This request was sent before with other contents. Please start again."
         case .idempotencyInProgress: "Your request is being worked on. Please look again\(after(error))."
@@ -150,6 +155,10 @@ enum KoreanSentences {
         case .alreadyReturned: "이미 반환된 예약입니다."
         case .notConfirmed: "아직 확정되지 않은 예약이라 반환할 수 없습니다."
         case .extensionLimit: "예약 시간을 더 연장할 수 없습니다. 시간 안에 확정해 주세요."
+        case .alreadyChanged: "이미 변경된 예약입니다. 예약 내역을 다시 확인해 주세요."
+        case .itemClosed(let item): "'\(item)' 상품은 판매가 종료되었습니다."
+        case .buyerLimit(let item, let limit, let current):
+            "'\(item)' 상품은 1인당 \(limit)개까지 예약할 수 있습니다." + (current > 0 ? " 이미 \(current)개를 예약하셨습니다." : "")
         case .notFound: "해당 예약을 찾을 수 없습니다."
         case .idempotencyKeyReused: "같은 요청 번호가 다른 내용으로 이미 사용되었습니다. 처음부터 다시 진행해 주세요."
         case .idempotencyInProgress: "요청을 처리하고 있습니다. \(after(error))다시 확인해 주세요."

@@ -42,7 +42,9 @@ extension Book {
         }
         // The gravest first, for there is room for some only.
         findings += strayRequests() + overdue(before: now.addingTimeInterval(-(grace / .seconds(1))))
-        return AuditReport(findings: findings, buckets: rows.count, reservations: reservations.count)
+        return AuditReport(
+            findings: findings, orderFindings: OrderAudit(book: self, now: now, grace: grace).findings,
+            buckets: rows.count, reservations: reservations.count)
     }
 
     private func sums(where counts: (Reservation) -> Bool) -> [Bucket: Int] {

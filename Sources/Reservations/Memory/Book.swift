@@ -15,6 +15,16 @@ package struct Book: Sendable {
         package var fence: Int64 = 0
     }
 
+    /// One item.
+    package struct Item: Sendable {
+        package var terms: ItemTerms
+        package var isClosed = false
+        /// When it got its present limit.
+        package var limitedAt = Date.distantPast
+    }
+
+    /// By a counted bucket, which compares bytes.
+    package var items: [Bucket: Item] = [:]
     package var rows: [Bucket: Row] = [:]
     /// As written: a hold whose time is up may still be `held`.
     package var reservations: [ReservationID: Reservation] = [:]
@@ -46,6 +56,24 @@ package struct Book: Sendable {
         let before = all.prefix { $0.bucket < bucket }
         let limit = max(limit, 0)
         return before.suffix(limit) + all.dropFirst(before.count).prefix(limit)
+    }
+
+    // MARK: Reservations
+
+    func units(of item: String, holder: String, now: Date) -> Int {
+        reservations.values.lazy.filter { $0.belongs(to: holder) && $0.seen(at: now).isLive }
+            .reduce(0) { $0 + $1.lines.units(of: item) }
+    }
+
+    func events(after cursor: Int64, limit: Int, now: Date) -> EventPage {
+        let steps = ledger.lazy.compactMap { entry -> EventPage.Step? in
+            guard entry.sequence > cursor, let reservation = entry.reservation.flatMap({ reservations[$0] }),
+                reservation.lines.first?.bucket == entry.bucket
+            else { return nil }
+            return (entry.sequence, entry.kind, reservation.seen(at: now), entry.actor, entry.at)
+        }
+        return EventPage(
+            Array(steps.prefix(max(limit, 0))), after: cursor, limit: limit, end: ledger.last?.sequence ?? 0)
     }
 
     // MARK: Requests

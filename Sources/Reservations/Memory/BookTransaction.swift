@@ -22,6 +22,11 @@ final class BookTransaction: StoreTransaction {
 
     func state(of bucket: Bucket) -> BucketState? { book.state(of: bucket) }
 
+    func states(ofItem item: String, after last: Bucket?, limit: Int) -> [BucketState] {
+        let all = book.states { bucket in bucket.item.hasSameBytes(as: item) && last.map { $0 < bucket } ?? true }
+        return Array(all.prefix(max(limit, 0)))
+    }
+
     /// Refuses what the constraints of a schema do.
     func apply(_ moves: [Move], fence: Int64) throws {
         var changed: [Bucket: Book.Row] = [:]
@@ -49,6 +54,25 @@ final class BookTransaction: StoreTransaction {
                     fence: fence, actor: actor, at: now))
         }
     }
+
+    // MARK: Items
+
+    func restrictions(of item: String) -> (isClosed: Bool, limit: Int?) {
+        book.items[.counted(item)].map { ($0.isClosed, $0.terms.limitPerBuyer) } ?? (false, nil)
+    }
+
+    func write(_ terms: ItemTerms) {
+        var item = book.items[.counted(terms.item)] ?? Book.Item(terms: ItemTerms(terms.item))
+        if item.terms.limitPerBuyer != terms.limitPerBuyer { item.limitedAt = now }
+        item.terms = terms
+        book.items[.counted(terms.item)] = item
+    }
+
+    func write(isClosed: Bool, item: String) {
+        book.items[.counted(item), default: Book.Item(terms: ItemTerms(item))].isClosed = isClosed
+    }
+
+    func units(of item: String, holder: String) -> Int { book.units(of: item, holder: holder, now: now) }
 
     // MARK: Reservations
 

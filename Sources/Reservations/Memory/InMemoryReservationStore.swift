@@ -176,10 +176,7 @@ public final class InMemoryReservationStore: ReservationStore {
 
     /// See ``ReservationStore/states(ofItem:after:limit:)``.
     public func states(ofItem item: String, after last: Bucket?, limit: Int) async throws(StoreError) -> [BucketState] {
-        try await transaction(.read) { (book, _) in
-            let all = book.states { bucket in bucket.item.hasSameBytes(as: item) && last.map { $0 < bucket } ?? true }
-            return Array(all.prefix(max(limit, 0)))
-        }
+        try await withRows(.read) { try $0.states(ofItem: item, after: last, limit: limit) }
     }
 
     /// See ``ReservationStore/items(after:limit:)``.
@@ -217,5 +214,49 @@ public final class InMemoryReservationStore: ReservationStore {
     /// Later calls throw ``StoreError/Code/closed``.
     public func close() async {
         state.withLock { $0.isClosed = true }
+    }
+}
+
+extension InMemoryReservationStore: OrderStore, InventoryStore {
+    /// See ``OrderStore/replace(_:)``.
+    public func replace(_ replacement: Replacement) async throws(StoreError) -> ResolutionOutcome {
+        try await withRows(.resolve) { try Rules($0).replace(replacement) }
+    }
+
+    /// See ``OrderStore/reservations(matching:after:limit:)``.
+    public func reservations(
+        matching query: ReservationQuery, after last: ReservationID?, limit: Int
+    ) async throws(StoreError) -> [Reservation] {
+        try await transaction(.read) { (book, now) in
+            let all = book.reservations.values.map { $0.seen(at: now) }.filter(query.matches).sorted {
+                $0.id.uuid > $1.id.uuid
+            }
+            return Array(all.drop { found in last.map { found.id.uuid >= $0.uuid } ?? false }.prefix(max(limit, 0)))
+        }
+    }
+
+    /// See ``OrderStore/events(after:limit:)``.
+    public func events(after cursor: Int64, limit: Int) async throws(StoreError) -> EventPage {
+        try await transaction(.read) { (book, now) in book.events(after: cursor, limit: limit, now: now) }
+    }
+
+    /// See ``InventoryStore/setStock(_:terms:actor:dryRun:)``.
+    public func setStock(
+        _ levels: [StockLevel], terms: [ItemTerms], actor: String, dryRun: Bool
+    ) async throws(StoreError) -> StockLevelOutcome {
+        try await withRows(.restock) { try InventoryRules($0).set(levels, terms: terms, actor: actor, dryRun: dryRun) }
+    }
+
+    /// See ``InventoryStore/setClosed(_:item:actor:)``.
+    public func setClosed(_ isClosed: Bool, item: String, actor: String) async throws(StoreError) -> Bool {
+        try await withRows(.restock) { try InventoryRules($0).setClosed(isClosed, item: item, actor: actor) }
+    }
+
+    /// See ``InventoryStore/itemStates(after:limit:)``.
+    public func itemStates(after last: String?, limit: Int) async throws(StoreError) -> [ItemState] {
+        try await transaction(.read) { (book, _) in
+            book.items.filter { $0.key > .counted(last ?? "") }.sorted { $0.key < $1.key }.prefix(max(limit, 0))
+                .map { ItemState(terms: $0.value.terms, isClosed: $0.value.isClosed) }
+        }
     }
 }

@@ -90,6 +90,7 @@ package struct StoredRefusal: Codable, Sendable {
         let heldByOthers: Int
         let nextReleaseAt: Date?
         let asOf: Date
+        let restriction: ItemRestriction?
     }
 
     private var short: [Short]?
@@ -102,7 +103,8 @@ package struct StoredRefusal: Codable, Sendable {
             short = shortages.map {
                 Short(
                     bucket: $0.bucket, requested: $0.requested, state: $0.state, heldByHolder: $0.heldByHolder,
-                    heldByOthers: $0.heldByOthers, nextReleaseAt: $0.nextReleaseAt, asOf: $0.asOf)
+                    heldByOthers: $0.heldByOthers, nextReleaseAt: $0.nextReleaseAt, asOf: $0.asOf,
+                    restriction: $0.restriction)
             }
         case .holdLimit(let current): holdLimit = current
         default: return nil
@@ -115,7 +117,8 @@ package struct StoredRefusal: Codable, Sendable {
             (short ?? []).map {
                 Shortage(
                     bucket: $0.bucket, requested: $0.requested, state: $0.state, heldByHolder: $0.heldByHolder,
-                    heldByOthers: $0.heldByOthers, nextReleaseAt: $0.nextReleaseAt, asOf: $0.asOf)
+                    heldByOthers: $0.heldByOthers, nextReleaseAt: $0.nextReleaseAt, asOf: $0.asOf
+                ).restricted(by: $0.restriction)
             })
     }
 }

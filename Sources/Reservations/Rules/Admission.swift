@@ -36,8 +36,17 @@ struct Admission {
             case .optimistic(let versions): if state?.version != versions[bucket] { return .versionConflict }
             }
         }
-        let shortages = try shortages(of: lines, holder: claim.holder)
+        let shortages = try obstacles(to: lines, holder: claim.holder)
         return shortages.isEmpty ? nil : .short(shortages)
+    }
+
+    /// What the stock lacks; if nothing, what the items' terms refuse.
+    mutating func obstacles(to lines: [Line], holder: String) throws -> [Shortage] {
+        let shortages = try shortages(of: lines, holder: holder)
+        guard shortages.isEmpty, let refusal = try InventoryRules(rows).refusal(of: lines, holder: holder) else {
+            return shortages
+        }
+        return [refusal]
     }
 
     mutating func shortages(of lines: [Line], holder: String) throws -> [Shortage] {

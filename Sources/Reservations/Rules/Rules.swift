@@ -22,7 +22,7 @@ package struct Rules {
         let (capacity, isBeyond) = (before?.capacity ?? 0).addingReportingOverflow(change.delta)
         if isBeyond ? change.delta < 0 : capacity < committed { return .belowCommitments(committed: committed) }
         if isBeyond || capacity > change.bucket.maximumCapacity { return .aboveMaximum }
-        try book([Move(bucket: change.bucket, kind: .stock, capacity: change.delta)], of: nil, actor: change.actor)
+        try rows.book([Move(bucket: change.bucket, kind: .stock, capacity: change.delta)], of: nil, actor: change.actor)
         try remember(change.request, .bucket(change.bucket))
         return .done(try state(of: change.bucket))
     }
@@ -30,11 +30,6 @@ package struct Rules {
     private func state(of bucket: Bucket) throws -> BucketState {
         guard let state = try rows.state(of: bucket) else { throw StoreError.danglingAnswer }
         return state
-    }
-
-    private func book(_ moves: [Move], of reservation: ReservationID?, actor: String) throws {
-        try rows.apply(moves, fence: 0)
-        try rows.enter(moves, of: reservation, actor: actor, fence: 0)
     }
 
     // MARK: Claims
@@ -82,6 +77,7 @@ package struct Rules {
             return .notFound
         }
         let found = stored.seen(at: rows.now)
+        if resolution.hasPaid(for: found) { return .repeated(found) }
         let state: Reservation.State
         switch (resolution.kind, found.state) {
         case (.confirm, .held): state = .confirmed
@@ -94,7 +90,8 @@ package struct Rules {
             return try replace(stored, by: id, resolution)
         default: return .conflict(found)
         }
-        let ended = found.with(state, at: rows.now)
+        var ended = found.with(state, at: rows.now)
+        if state == .confirmed { ended.reference = resolution.reference }
         try write(ended, actor: resolution.actor)
         try remember(resolution.request, .reservation(ended.id))
         return .done(ended)
@@ -104,20 +101,53 @@ package struct Rules {
     private func replace(_ old: Reservation, by id: ReservationID, _ resolution: Resolution) throws -> ResolutionOutcome
     {
         if let known = try rows.reservation(id, holder: old.holder) {
+            if resolution.hasPaid(for: known) { return .repeated(known) }
             return known.state == .confirmed ? resolution.answer(forEnded: known) : .conflict(known)
         }
         if old.state == .held { try expire(old) }
         var admission = Admission(rows)
-        let shortages = try admission.shortages(of: old.lines, holder: old.holder)
+        let shortages = try admission.obstacles(to: old.lines, holder: old.holder)
         guard shortages.isEmpty else { return .short(shortages) }
         let now = rows.now
         let new = Reservation(
             id: id, holder: old.holder, lines: old.lines, state: .confirmed, expiresAt: now, hardDeadline: now,
-            createdAt: now, resolvedAt: now)
+            createdAt: now, resolvedAt: now
+        ).linked(reference: resolution.reference, replaces: old.id)
+        var ended = old.seen(at: now)
+        ended.replacedBy = id
+        try rows.update(ended)
+        return try make(new, actor: resolution.actor, resolution.request)
+    }
+
+    /// See ``OrderStore/replace(_:)``.
+    package func replace(_ change: Replacement) throws -> ResolutionOutcome {
+        if let outcome = try repetition(of: change.request) { return outcome }
+        guard let old = try rows.reservation(change.id, holder: change.holder) else { return .notFound }
+        let more = change.cart.lines.subtracting(old.lines)
+        guard change.isReturn ? old.state == .confirmed && more.allSatisfy({ $0.quantity < 0 }) : old.state == .held
+        else {
+            return .conflict(old)
+        }
+        var admission = Admission(rows)
+        let shortages = try admission.obstacles(to: more, holder: old.holder)
+        guard shortages.isEmpty else { return .short(shortages) }
+        var ended = old.with(change.isReturn ? .returned : .cancelled, at: rows.now)
+        ended.replacedBy = change.successor
+        try write(ended, actor: change.actor)
+        // By this the feed knows that the rest of a return was never held.
+        let deadline = change.isReturn ? min(old.hardDeadline, rows.now) : old.hardDeadline
+        let new = Reservation(
+            id: change.successor, holder: old.holder, lines: change.cart.lines, state: old.state,
+            expiresAt: min(old.expiresAt, deadline), hardDeadline: deadline, createdAt: rows.now,
+            resolvedAt: change.isReturn ? rows.now : nil)
+        return try make(new.linked(reference: old.reference, replaces: old.id), actor: change.actor, change.request)
+    }
+
+    private func make(_ new: Reservation, actor: String, _ request: RequestKey?) throws -> ResolutionOutcome {
         try rows.insert(new)
-        let moves = new.lines.map { Move($0, to: .held) } + new.lines.map { Move($0, to: .confirmed) }
-        try book(moves, of: id, actor: resolution.actor)
-        try remember(resolution.request, .reservation(id))
+        let states: [Reservation.State] = new.state == .held ? [.held] : [.held, .confirmed]
+        try rows.book(states.flatMap { state in new.lines.map { Move($0, to: state) } }, of: new.id, actor: actor)
+        try remember(request, .reservation(new.id))
         return .done(new)
     }
 
@@ -144,7 +174,7 @@ package struct Rules {
     }
 
     private func write(_ ended: Reservation, actor: String) throws {
-        try book(ended.lines.map { Move($0, to: ended.state) }, of: ended.id, actor: actor)
+        try rows.book(ended.lines.map { Move($0, to: ended.state) }, of: ended.id, actor: actor)
         try rows.update(ended)
     }
 

@@ -13,15 +13,22 @@ package protocol StoreTransaction: AnyObject {
     func time(after duration: Duration) -> Date
 
     func state(of bucket: Bucket) throws -> BucketState?
+    func states(ofItem item: String, after last: Bucket?, limit: Int) throws -> [BucketState]
     /// Changes the counters, all or none; makes a bucket that is not there.
     func apply(_ moves: [Move], fence: Int64) throws
     /// Adds to the ledger.
     func enter(_ moves: [Move], of reservation: ReservationID?, actor: String, fence: Int64) throws
 
+    func restrictions(of item: String) throws -> (isClosed: Bool, limit: Int?)
+    func write(_ terms: ItemTerms) throws
+    func write(isClosed: Bool, item: String) throws
+    /// Sold, or in live holds.
+    func units(of item: String, holder: String) throws -> Int
+
     /// As it is written: a hold whose time is up may still be `held`.
     func stored(_ id: ReservationID) throws -> Reservation?
     func insert(_ reservation: Reservation) throws
-    /// Writes its new state, or, if it is still held, its new end.
+    /// Writes its new state and links, or, if it is still held, its new end.
     func update(_ reservation: Reservation) throws
     func liveHolds(of holder: String) throws -> Int
     func holds(on bucket: BucketState, of holder: String) throws -> Holds
@@ -44,8 +51,13 @@ extension StoreTransaction {
         return found.seen(at: now)
     }
 
+    func book(_ moves: [Move], of reservation: ReservationID?, actor: String) throws {
+        try apply(moves, fence: 0)
+        try enter(moves, of: reservation, actor: actor, fence: 0)
+    }
+
     /// One that another row names.
-    func existing(_ id: ReservationID) throws -> Reservation {
+    package func existing(_ id: ReservationID) throws -> Reservation {
         guard let found = try stored(id) else { throw StoreError.danglingAnswer }
         return found
     }

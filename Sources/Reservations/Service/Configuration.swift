@@ -43,8 +43,8 @@ extension ReservationService {
         /// How often ``ReservationService/run()`` ends holds whose time is up: 100 ms ... 1 h. Default 1 s.
         public var sweepInterval: Duration = .seconds(1)
         /// How long answers to keyed requests are kept: 1 h ... 10 years, and not less than ``ReservationLimits/maximumTotalHold``, or
-        /// a repeated request could hold twice. Default 7 days. Must be longer than your payment service
-        /// repeats its messages: a confirmation whose key was forgotten is refused as a second payment. See `docs/reservations.md#payments`.
+        /// a repeated request could hold twice. Default 7 days. An ``OrderStore`` knows a confirmation's key for
+        /// ever; another store refuses one that it has forgotten as a second payment.
         public var requestRetention: Duration = .seconds(7 * 86_400)
 
         /// The defaults.
@@ -83,9 +83,7 @@ extension ReservationService {
             let items = cart.buckets.map(\.item)
             guard items.contains(where: { strategies[$0] != nil }) else { return }
             for item in items where (strategies[item] ?? strategy).line != nil {
-                throw .invalid(
-                    "/lines", "'\(item)' has a waiting line: reserve it by itself.",
-                    korean: "'\(item)'은(는) 대기열로 판매되므로 따로 예약해 주세요.")
+                throw .hasLine(item)
             }
         }
 

@@ -100,3 +100,7 @@ extension StockOutcome {
         }
     }
 }
+
+extension StockLevelOutcome {
+    var isRefusal: Bool { if case .done = self { false } else { true } }
+}

@@ -29,6 +29,23 @@ actor NewNames {
         return try await twin(of: bucket.item, in: nil)
     }
 
+    /// The same for many, which may also be twins of each other. Reads each item's names once at most.
+    nonisolated func flaw(among buckets: [Bucket]) async throws(StoreError) -> (index: Int, wording: Wording)? {
+        var listings: [Bucket?: [String: [String]]] = [:]
+        for (index, bucket) in buckets.enumerated() {
+            for (name, item) in [(bucket.item, nil), (bucket.label, Bucket.counted(bucket.item))]
+            where Self.space(around: name) != nil || Self.mayHaveTwin(name) {
+                if listings[item] == nil { listings[item] = Dictionary(grouping: try await names(in: item)) { $0 } }
+                let spellings = listings[item]?[name] ?? []
+                if spellings.contains(where: name.hasSameBytes) { continue }
+                if let flaw = Self.space(around: name) { return (index, flaw) }
+                if let other = spellings.first { return (index, Self.twins(name, other)) }
+                listings[item]?[name] = [name]
+            }
+        }
+        return nil
+    }
+
     // MARK: White space
 
     /// With the spaces of no width, and the byte order mark of a spreadsheet's first cell.
@@ -65,6 +82,10 @@ actor NewNames {
         guard let other = kept[item]?.names.insert(name).memberAfterInsert, !other.hasSameBytes(as: name) else {
             return nil
         }
+        return Self.twins(name, other)
+    }
+
+    private static func twins(_ name: String, _ other: String) -> Wording {
         let spelled = { (text: String) in text.unicodeScalars.map(Self.code).joined(separator: " ") }
         return Wording(
             "\"\(name)\" is spelled \(spelled(name)), and the existing \"\(other)\" is spelled \(spelled(other)): use that one.",

@@ -29,6 +29,19 @@ extension ReservationService {
         }
     }
 
+    func successor(of reservation: Reservation) async throws(ReservationError) -> Reservation? {
+        try await asking { () async throws(StoreError) in try await store.successor(of: reservation) }
+    }
+
+    /// The store, for what not every store can do.
+    func store<Store>(as type: Store.Type) throws(ReservationError) -> Store {
+        guard let store = store as? Store else {
+            throw ReservationError(
+                .misconfigured, "The store, or a wrapper around it, must conform to `\(type)` for this.")
+        }
+        return store
+    }
+
     /// What the store answered, and how it came to that.
     struct Asked<Answer> {
         let answer: Answer

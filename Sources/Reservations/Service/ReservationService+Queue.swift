@@ -21,7 +21,7 @@ extension ReservationService {
     /// - Throws: ``ReservationError/Code/notFound`` for a request that was never in a line, or whose answer was forgotten;
     ///   ``ReservationError/Code/lineClosed`` for one that still waits, in a line that this service does not have.
     public func ticket(_ key: String, for holder: String) async throws(ReservationError) -> TicketStatus {
-        try check(holder: holder, key: key)
+        try limits.check(holder: holder, key: key)
         let name = RequestName(caller: holder, key: key)
         let status = try await call("ticket") { () async throws(ReservationError) in try await self.status(of: name) }
         guard let status else { throw .notFound(attempts: 1) }
@@ -45,7 +45,7 @@ extension ReservationService {
     /// - Throws: ``ReservationError/Code/notFound``; why there is no reservation, when that was decided before.
     @discardableResult
     public func withdraw(_ key: String, for holder: String) async throws(ReservationError) -> Reservation? {
-        try check(holder: holder, key: key)
+        try limits.check(holder: holder, key: key)
         let name = RequestName(caller: holder, key: key)
         return try await call("withdraw") { () async throws(ReservationError) in
             try await self.withdraw(name) { () async throws(StoreError) in

@@ -18,7 +18,10 @@ public final class ReservationService: Service, Sendable {
     let configuration: Configuration
     let observer: ReservationObserver
     let reads: SharedReads
-    private let newNames: NewNames
+    let newNames: NewNames
+
+    var limits: ReservationLimits { configuration.limits }
+    var reaper: Reaper { Reaper(store: store, observer: observer) }
 
     /// Makes a service. It does not bring the schema up to date: call ``ReservationStore/migrate()`` for that.
     ///
@@ -37,6 +40,18 @@ public final class ReservationService: Service, Sendable {
 
     /// For tests: how many callers wait for a read that has not begun.
     package var waitingReaders: Int { reads.waitingCount }
+
+    /// Changes and finds reservations.
+    public var orders: Orders { Orders(service: self) }
+    /// Sets stock in bulk, limits buyers, and closes items.
+    public var inventory: Inventory { Inventory(service: self) }
+    /// Tells what happens to reservations.
+    public var feed: EventFeed { EventFeed(service: self) }
+
+    /// Acts on anybody's reservations. Actor and reason have 1 to ``ReservationLimits/textLength`` bytes each, and are kept for ever.
+    public func acting(as actor: String, reason: String) -> OperatorActions {
+        OperatorActions(service: self, actor: actor, reason: reason)
+    }
 
     // MARK: For buyers
 
@@ -75,13 +90,12 @@ public final class ReservationService: Service, Sendable {
     func claim(
         _ lines: [Line], for holder: String, ttl: Duration?, key: String
     ) throws(ReservationError) -> Claim {
-        let limits = configuration.limits
         let cart = try Cart(merging: lines, limits: limits)
-        try check(holder: holder, key: key)
+        try limits.check(holder: holder, key: key)
         // The `ttl` as asked for, without the default: that may change before the request is repeated.
         let fingerprint = Fingerprint.of("reserve", cart, [Fingerprint.text(of: ttl)])
         let ttl = ttl ?? configuration.hold
-        try check(hold: ttl)
+        try limits.check(hold: ttl)
         try configuration.checkLines(of: cart)
         let strategy = strategy(for: cart)
         if let most = strategy.implementation.maximumBuckets, cart.lines.count > most {
@@ -98,7 +112,7 @@ public final class ReservationService: Service, Sendable {
     /// - Parameters:
     ///   - id: which reservation.
     ///   - holder: whose it is.
-    ///   - key: the payment's id. A call that is repeated with this key within ``Configuration/requestRetention`` gets
+    ///   - key: the payment's id. It is kept as ``Reservation/reference``, and a call that is repeated with it gets
     ///     the same answer. A call with another key is refused as a second payment. Without keys, the service cannot
     ///     tell a second payment from a repeated call: both get the same answer.
     /// - Returns: the reservation as it stands: `confirmed`, unless the key was used before and something has happened since.
@@ -135,6 +149,21 @@ public final class ReservationService: Service, Sendable {
         try await resolve(.return, id, holder: holder, key: key)
     }
 
+    func resolve(
+        _ kind: Resolution.Kind, _ id: ReservationID, holder: String, key: String?, actor: String? = nil
+    ) async throws(ReservationError) -> Reservation {
+        try limits.check(holder: holder, key: key)
+        let isReheld = kind == .confirm && configuration.lateConfirmation == .rehold
+        let request = key.map { RequestKey(caller: holder, key: $0, operation: kind.rawValue, about: [id.purchase]) }
+        return try await Resolving(operation: kind.rawValue, service: self).run(id) { (id) async throws(StoreError) in
+            try await self.store.resolve(
+                Resolution(
+                    id: id, holder: holder, kind: kind, replacement: isReheld ? id.replacement : nil,
+                    actor: actor ?? holder,
+                    request: request))
+        }
+    }
+
     /// Holds on for `ttl` from now (``Configuration/hold`` by default), at most until the reservation's hard deadline. Never
     /// makes a hold shorter.
     ///
@@ -143,14 +172,14 @@ public final class ReservationService: Service, Sendable {
     public func extend(
         _ id: ReservationID, for holder: String, ttl: Duration? = nil, key: String? = nil
     ) async throws(ReservationError) -> Reservation {
-        try check(holder: holder, key: key)
+        try limits.check(holder: holder, key: key)
         let request = key.map {
             RequestKey(
                 caller: holder, key: $0, operation: "extend", about: [id.purchase], [Fingerprint.text(of: ttl)])
         }
         let ttl = ttl ?? configuration.hold
-        try check(hold: ttl)
-        return try await change(id, "extend") { (id) async throws(StoreError) in
+        try limits.check(hold: ttl)
+        return try await Resolving(operation: "extend", service: self).run(id) { (id) async throws(StoreError) in
             try await self.store.extend(HoldExtension(id: id, holder: holder, ttl: ttl, request: request))
         }
     }
@@ -160,7 +189,11 @@ public final class ReservationService: Service, Sendable {
     ///
     /// - Throws: ``ReservationError/Code/notFound``, also for somebody else's.
     public func status(_ id: ReservationID, for holder: String) async throws(ReservationError) -> Reservation {
-        try check(holder: holder, key: nil)
+        try limits.check(holder: holder, key: nil)
+        return try await status(id, holder: holder)
+    }
+
+    func status(_ id: ReservationID, holder: String?) async throws(ReservationError) -> Reservation {
         let found = try await query("status") { [store] () async throws(StoreError) -> Reservation? in
             guard let found = try await store.reservation(id, holder: holder) else { return nil }
             return try await store.successor(of: found) ?? found
@@ -179,7 +212,7 @@ public final class ReservationService: Service, Sendable {
     public func availability(
         of item: String, after last: Bucket? = nil, limit: Int = 1_000
     ) async throws(ReservationError) -> [BucketState] {
-        try check(item: item)
+        try limits.check(item: item)
         if let flaw = last?.flaw { throw .invalid("/after", flaw) }
         return try await query("availability") { [store] () async throws(StoreError) in
             try await pages(upTo: limit) { (before: BucketState?, count) async throws(StoreError) in
@@ -216,7 +249,7 @@ public final class ReservationService: Service, Sendable {
         _ bucket: Bucket, by delta: Int, actor: String, key: String, of caller: String
     ) async throws(ReservationError) -> BucketState {
         if let flaw = bucket.flaw { throw .invalid("/bucket", flaw) }
-        for name in [actor, caller] { try check(actor: name, key: key) }
+        for name in [actor, caller] { try limits.check(actor: name, key: key) }
         guard (-bucket.maximumCapacity...bucket.maximumCapacity).contains(delta) else {
             throw .aboveMaximum(bucket)
         }
@@ -247,7 +280,7 @@ public final class ReservationService: Service, Sendable {
         // Holds whose time is up may still be counted.
         if case .belowCommitments(let committed) = asked.answer, committed > 0 {
             // Ask again even if no hold was ended here: another process may have ended them first.
-            _ = await reap([bucket])
+            _ = await reaper.reap([bucket])
             asked = try await changing(unless: \.isRefusal, ask)
         }
         switch asked.answer {
@@ -258,10 +291,7 @@ public final class ReservationService: Service, Sendable {
             observer.replayed("restock", since: start)
             return state
         case .belowCommitments(let committed):
-            throw ReservationError(
-                .capacityBelowCommitments(bucket, committed: committed),
-                "\(bucket) has \(committed) held or sold; its capacity cannot be less.",
-                attempts: asked.attempts)
+            throw .belowCommitments(bucket, committed: committed, attempts: asked.attempts)
         case .aboveMaximum: throw .aboveMaximum(bucket, attempts: asked.attempts)
         case .key(let problem): throw .keyProblem(problem, attempts: asked.attempts)
         }
@@ -283,11 +313,11 @@ public final class ReservationService: Service, Sendable {
     ///
     /// To follow the ledger, it is not enough to go on from the last number seen. PostgreSQL gives entries their numbers when
     /// they are written, and shows them when their transactions commit: an entry may appear after one with a greater number.
-    /// Read again from an entry that is some minutes old, and skip what you know.
+    /// Follow the ``feed`` instead.
     public func ledger(
         ofItem item: String? = nil, after sequence: Int64 = 0, limit: Int = 1_000
     ) async throws(ReservationError) -> [LedgerEntry] {
-        if let item { try check(item: item) }
+        if let item { try limits.check(item: item) }
         return try await query("ledger") { [store] () async throws(StoreError) in
             try await pages(upTo: limit) { (before: LedgerEntry?, count) async throws(StoreError) in
                 try await store.ledger(ofItem: item, after: before?.sequence ?? sequence, limit: count)

@@ -37,7 +37,7 @@ struct Reserving {
                 hasLeftLine = await leaveLine()
                 if hasLeftLine { continue }
             }
-            guard case .short(let shortages) = outcome, await service.mayFindMore(shortages, &looks) else {
+            guard case .short(let shortages) = outcome, await service.reaper.mayFindMore(shortages, &looks) else {
                 return result.outcome
             }
         }

@@ -39,6 +39,12 @@ public struct AuditReport: Sendable, Hashable, Codable {
     /// How many reservations were looked at.
     public let reservations: Int
 
+    /// Optional, so that a report which was encoded without it can be decoded.
+    private var orders: [OrderFinding]?
+
+    /// Those about changes and buyers' limits. Nothing, when all is well. At most ``maximumFindings``.
+    public var orderFindings: [OrderFinding] { orders ?? [] }
+
     /// How many findings a report has at most.
     public static let maximumFindings = 100
 
@@ -49,9 +55,15 @@ public struct AuditReport: Sendable, Hashable, Codable {
         self.reservations = reservations
     }
 
+    /// For stores that have changes and limits.
+    public init(findings: [Finding], orderFindings: [OrderFinding], buckets: Int, reservations: Int) {
+        self.init(findings: findings, buckets: buckets, reservations: reservations)
+        orders = orderFindings.isEmpty ? nil : Array(orderFindings.prefix(Self.maximumFindings))
+    }
+
     /// Whether the report is full, so that there may be more findings than it has.
-    public var mayHaveMore: Bool { findings.count >= Self.maximumFindings }
+    public var mayHaveMore: Bool { max(findings.count, orderFindings.count) >= Self.maximumFindings }
 
     /// Whether every rule holds.
-    public var isClean: Bool { findings.isEmpty }
+    public var isClean: Bool { findings.isEmpty && orderFindings.isEmpty }
 }

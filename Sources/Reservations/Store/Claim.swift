@@ -101,6 +101,9 @@ public struct Shortage: Sendable, Hashable {
     public let nextReleaseAt: Date?
     /// The time by the store's clock when it looked.
     public let asOf: Date
+    /// Set where the item's terms refuse, and not its stock. Then ``state`` has only what this holder could still get, so that
+    /// programs which know no terms say something true.
+    public var restriction: ItemRestriction?
 
     /// For stores.
     public init(
@@ -114,5 +117,11 @@ public struct Shortage: Sendable, Hashable {
         self.heldByOthers = heldByOthers
         self.nextReleaseAt = nextReleaseAt
         self.asOf = asOf
+    }
+
+    package func restricted(by restriction: ItemRestriction?) -> Shortage {
+        var shortage = self
+        shortage.restriction = restriction
+        return shortage
     }
 }

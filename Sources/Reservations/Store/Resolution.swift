@@ -40,6 +40,17 @@ public struct Resolution: Sendable, Hashable {
         self.request = request
     }
 
+    /// Of a confirmation, the key as its caller gave it: see ``Reservation/reference``.
+    public var reference: String? {
+        guard kind == .confirm, let key = request?.key.utf8.split(separator: 0x1F).last else { return nil }
+        return String(decoding: key, as: UTF8.self)
+    }
+
+    /// Whether this is the confirmation that sold it.
+    func hasPaid(for reservation: Reservation) -> Bool {
+        reference.flatMap { reservation.reference?.hasSameBytes(as: $0) } ?? false
+    }
+
     /// The answer when the reservation already has the requested state, and the key was not used before.
     ///
     /// A repeated confirmation is recognized by its key. So a confirmation with a new key is a second payment. It must

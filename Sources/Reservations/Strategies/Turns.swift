@@ -120,7 +120,8 @@ final class Turns: Sendable {
         var news: [Bucket: News] = [:]
         switch result.outcome {
         case .success(.short(let shortages)):
-            for short in shortages where short.state?.available == 0 && !short.countsOverdue {
+            for short in shortages where short.state?.available == 0 && !short.countsOverdue && short.restriction == nil
+            {
                 news[short.bucket] = .soldOut
             }
         case .failure(let error):

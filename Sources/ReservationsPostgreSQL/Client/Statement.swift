@@ -69,6 +69,10 @@ package struct Rows: Sendable, Hashable {
         values[(row * columnCount)..<((row + 1) * columnCount)]
     }
 
+    package func map<Element, Failure>(_ element: ([String?]) throws(Failure) -> Element) throws(Failure) -> [Element] {
+        try (0..<count).map { (row) throws(Failure) in try element(Array(self[row])) }
+    }
+
     /// `nil` for `NULL`, and where there is no such row or column.
     package subscript(row: Int, column: Int) -> String? {
         guard row >= 0, row < count, column >= 0, column < columnCount else { return nil }

@@ -6,6 +6,11 @@ CREATE OR REPLACE FUNCTION micros(t timestamptz) RETURNS bigint LANGUAGE sql STA
     SELECT (extract(epoch FROM t) * 1000000)::bigint
 $$;
 
+-- Names the advisory lock under which a holder's holds and units are counted. Holders whose hashes are equal only wait for each other.
+CREATE OR REPLACE FUNCTION holder_lock(p_holder text) RETURNS bigint LANGUAGE sql STABLE AS $$
+    SELECT hashtextextended(current_schema() || ':' || p_holder, 5091)
+$$;
+
 -- A reservation as it stands now: an expired hold is over, even if nothing has recorded that yet. Uses
 -- clock_timestamp() and not now(): the transaction may have begun long ago, and waited for a lock.
 CREATE OR REPLACE FUNCTION reservation_json(p_id uuid) RETURNS text LANGUAGE sql VOLATILE AS $$
@@ -13,6 +18,7 @@ CREATE OR REPLACE FUNCTION reservation_json(p_id uuid) RETURNS text LANGUAGE sql
         'id', r.id, 'holder', r.holder, 'state', CASE WHEN o.is_over THEN 'expired' ELSE r.state END,
         'expiresAt', micros(r.expires_at), 'hardDeadline', micros(r.hard_deadline), 'createdAt', micros(r.created_at),
         'resolvedAt', micros(CASE WHEN o.is_over THEN r.expires_at ELSE r.resolved_at END),
+        'reference', r.reference, 'replaces', r.replaces, 'replacedBy', r.replaced_by,
         'lines', (
             SELECT json_agg(json_build_object(
                 'kind', b.kind, 'item', b.item, 'label', b.label, 'night', b.night, 'quantity', l.quantity))

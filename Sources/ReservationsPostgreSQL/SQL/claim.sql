@@ -119,7 +119,8 @@ BEGIN
     IF cardinality(p_kinds) = 1 THEN
         SELECT ARRAY[b.id] AS ids, p_quantities AS quantities, p_versions AS versions, ARRAY[b.kind = 'seat'] AS seats,
             b.capacity - b.held - b.sold >= p_quantities[1] AND (p_token IS NULL OR b.fence <= p_token)
-                AND (p_versions IS NULL OR b.version IS NOT DISTINCT FROM p_versions[1]) AS is_possible
+                AND (p_versions IS NULL OR b.version IS NOT DISTINCT FROM p_versions[1]) AS is_possible,
+            EXISTS (SELECT FROM reservation_item i WHERE i.item = b.item AND i.is_restricted) AS is_restricted
         INTO seen
         FROM bucket b
         WHERE b.item = p_items[1] AND b.label = p_labels[1] AND b.night = p_nights[1] AND b.kind = p_kinds[1];
@@ -128,7 +129,8 @@ BEGIN
             array_agg(l.version ORDER BY b.id) AS versions, array_agg(b.kind = 'seat' ORDER BY b.id) AS seats,
             bool_and(b.id IS NOT NULL AND b.capacity - b.held - b.sold >= l.quantity
                 AND (p_token IS NULL OR b.fence <= p_token)
-                AND (p_versions IS NULL OR b.version IS NOT DISTINCT FROM l.version)) AS is_possible
+                AND (p_versions IS NULL OR b.version IS NOT DISTINCT FROM l.version)) AS is_possible,
+            EXISTS (SELECT FROM reservation_item i WHERE i.item = ANY (p_items) AND i.is_restricted) AS is_restricted
         INTO seen
         FROM unnest(p_kinds, p_items, p_labels, p_nights, p_quantities, coalesce(p_versions, array[]::bigint[]))
             AS l(kind, item, label, night, quantity, version)
@@ -156,10 +158,20 @@ BEGIN
             RETURN;
         END IF;
     END IF;
+    IF seen.is_restricted THEN
+        PERFORM pg_advisory_xact_lock(holder_lock(p_holder));
+    END IF;
     result := hold(p_id, p_holder, least(p_ttl, p_total), p_total, p_limit);
     outcome := result.outcome;
     answer := result.answer;
     begun := result.begun;
+    IF seen.is_restricted AND outcome IS NULL THEN
+        answer := restriction(p_holder, seen.ids, seen.quantities, begun);
+        IF answer IS NOT NULL THEN
+            DELETE FROM reservation WHERE id = p_id;
+            outcome := 'short';
+        END IF;
+    END IF;
     -- Seats are locked first: claims wait for the bucket's row, and not for the unique index of its line.
     IF outcome IS NULL AND NOT take(
         seen.ids, seen.quantities, seen.versions, seen.seats, p_id, p_holder,
@@ -209,10 +221,9 @@ DECLARE
     known record;
 BEGIN
     -- The claims of one holder run one after the other, from the count to the commit: otherwise two of them could both
-    -- see room for one. The count is a statement of its own, so that its snapshot is taken after the lock. Holders
-    -- whose hashes are equal only wait for each other.
+    -- see room for one. The count is a statement of its own, so that its snapshot is taken after the lock.
     IF p_limit IS NOT NULL THEN
-        PERFORM pg_advisory_xact_lock(hashtextextended(current_schema() || ':' || p_holder, 5091));
+        PERFORM pg_advisory_xact_lock(holder_lock(p_holder));
         begun := clock_timestamp();
         SELECT count(*) INTO current FROM reservation
         WHERE holder = p_holder AND state = 'held' AND expires_at > begun;

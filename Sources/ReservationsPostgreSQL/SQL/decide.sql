@@ -47,7 +47,7 @@ CREATE OR REPLACE FUNCTION batch_holders(p_callers text[]) RETURNS boolean[] LAN
     FROM unnest(p_callers) WITH ORDINALITY AS t(caller, place)
 $$;
 
--- Decides each turn when there is not enough for all: 'held', or 'refused', with
+-- Decides each turn when there is not enough for all, or an item is restricted: 'held', or 'refused', with
 -- the answers to refusals. Also returns the buckets that had too little. Each turn sees the buckets as the turn before
 -- left them.
 CREATE OR REPLACE FUNCTION batch_states(
@@ -85,6 +85,8 @@ DECLARE
     shortage json;
     shortages json[];
     own bigint;
+    is_restricted CONSTANT boolean := any_restricted(ARRAY(SELECT b.id FROM unnest(p_buckets) b));
+    refusal text;
 BEGIN
     states := array_fill(NULL::text, ARRAY[cardinality(p_callers)]);
     answers := states;
@@ -151,10 +153,19 @@ BEGIN
             END IF;
             shortages := shortages || shortage;
         END LOOP;
-        IF shortages IS NOT NULL THEN
+        refusal := array_to_json(shortages)::text;
+        IF refusal IS NULL AND is_restricted THEN
+            -- With the lines that earlier turns of this caller have won.
+            SELECT restriction(
+                p_callers[turn], array_agg((p_buckets[p_indexes[n]]).id), array_agg(p_quantities[n]), p_moment,
+                array_agg(n < first_line))
+            INTO refusal
+            FROM generate_series(CASE WHEN wins[firsts[turn]] > 0 THEN 1 ELSE first_line END, next_line - 1) n
+            WHERE n >= first_line OR firsts[p_turns[n]] = firsts[turn] AND states[p_turns[n]] = 'held';
+        END IF;
+        IF refusal IS NOT NULL THEN
             states[turn] := 'refused';
-            answers[turn] := json_build_object(
-                'outcome', 'short', 'answer', array_to_json(shortages)::text)::text;
+            answers[turn] := json_build_object('outcome', 'short', 'answer', refusal)::text;
             CONTINUE;
         END IF;
         states[turn] := 'held';
@@ -239,6 +250,7 @@ DECLARE
     missing int[];
     moment timestamptz;
     fits boolean;
+    v_restricted boolean;
     result record;
     v_served bigint;
     v_overdue text;
@@ -274,14 +286,15 @@ BEGIN
         v_places := '{}';
         callers := '{}';
     END IF;
+    lines := batch_lines(claims);
+    v_restricted := any_restricted(lines.ids);
     -- Claims of a holder one after the other, as in `hold`.
     PERFORM pg_advisory_xact_lock(h.hash)
     FROM (
-        SELECT DISTINCT hashtextextended(current_schema() || ':' || t.caller, 5091) AS hash
-        FROM unnest(callers, limits) AS t(caller, most) WHERE t.most IS NOT NULL
+        SELECT DISTINCT holder_lock(t.caller) AS hash
+        FROM unnest(callers, limits) AS t(caller, most) WHERE t.most IS NOT NULL OR v_restricted
         ORDER BY 1 OFFSET 0
     ) h;
-    lines := batch_lines(claims);
     PERFORM FROM bucket b WHERE b.id = ANY (lines.ids) ORDER BY b.id FOR NO KEY UPDATE;
     -- Statements of their own, to see what earlier holders of the locks have committed.
     SELECT array_agg(b ORDER BY b.id), array_agg(b.held ORDER BY b.id) INTO buckets, held
@@ -305,7 +318,7 @@ BEGIN
             SELECT t.id, sum(t.quantity) AS quantity FROM unnest(lines.ids, lines.quantities) AS t(id, quantity) GROUP BY t.id
         ) w LEFT JOIN bucket b ON b.id = w.id
     ), true);
-    IF fits THEN
+    IF fits AND NOT v_restricted THEN
         SELECT array_agg(CASE t.treatment WHEN 'decide' THEN 'held' WHEN 'skip' THEN 'skipped' ELSE 'failed' END
             ORDER BY t.turn)
         INTO states FROM unnest(treatments) WITH ORDINALITY AS t(treatment, turn);

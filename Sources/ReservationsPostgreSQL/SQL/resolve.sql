@@ -57,6 +57,8 @@ DECLARE
     locked record;
     moment timestamptz;
     was text;
+    -- The key as the caller gave it.
+    payment CONSTANT text := CASE p_kind WHEN 'confirm' THEN split_part(p_key, chr(31), -1) END;
     target text := CASE p_kind WHEN 'confirm' THEN 'confirmed' WHEN 'cancel' THEN 'cancelled' ELSE 'returned' END;
 BEGIN
     IF p_key IS NOT NULL THEN
@@ -65,6 +67,11 @@ BEGIN
         IF outcome IS NOT NULL THEN
             RETURN;
         END IF;
+    END IF;
+    -- Else a claim could count the hold as expired, and so pass the buyer's limit, before this is committed.
+    IF p_kind = 'confirm' THEN
+        PERFORM pg_advisory_xact_lock(holder_lock(r.holder)) FROM reservation r
+        WHERE r.id = p_id AND any_restricted(ARRAY(SELECT l.bucket_id FROM reservation_line l WHERE l.reservation_id = p_id));
     END IF;
     SELECT * INTO row_found FROM reservation r
     WHERE r.id = p_id AND (p_holder IS NULL OR r.holder = p_holder) FOR NO KEY UPDATE;
@@ -86,19 +93,24 @@ BEGIN
     ELSIF was = target THEN
         outcome := 'repeated';
     ELSIF p_kind = 'return' AND was = 'confirmed' OR p_kind <> 'return' AND was = 'held' THEN
-        UPDATE reservation SET state = target, resolved_at = moment WHERE id = p_id;
+        UPDATE reservation SET state = target, resolved_at = moment, reference = coalesce(reference, payment) WHERE id = p_id;
         PERFORM settle(ARRAY[p_id], locked.buckets, locked.quantities, p_kind, p_actor);
         outcome := 'done';
     ELSIF p_kind = 'confirm' AND was = 'expired' AND p_replacement IS NOT NULL THEN
         SELECT r.outcome, r.answer INTO outcome, answer
         FROM replace_expired(row_found, locked.buckets, locked.quantities, p_replacement, p_actor, moment) r;
         found_id := p_replacement;
+        UPDATE reservation SET reference = payment WHERE id = found_id AND outcome = 'done';
     ELSE
         outcome := 'conflict';
     END IF;
     -- A confirmation that is sent twice is found by its key, so this one is another payment.
     IF p_kind = 'confirm' AND p_key IS NOT NULL AND outcome = 'repeated' THEN
         outcome := 'conflict';
+    END IF;
+    -- Unless its key was forgotten.
+    IF outcome = 'conflict' THEN
+        SELECT CASE r.reference WHEN payment THEN 'repeated' ELSE 'conflict' END INTO outcome FROM reservation r WHERE r.id = found_id;
     END IF;
     IF p_key IS NOT NULL AND outcome <> 'done' THEN
         DELETE FROM request WHERE caller = p_caller AND key = p_key;
@@ -129,9 +141,10 @@ BEGIN
         UPDATE reservation SET state = 'expired', resolved_at = expires_at WHERE id = p_old.id;
         PERFORM settle(ARRAY[p_old.id], p_buckets, p_quantities, 'expire', 'sweeper');
     END IF;
-    SELECT shortages(
+    SELECT coalesce(shortages(
         p_old.holder, array_agg(b.kind ORDER BY b.id), array_agg(b.item ORDER BY b.id), array_agg(b.label ORDER BY b.id),
-        array_agg(b.night ORDER BY b.id), array_agg(l.quantity ORDER BY b.id), p_moment)
+        array_agg(b.night ORDER BY b.id), array_agg(l.quantity ORDER BY b.id), p_moment
+    ), restriction(p_old.holder, array_agg(b.id), array_agg(l.quantity), p_moment))
     INTO answer
     FROM reservation_line l, LATERAL (SELECT * FROM bucket x WHERE x.id = l.bucket_id OFFSET 0) b
     WHERE l.reservation_id = p_old.id;
@@ -139,8 +152,9 @@ BEGIN
         outcome := 'short';
         RETURN;
     END IF;
-    INSERT INTO reservation (id, holder, state, created_at, expires_at, hard_deadline, resolved_at)
-    VALUES (p_new, p_old.holder, 'confirmed', p_moment, p_moment, p_moment, p_moment);
+    INSERT INTO reservation (id, holder, state, created_at, expires_at, hard_deadline, resolved_at, replaces)
+    VALUES (p_new, p_old.holder, 'confirmed', p_moment, p_moment, p_moment, p_moment, p_old.id);
+    UPDATE reservation SET replaced_by = p_new WHERE id = p_old.id;
     INSERT INTO reservation_line (reservation_id, bucket_id, quantity, exclusive, state)
     SELECT p_new, l.bucket_id, l.quantity, l.exclusive, 'sold' FROM reservation_line l WHERE l.reservation_id = p_old.id;
     INSERT INTO ledger (bucket_id, reservation_id, phase, kind, held_delta, sold_delta, actor)
@@ -175,7 +189,7 @@ BEGIN
     END IF;
     -- Take the lock under which claims count holds: they would count a hold as expired before its extension is
     -- committed.
-    PERFORM pg_advisory_xact_lock(hashtextextended(current_schema() || ':' || r.holder, 5091))
+    PERFORM pg_advisory_xact_lock(holder_lock(r.holder))
     FROM reservation r WHERE r.id = p_id AND (p_holder IS NULL OR r.holder = p_holder);
     SELECT * INTO row_found FROM reservation r
     WHERE r.id = p_id AND (p_holder IS NULL OR r.holder = p_holder) FOR NO KEY UPDATE;

@@ -1,0 +1,48 @@
+// SQL that is the same for SQLite and PostgreSQL. The parameters are expressions of the store, never values.
+
+extension Reservation.State {
+    /// Whether the row `r` has this state.
+    package func condition(now: String) -> String {
+        switch self {
+        case .held: "r.state = 'held' AND r.expires_at > \(now)"
+        case .expired: "(r.state = 'expired' OR r.state = 'held' AND r.expires_at <= \(now))"
+        case .confirmed, .cancelled, .returned: "r.state = '\(rawValue)'"
+        }
+    }
+}
+
+extension OrderFinding {
+    /// Selects rule and reservation. A limit counts from `grace` after it was set: requests under way had not seen it.
+    package static func query(now: String, grace: String) -> String {
+        """
+        WITH limited AS (
+            SELECT l.reservation_id AS id, i.item, i.buyer_limit, i.limited_at, sum(l.quantity) AS units
+            FROM reservation_line l JOIN bucket b ON b.id = l.bucket_id JOIN reservation_item i ON i.item = b.item
+            WHERE i.buyer_limit IS NOT NULL AND l.state <> 'ended' GROUP BY 1, 2, 3, 4
+        ), live AS (
+            SELECT u.*, r.created_at, r.replaces, sum(u.units) OVER (PARTITION BY r.holder, u.item) AS total
+            FROM limited u JOIN reservation r ON r.id = u.id WHERE r.state = 'confirmed' OR r.expires_at > \(now)
+        )
+        SELECT 'buyerLimit', n.id FROM live n
+        WHERE n.total > n.buyer_limit AND n.created_at > n.limited_at + \(grace) AND n.units > (
+            SELECT coalesce(sum(l.quantity), 0)
+            FROM reservation o JOIN reservation_line l ON l.reservation_id = o.id JOIN bucket b ON b.id = l.bucket_id
+            WHERE o.id = n.replaces AND o.state <> 'expired' AND b.item = n.item)
+        UNION
+        SELECT 'link', n.id FROM reservation n WHERE n.replaces IS NOT NULL AND NOT EXISTS (
+            SELECT 1 FROM reservation o WHERE o.id = n.replaces AND o.replaced_by = n.id AND o.holder = n.holder)
+        UNION
+        SELECT 'link', o.id FROM reservation o WHERE o.replaced_by IS NOT NULL AND NOT EXISTS (
+            SELECT 1 FROM reservation n WHERE n.id = o.replaced_by AND n.replaces = o.id AND o.state NOT IN ('held', 'confirmed'))
+        UNION
+        SELECT 'deadline', n.id FROM reservation n JOIN reservation o ON o.id = n.replaces
+        WHERE o.state <> 'expired' AND n.hard_deadline > o.hard_deadline
+        UNION
+        SELECT 'partialReturn', n.id
+        FROM reservation n JOIN reservation o ON o.id = n.replaces JOIN reservation_line l ON l.reservation_id = n.id
+        WHERE o.state = 'returned' AND NOT EXISTS (
+            SELECT 1 FROM reservation_line x WHERE x.reservation_id = o.id AND x.bucket_id = l.bucket_id AND x.quantity >= l.quantity)
+        LIMIT \(AuditReport.maximumFindings)
+        """
+    }
+}

@@ -1,0 +1,114 @@
+/// Changes and finds reservations: ``ReservationService/orders``. Needs an ``OrderStore``.
+public struct Orders: Sendable {
+    let service: ReservationService
+
+    private var limits: ReservationLimits { service.limits }
+
+    /// Gives a hold other lines. If that cannot be done, the buyer keeps what they had.
+    ///
+    /// - Parameters:
+    ///   - id: which hold. It is cancelled.
+    ///   - lines: all that the buyer wants from now on.
+    ///   - holder: whose it is.
+    ///   - key: the idempotency key.
+    /// - Returns: a hold with **a new id**, which ends when the old one would have.
+    /// - Throws: as ``ReservationService/reserve(_:for:ttl:key:)``, about what is wanted in addition;
+    ///   ``ReservationError/Code/invalidRequest(_:)`` if that has a waiting line; ``ReservationError/Code/alreadyChanged(to:)``,
+    ///   ``ReservationError/Code/holdExpired(at:)`` and the like when it is not held any more.
+    public func change(
+        _ id: ReservationID, to lines: [Line], for holder: String, key: String
+    ) async throws(ReservationError) -> Reservation {
+        let cart = try Cart(merging: lines, limits: limits)
+        try limits.check(holder: holder, key: key)
+        // A reservation's lines never change, so this holds in the transaction, too.
+        let old = try await service.status(id, for: holder)
+        for line in cart.lines.subtracting(old.lines)
+        where line.quantity > 0 && service.strategy(for: Cart(trusted: [line])).line != nil {
+            throw .hasLine(line.bucket.item)
+        }
+        return try await replace(old, by: cart, isReturn: false, actor: holder, key: key)
+    }
+
+    /// Takes back a part of what was sold.
+    ///
+    /// - Parameters:
+    ///   - lines: what is given back.
+    ///   - id: which reservation. It is returned.
+    ///   - holder: whose it is.
+    ///   - key: the idempotency key.
+    /// - Returns: the rest, confirmed, with **a new id** and the same reference; the returned reservation if nothing is left.
+    /// - Throws: as ``ReservationService/giveBack(_:for:key:)``; ``ReservationError/Code/invalidRequest(_:)`` for more than it has.
+    public func giveBack(
+        _ lines: [Line], of id: ReservationID, for holder: String, key: String
+    ) async throws(ReservationError) -> Reservation {
+        try await giveBack(lines, of: try await service.status(id, for: holder), actor: holder, key: key)
+    }
+
+    func giveBack(
+        _ lines: [Line], of old: Reservation, actor: String, key: String
+    ) async throws(ReservationError) -> Reservation {
+        try limits.check(holder: old.holder, key: key)
+        let rest = old.lines.subtracting(try Cart(merging: lines, limits: limits).lines)
+        if let excess = rest.first(where: { $0.quantity < 0 }) {
+            throw .invalid(
+                "/lines", "The reservation does not have that many of \(excess.bucket).",
+                korean: "'\(excess.bucket)' 수량을 예약하신 것보다 많이 반환할 수 없습니다.")
+        }
+        guard !rest.isEmpty else {
+            return try await service.resolve(.return, old.id, holder: old.holder, key: key, actor: actor)
+        }
+        return try await replace(old, by: Cart(trusted: rest), isReturn: true, actor: actor, key: key)
+    }
+
+    private func replace(
+        _ old: Reservation, by cart: Cart, isReturn: Bool, actor: String, key: String
+    ) async throws(ReservationError) -> Reservation {
+        let store = try service.store(as: (any OrderStore).self)
+        let operation = isReturn ? "partial-return" : "change"
+        let request = RequestKey(
+            caller: old.holder, key: key, operation: operation, about: [old.id.purchase],
+            [Fingerprint.of(operation, cart, [])])
+        return try await Resolving(operation: operation, service: service, seats: cart.seats).run(old.id) {
+            (id) async throws(StoreError) in
+            try await store.replace(
+                Replacement(
+                    id: id, holder: old.holder, isReturn: isReturn, successor: .make(), cart: cart, actor: actor,
+                    request: request))
+        }
+    }
+
+    /// Like ``ReservationService/status(_:for:)``, for anybody's reservation.
+    public func reservation(_ id: ReservationID) async throws(ReservationError) -> Reservation {
+        try await service.status(id, holder: nil)
+    }
+
+    /// One page of reservations, the newest first, by the millisecond in their ids.
+    ///
+    /// - Parameters:
+    ///   - query: which. Without a holder or a reference, the store may have to read all to fill a page.
+    ///   - last: ``SearchPage/next`` of the page before.
+    ///   - limit: how many at most: 1 ... 1,000.
+    public func find(
+        _ query: ReservationQuery = ReservationQuery(), after last: ReservationID? = nil, limit: Int = 100
+    ) async throws(ReservationError) -> SearchPage {
+        if let holder = query.holder { try limits.check(holder: holder, key: nil) }
+        if let item = query.item { try limits.check(item: item) }
+        if let reference = query.reference { try limits.check(reference: reference) }
+        let (store, limit) = (try service.store(as: (any OrderStore).self), min(max(limit, 1), 1_000))
+        let found = try await service.query("find") { () async throws(StoreError) in
+            try await store.reservations(matching: query, after: last, limit: limit + 1)
+        }
+        // One may have ended while the store read it.
+        return SearchPage(
+            reservations: found.prefix(limit).filter(query.matches),
+            next: found.count > limit ? found[limit - 1].id : nil)
+    }
+}
+
+/// A part of what ``Orders/find(_:after:limit:)`` finds.
+public struct SearchPage: Sendable, Hashable {
+    /// The newest first.
+    public let reservations: [Reservation]
+    /// Where the next page begins; `nil` after the last.
+    public let next: ReservationID?
+}

@@ -1,0 +1,63 @@
+/// The contract of ``InventoryStore``, for stores that decide in this process.
+package struct InventoryRules {
+    private let rows: any StoreTransaction
+
+    package init(_ rows: any StoreTransaction) {
+        self.rows = rows
+    }
+
+    package func set(_ levels: [StockLevel], terms: [ItemTerms], actor: String, dryRun: Bool) throws
+        -> StockLevelOutcome
+    {
+        var changes: [CapacityChange] = []
+        var tooLow: [Line] = []
+        for level in levels {
+            let state = try rows.state(of: level.bucket)
+            guard state?.capacity != level.capacity else { continue }
+            changes.append(CapacityChange(bucket: level.bucket, before: state?.capacity, after: level.capacity))
+            if let state, state.held + state.sold > level.capacity {
+                tooLow.append(Line(level.bucket, quantity: state.held + state.sold))
+            }
+        }
+        guard tooLow.isEmpty else { return .belowCommitments(tooLow) }
+        guard !dryRun else { return .done(changes) }
+        let moves = changes.map { Move(bucket: $0.bucket, kind: .stock, capacity: $0.after - ($0.before ?? 0)) }
+        try rows.book(moves, of: nil, actor: actor)
+        for terms in terms { try rows.write(terms) }
+        return .done(changes)
+    }
+
+    package func setClosed(_ isClosed: Bool, item: String, actor: String) throws -> Bool {
+        guard let first = try rows.states(ofItem: item, after: nil, limit: 1).first else { return false }
+        guard try rows.restrictions(of: item).isClosed != isClosed else { return true }
+        try rows.book([Move(bucket: first.bucket, kind: .stock)], of: nil, actor: actor)
+        try rows.write(isClosed: isClosed, item: item)
+        return true
+    }
+
+    /// The first line that its item's terms refuse.
+    ///
+    /// - Parameter lines: sorted; negative for what the holder gives up at the same time.
+    func refusal(of lines: [Line], holder: String) throws -> Shortage? {
+        var checked = ""
+        for line in lines where line.quantity > 0 && !line.bucket.item.hasSameBytes(as: checked) {
+            checked = line.bucket.item
+            let (isClosed, limit) = try rows.restrictions(of: checked)
+            if isClosed { return refusal(line, .closed, allowed: 0) }
+            guard let limit, case let more = lines.units(of: checked), more > 0 else { continue }
+            let current = try rows.units(of: checked, holder: holder)
+            guard current + more > limit else { continue }
+            return refusal(
+                line, .buyerLimit(limit: limit, current: current), allowed: limit - current - more + line.quantity)
+        }
+        return nil
+    }
+
+    private func refusal(_ line: Line, _ restriction: ItemRestriction, allowed: Int) -> Shortage {
+        let state = BucketState(bucket: line.bucket, capacity: max(allowed, 0), held: 0, sold: 0, version: 0, fence: 0)
+        return Shortage(
+            bucket: line.bucket, requested: line.quantity, state: state, heldByHolder: 0, heldByOthers: 0,
+            nextReleaseAt: nil, asOf: rows.now
+        ).restricted(by: restriction)
+    }
+}

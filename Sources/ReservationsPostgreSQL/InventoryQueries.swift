@@ -1,0 +1,57 @@
+import Reservations
+
+/// Stock in bulk, and the terms of items.
+struct InventoryQueries {
+    let store: PostgreSQLReservationStore
+
+    func set(
+        _ levels: [StockLevel], terms: [ItemTerms], actor: String, dryRun: Bool
+    ) async throws(StoreError) -> StockLevelOutcome {
+        let attributes = try terms.map { (terms) throws(StoreError) in try StoreError.encode(terms.attributes) }
+        let parameters: [String?] = [
+            Statement.array(levels.map(\.capacity)), Statement.array(terms.map(\.item)),
+            Statement.array(terms.map { $0.limitPerBuyer.map(Int64.init) }), Statement.array(attributes), actor,
+            "\(dryRun)",
+        ]
+        let timeout = store.configuration.statementTimeout + .milliseconds(levels.count + terms.count)
+        let statements = [
+            Statement("SELECT set_config('statement_timeout', $1, true)", [ClientConfiguration.milliseconds(timeout)]),
+            Statement(
+                "SELECT place, was, committed FROM set_stock($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)",
+                BucketArrays(levels.map(\.bucket)).parameters + parameters),
+        ]
+        let results = try await store.asking { () async throws(DatabaseError) in
+            try await store.client.run(statements, mayCommit: !dryRun, timeout: timeout + .seconds(5))
+        }
+        guard let rows = results.last else { throw .nonsense }
+        var tooLow: [Line] = []
+        let changes = try rows.map { (row) throws(StoreError) in
+            let numbers = row.map { $0.flatMap { Int($0) } }
+            guard let place = numbers[0], levels.indices.contains(place - 1) else { throw .nonsense }
+            let level = levels[place - 1]
+            if let committed = numbers[2], committed > level.capacity {
+                tooLow.append(Line(level.bucket, quantity: committed))
+            }
+            return CapacityChange(bucket: level.bucket, before: numbers[1], after: level.capacity)
+        }
+        return tooLow.isEmpty ? .done(changes) : .belowCommitments(tooLow)
+    }
+
+    func setClosed(_ isClosed: Bool, item: String, actor: String) async throws(StoreError) -> Bool {
+        try await store.write("SELECT set_closed($1, $2, $3)", [item, "\(isClosed)", actor], isUrgent: true)[0, 0]
+            == "t"
+    }
+
+    func items(after last: String?, limit: Int) async throws(StoreError) -> [ItemState] {
+        try await store.read(
+            "SELECT item, buyer_limit, attributes, closed FROM reservation_item WHERE item > $1 ORDER BY item LIMIT $2",
+            [last ?? "", Answers.limit(limit)]
+        ).map { (row) throws(StoreError) in
+            guard let item = row[0] else { throw .nonsense }
+            let attributes = try Answers.decode([String: String].self, row[2])
+            return ItemState(
+                terms: ItemTerms(item, limitPerBuyer: row[1].flatMap { Int($0) }, attributes: attributes),
+                isClosed: row[3] == "t")
+        }
+    }
+}

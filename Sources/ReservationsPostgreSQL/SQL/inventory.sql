@@ -1,0 +1,127 @@
+-- Stock in bulk, and the terms of items.
+-- A statement ends with a semicolon before an empty line; a function's body has no empty lines.
+
+-- Whether any of these buckets is of an item that is closed, or has a limit.
+CREATE OR REPLACE FUNCTION any_restricted(p_buckets bigint[]) RETURNS boolean LANGUAGE plpgsql STABLE
+    SET plan_cache_mode = force_generic_plan AS $$
+BEGIN
+    RETURN EXISTS (
+        SELECT FROM bucket b
+        WHERE b.id = ANY (p_buckets) AND (SELECT i.is_restricted FROM reservation_item i WHERE i.item = b.item));
+END
+$$;
+
+-- The first line that its item's terms refuse, in the form of `shortages`; NULL when there is none. The caller has the holder's lock.
+-- A negative quantity is given up at the same time. p_granted marks lines that the holder has got, and that are not written yet.
+CREATE OR REPLACE FUNCTION restriction(
+    p_holder text, p_buckets bigint[], p_quantities bigint[], p_moment timestamptz, p_granted boolean[] DEFAULT NULL
+) RETURNS text LANGUAGE plpgsql STABLE SET plan_cache_mode = force_generic_plan AS $$
+DECLARE
+    line record;
+    has bigint;
+BEGIN
+    FOR line IN
+        SELECT DISTINCT ON (w.item) w.* FROM (
+            SELECT b.kind, b.item, b.label, b.night, t.quantity, t.is_granted, i.closed, i.buyer_limit,
+                sum(t.quantity) FILTER (WHERE t.is_granted IS NOT TRUE) OVER (PARTITION BY b.item) AS more,
+                sum(t.quantity) FILTER (WHERE t.is_granted) OVER (PARTITION BY b.item) AS granted
+            FROM unnest(p_buckets, p_quantities, p_granted) AS t(id, quantity, is_granted),
+                LATERAL (SELECT * FROM bucket x WHERE x.id = t.id OFFSET 0) b,
+                LATERAL (SELECT * FROM reservation_item x WHERE x.item = b.item AND x.is_restricted OFFSET 0) i
+        ) w WHERE w.quantity > 0 AND w.is_granted IS NOT TRUE ORDER BY w.item, w.label, w.night
+    LOOP
+        SELECT coalesce(sum(l.quantity), 0) + coalesce(line.granted, 0) INTO has
+        FROM (
+            (SELECT x.id, x.state, x.expires_at FROM reservation x WHERE x.holder = p_holder AND x.state = 'held' OFFSET 0)
+            UNION ALL SELECT x.id, x.state, x.expires_at FROM reservation x WHERE x.holder = p_holder AND x.state = 'confirmed'
+        ) r, LATERAL (SELECT * FROM reservation_line x WHERE x.reservation_id = r.id OFFSET 0) l
+        WHERE (r.state = 'confirmed' OR r.expires_at > p_moment)
+            AND (SELECT x.item FROM bucket x WHERE x.id = l.bucket_id) = line.item;
+        CONTINUE WHEN NOT line.closed AND (line.more <= 0 OR has + line.more <= line.buyer_limit);
+        RETURN json_build_array(json_build_object(
+            'bucket', json_build_object('kind', line.kind, 'item', line.item, 'label', line.label, 'night', line.night),
+            'requested', line.quantity, 'own', 0, 'others', 0, 'asOf', micros(p_moment),
+            -- What the holder could still get: programs that know no terms say that.
+            'counts', json_build_array(
+                CASE WHEN line.closed THEN 0 ELSE greatest(line.buyer_limit - has - line.more + line.quantity, 0) END, 0, 0, 0, 0),
+            'restriction', CASE WHEN line.closed THEN json_build_object('closed', json_build_object())
+                ELSE json_build_object('buyerLimit', json_build_object('limit', line.buyer_limit, 'current', has)) END))::text;
+    END LOOP;
+    RETURN NULL;
+END
+$$;
+
+-- One transaction by itself. A row for each level that changes a bucket: its place in the arrays, and the bucket's capacity and
+-- commitments before, NULL for a new one. Writes nothing if any is below its commitments.
+CREATE OR REPLACE FUNCTION set_stock(
+    p_kinds text[], p_items text[], p_labels text[], p_nights text[], p_capacities bigint[],
+    p_terms text[], p_limits bigint[], p_attributes text[], p_actor text, p_dry_run boolean
+) RETURNS TABLE (place bigint, was bigint, committed bigint) LANGUAGE plpgsql SET plan_cache_mode = force_custom_plan AS $$
+#variable_conflict use_column
+DECLARE
+    -- One element for each level: its bucket, NULL where there is none.
+    ids bigint[];
+    -- The buckets that are there, and change.
+    changing bigint[];
+    made bigint;
+BEGIN
+    -- One at a time: two that make the same buckets or terms in different orders would wait for each other.
+    IF NOT p_dry_run THEN
+        PERFORM pg_advisory_xact_lock(hashtextextended(current_schema() || ':stock', 5093));
+    END IF;
+    SELECT array_agg(b.id ORDER BY l.place), array_agg(b.id) FILTER (WHERE b.capacity <> l.capacity) INTO ids, changing
+    FROM unnest(p_items, p_labels, p_nights, p_capacities) WITH ORDINALITY AS l(item, label, night, capacity, place)
+    LEFT JOIN LATERAL (
+        SELECT * FROM bucket x WHERE x.item = l.item AND x.label = l.label AND x.night = l.night OFFSET 0
+    ) b ON true;
+    PERFORM FROM bucket b WHERE b.id = ANY (changing) AND NOT p_dry_run ORDER BY b.id FOR NO KEY UPDATE;
+    RETURN QUERY
+    SELECT l.place, b.capacity, b.held + b.sold
+    FROM unnest(ids) WITH ORDINALITY AS l(id, place) LEFT JOIN LATERAL (SELECT * FROM bucket x WHERE x.id = l.id OFFSET 0) b ON true
+    WHERE l.id IS NULL OR l.id = ANY (changing) ORDER BY l.place;
+    IF p_dry_run OR EXISTS (
+        SELECT FROM unnest(ids, p_capacities) AS l(id, capacity)
+        WHERE l.id = ANY (changing) AND l.capacity < (SELECT x.held + x.sold FROM bucket x WHERE x.id = l.id)
+    ) THEN
+        RETURN;
+    END IF;
+    WITH entered AS (
+        INSERT INTO ledger (bucket_id, phase, kind, capacity_delta, actor)
+        SELECT l.id, 0, 'stock', l.capacity - (SELECT x.capacity FROM bucket x WHERE x.id = l.id), p_actor
+        FROM unnest(ids, p_capacities) AS l(id, capacity) WHERE l.id = ANY (changing)
+        RETURNING bucket_id, capacity_delta
+    )
+    UPDATE bucket b SET capacity = b.capacity + e.capacity_delta, version = b.version + 1 FROM entered e WHERE b.id = e.bucket_id;
+    WITH inserted AS (
+        INSERT INTO bucket (kind, item, label, night, capacity, version)
+        SELECT l.kind, l.item, l.label, l.night, l.capacity, 1
+        FROM unnest(ids, p_kinds, p_items, p_labels, p_nights, p_capacities) AS l(id, kind, item, label, night, capacity)
+        WHERE l.id IS NULL
+        ON CONFLICT (item, label, night) DO NOTHING RETURNING id, capacity
+    )
+    INSERT INTO ledger (bucket_id, phase, kind, capacity_delta, actor) SELECT n.id, 0, 'stock', n.capacity, p_actor FROM inserted n;
+    GET DIAGNOSTICS made = ROW_COUNT;
+    IF made < cardinality(array_positions(ids, NULL)) THEN
+        RAISE EXCEPTION 'somebody else has made one of these buckets just now' USING ERRCODE = 'serialization_failure';
+    END IF;
+    INSERT INTO reservation_item AS i (item, buyer_limit, attributes, limited_at)
+    SELECT t.*, clock_timestamp() FROM unnest(p_terms, p_limits, p_attributes) t
+    ON CONFLICT (item) DO UPDATE SET buyer_limit = excluded.buyer_limit, attributes = excluded.attributes,
+        limited_at = CASE WHEN i.buyer_limit IS DISTINCT FROM excluded.buyer_limit THEN excluded.limited_at ELSE i.limited_at END;
+END
+$$;
+
+-- One transaction by itself. False when the item has no buckets. Order of locks: the bucket, the item.
+CREATE OR REPLACE FUNCTION set_closed(p_item text, p_closed boolean, p_actor text) RETURNS boolean LANGUAGE plpgsql AS $$
+DECLARE
+    first_bucket bigint;
+BEGIN
+    SELECT b.id INTO first_bucket FROM bucket b WHERE b.item = p_item ORDER BY b.item, b.label, b.night LIMIT 1 FOR NO KEY UPDATE;
+    IF FOUND AND p_closed <> EXISTS (SELECT FROM reservation_item i WHERE i.item = p_item AND i.closed) THEN
+        INSERT INTO reservation_item (item, closed) VALUES (p_item, p_closed) ON CONFLICT (item) DO UPDATE SET closed = p_closed;
+        INSERT INTO ledger (bucket_id, phase, kind, actor) VALUES (first_bucket, 0, 'stock', p_actor);
+        UPDATE bucket SET version = version + 1 WHERE id = first_bucket;
+    END IF;
+    RETURN first_bucket IS NOT NULL;
+END
+$$;

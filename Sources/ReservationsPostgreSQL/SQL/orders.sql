@@ -1,0 +1,109 @@
+-- Changing a reservation, and following the ledger.
+-- A statement ends with a semicolon before an empty line; a function's body has no empty lines.
+
+-- One transaction by itself: ends a reservation and makes p_new with these lines, or changes nothing.
+-- Order of locks: the request, the holder, the reservation, the buckets of both ascending.
+CREATE OR REPLACE FUNCTION replace_reservation(
+    p_id uuid, p_holder text, p_is_return boolean, p_new uuid, p_actor text,
+    p_kinds text[], p_items text[], p_labels text[], p_nights text[], p_quantities bigint[],
+    p_caller text, p_key text, p_operation text, p_fingerprint text,
+    OUT outcome text, OUT answer text
+) LANGUAGE plpgsql AS $$
+DECLARE
+    prior reservation;
+    had record;
+    wanted record;
+    moment timestamptz;
+    deadline timestamptz;
+BEGIN
+    SELECT c.outcome, c.answer INTO outcome, answer FROM begin_change(p_new, p_caller, p_key, p_operation, p_fingerprint) c;
+    IF outcome IS NOT NULL THEN
+        RETURN;
+    END IF;
+    PERFORM pg_advisory_xact_lock(holder_lock(p_holder));
+    SELECT * INTO prior FROM reservation r WHERE r.id = p_id AND r.holder = p_holder FOR NO KEY UPDATE;
+    SELECT array_agg(l.bucket_id) AS ids, array_agg(l.quantity) AS quantities INTO had
+    FROM reservation_line l WHERE l.reservation_id = prior.id;
+    SELECT array_agg(b.id ORDER BY l.place) AS ids, array_agg(l.kind = 'seat' ORDER BY l.place) AS seats,
+        array_agg(l.quantity - coalesce(had.quantities[array_position(had.ids, b.id)], 0) ORDER BY l.place) AS more
+    INTO wanted
+    FROM unnest(p_kinds, p_items, p_labels, p_nights, p_quantities) WITH ORDINALITY AS l(kind, item, label, night, quantity, place)
+    LEFT JOIN LATERAL (
+        SELECT x.id FROM bucket x WHERE x.item = l.item AND x.label = l.label AND x.night = l.night AND x.kind = l.kind OFFSET 0
+    ) b ON true;
+    PERFORM FROM bucket b WHERE b.id = ANY (had.ids || wanted.ids) AND prior.state IN ('held', 'confirmed')
+    ORDER BY b.id FOR NO KEY UPDATE;
+    moment := clock_timestamp();
+    IF prior.id IS NULL THEN
+        outcome := 'notFound';
+    ELSIF p_is_return AND (prior.state <> 'confirmed' OR 0 < ANY (wanted.more))
+        OR NOT p_is_return AND (prior.state <> 'held' OR prior.expires_at <= moment)
+    THEN
+        outcome := 'conflict';
+        answer := reservation_json(p_id);
+    ELSE
+        SELECT coalesce(
+            shortages(p_holder, p_kinds, p_items, p_labels, p_nights, wanted.more, moment),
+            restriction(p_holder, wanted.ids || array_agg(h.id), wanted.more || array_agg(-h.quantity), moment))
+        INTO answer FROM unnest(had.ids, had.quantities) AS h(id, quantity) WHERE h.id <> ALL (wanted.ids);
+        outcome := CASE WHEN answer IS NULL THEN 'done' ELSE 'short' END;
+    END IF;
+    IF outcome <> 'done' THEN
+        DELETE FROM request WHERE caller = p_caller AND key = p_key;
+        RETURN;
+    END IF;
+    IF array_position(wanted.ids, NULL) IS NOT NULL THEN
+        RAISE EXCEPTION 'a bucket was made just now, and is not locked' USING ERRCODE = 'serialization_failure';
+    END IF;
+    UPDATE reservation
+    SET state = CASE WHEN p_is_return THEN 'returned' ELSE 'cancelled' END, resolved_at = moment, replaced_by = p_new WHERE id = p_id;
+    PERFORM settle(ARRAY[p_id], had.ids, had.quantities, CASE WHEN p_is_return THEN 'return' ELSE 'cancel' END, p_actor);
+    -- By this the feed knows that the rest of a return was never held.
+    deadline := least(prior.hard_deadline, CASE WHEN p_is_return THEN moment END);
+    INSERT INTO reservation (id, holder, state, created_at, expires_at, hard_deadline, reference, replaces)
+    VALUES (p_new, p_holder, 'held', moment, least(prior.expires_at, deadline), deadline, prior.reference, p_id);
+    PERFORM take(wanted.ids, p_quantities, NULL, wanted.seats, p_new, p_actor, least(prior.expires_at, deadline), false, NULL, false);
+    IF p_is_return THEN
+        UPDATE reservation SET state = 'confirmed', resolved_at = moment WHERE id = p_new;
+        PERFORM settle(ARRAY[p_new], wanted.ids, p_quantities, 'confirm', p_actor);
+    END IF;
+    answer := reservation_json(p_new);
+END
+$$;
+
+-- The transactions that may have drawn a number of the ledger: an INSERT locks its table first, and keeps that until it is visible.
+CREATE OR REPLACE FUNCTION ledger_writers() RETURNS text[] LANGUAGE sql AS $$
+    SELECT ARRAY(
+        SELECT l.virtualtransaction FROM pg_locks l
+        WHERE l.relation = 'ledger'::regclass AND l.mode = 'RowExclusiveLock' AND l.granted
+            AND l.database = (SELECT d.oid FROM pg_database d WHERE d.datname = current_database()))
+$$;
+
+-- A number up to which no further entry will appear. A gap was rolled back, or is not committed yet: that is known when all who
+-- are writing now have ended. Waits for them as long as for a lock, and else stops before the gap. Nobody waits for this.
+CREATE OR REPLACE FUNCTION ledger_horizon(p_after bigint) RETURNS bigint LANGUAGE plpgsql AS $$
+DECLARE
+    newest CONSTANT bigint := (SELECT coalesce(max(e.sequence), 0) FROM ledger e);
+    gapless bigint;
+    writers text[];
+BEGIN
+    IF pg_is_in_recovery() THEN
+        RAISE EXCEPTION 'a standby cannot see who is writing: read the feed from the primary' USING ERRCODE = 'feature_not_supported';
+    END IF;
+    SELECT p_after + count(*) INTO gapless FROM (
+        SELECT e.sequence - row_number() OVER (ORDER BY e.sequence) AS start
+        FROM ledger e WHERE e.sequence > p_after ORDER BY e.sequence LIMIT 5000
+    ) s WHERE s.start = p_after;
+    IF gapless >= newest OR gapless - p_after = 5000 THEN
+        RETURN least(gapless, newest);
+    END IF;
+    writers := ledger_writers();
+    FOR look IN 0..(extract(epoch FROM current_setting('lock_timeout')::interval) * 100)::int LOOP
+        IF NOT writers && ledger_writers() THEN
+            RETURN newest;
+        END IF;
+        PERFORM pg_sleep(0.01);
+    END LOOP;
+    RETURN gapless;
+END
+$$;

@@ -87,7 +87,7 @@ private final class FakeLockSession {
     private let behaviour: FakeLockNode.Behaviour
     /// A server of its own has one of its own.
     private let runID: String
-    private var sources: [String] = []
+    private var scripts = LoadedScripts()
     private var withheld: [String] = []
 
     init(
@@ -110,7 +110,7 @@ private final class FakeLockSession {
         while true {
             let command = try connection.readCommand()
             // The handshake ends with the last script.
-            if sources.count == 3 { log.add(verb: command[0]) }
+            if scripts.count == 3 { log.add(verb: command[0]) }
             if command[0] == "EVALSHA" || command[0] == "EVAL" {
                 try evaluate(command)
             } else {
@@ -121,10 +121,7 @@ private final class FakeLockSession {
 
     private func reply(to command: [String]) -> String {
         switch (command[0], command.dropFirst().first) {
-        case ("SCRIPT", _):
-            let script = RedisScript(source: command[2])
-            sources.append(command[2])
-            return bulk(script.sha1)
+        case ("SCRIPT", _): return bulk(scripts.load(command[2]).sha1)
         case ("INFO", "server"):
             return bulk("redis_version:\(options.version)\r\nrun_id:\(runID)\r\n")
         case ("INFO", "memory"): return bulk("maxmemory:0\r\nmaxmemory_policy:noeviction\r\n")
@@ -138,7 +135,7 @@ private final class FakeLockSession {
 
     private func evaluate(_ command: [String]) throws {
         let isBySource = command[0] == "EVAL"
-        let index = sources.firstIndex { isBySource ? $0 == command[1] : RedisScript(source: $0).sha1 == command[1] }
+        let index = scripts.index(calledBy: command)
         guard let index, let script = FakeLockNode.Script(rawValue: index), let keys = Int(command[2]) else {
             throw TestSupportError("That is no script of a lock client.")
         }

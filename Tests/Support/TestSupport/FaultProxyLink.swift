@@ -35,7 +35,7 @@ final class FaultProxyLink {
     private var lanes = [Lane(), Lane()]
     private var expected: [Expected] = []
     private var name = ""
-    private var scripts: [String] = []
+    private var scripts = LoadedScripts()
     /// For PostgreSQL; `nil` for Redis.
     private var frames: PostgreSQLFrames?
 
@@ -176,13 +176,8 @@ final class FaultProxyLink {
 
     private func note(_ arguments: [String], in state: inout FaultProxyState) -> FaultProxy.Request {
         if arguments.count == 3, arguments[0] == "CLIENT", arguments[1] == "SETNAME" { name = arguments[2] }
-        if arguments.count == 3, arguments[0] == "SCRIPT", arguments[1] == "LOAD" { scripts.append(arguments[2]) }
-        var script: FaultProxy.Script?
-        if arguments.count > 2, arguments[0] == "EVALSHA" || arguments[0] == "EVAL" {
-            let isBySource = arguments[0] == "EVAL"
-            script = scripts.firstIndex { (isBySource ? $0 : RedisScript(source: $0).sha1) == arguments[1] }
-                .flatMap(FaultProxy.Script.init(rawValue:))
-        }
+        if arguments.count == 3, arguments[0] == "SCRIPT", arguments[1] == "LOAD" { scripts.load(arguments[2]) }
+        let script = scripts.index(calledBy: arguments).flatMap(FaultProxy.Script.init(rawValue:))
         let request = FaultProxy.Request(
             number: state.seen.requests.count + 1, connection: index, client: name, arguments: arguments,
             script: script,

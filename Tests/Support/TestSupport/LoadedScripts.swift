@@ -1,0 +1,34 @@
+import Hiredis
+import Synchronization
+
+/// The scripts that a client has loaded on one connection, in their order.
+struct LoadedScripts {
+    /// By source, so that each is hashed once in a process. Under the thread sanitizer on a busy machine, a digest for each
+    /// request or connection takes so long that clients give the node up.
+    private static let known = Mutex<[String: RedisScript]>([:])
+
+    private var scripts: [RedisScript] = []
+
+    var count: Int { scripts.count }
+
+    @discardableResult
+    mutating func load(_ source: String) -> RedisScript {
+        let script = Self.known.withLock { known in
+            let script = known[source] ?? RedisScript(source: source)
+            known[source] = script
+            return script
+        }
+        scripts.append(script)
+        return script
+    }
+
+    /// The place of the script that an `EVAL` or `EVALSHA` runs; `nil` for other scripts and commands.
+    func index(calledBy command: [String]) -> Int? {
+        guard command.count > 2 else { return nil }
+        switch command[0] {
+        case "EVAL": return scripts.firstIndex { $0.source == command[1] }
+        case "EVALSHA": return scripts.firstIndex { $0.sha1 == command[1] }
+        default: return nil
+        }
+    }
+}

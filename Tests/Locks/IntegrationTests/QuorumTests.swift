@@ -36,7 +36,7 @@ struct QuorumTests {
     @Test("New servers do not vote until they are told that they are new, or the quarantine is over")
     func newServers() async throws {
         try await withServers(3) { servers in
-            var configuration = RedisLocks.Configuration()
+            var configuration = RedisLocks.Configuration.patient
             // Long enough for a machine that stands still for a moment.
             configuration.maximumTTL = .seconds(4)
             configuration.ttl = .seconds(4)
@@ -53,12 +53,12 @@ struct QuorumTests {
                 // It ends by itself.
                 try await locks.acquire("job", wait: .upTo(.seconds(30))).release()
             }
-            try await RedisLocks.with(.redlock(servers.map(\.url))) { locks in
+            try await RedisLocks.with(.redlock(servers.map(\.url)), configuration: .patient) { locks in
                 let outcomes = try await locks.initializeNodes().map(\.outcome)
                 #expect(outcomes == Array(repeating: .refused(key: Keyspace.lanesKey), count: 3))
             }
             for server in servers { try server.command("FLUSHALL") }
-            try await RedisLocks.with(.redlock(servers.map(\.url))) { locks in
+            try await RedisLocks.with(.redlock(servers.map(\.url)), configuration: .patient) { locks in
                 let outcomes = try await locks.initializeNodes().map(\.outcome)
                 #expect(outcomes == [.initialized, .initialized, .initialized])
                 try await locks.acquire("job", wait: .upTo(.zero)).release()
@@ -70,7 +70,7 @@ struct QuorumTests {
     @Test("A server that is said to be durable but has no append-only file is refused")
     func notDurable() async throws {
         try await RedisTestServer.with { server in
-            try await RedisLocks.with(.node(server.url, isDurable: true)) { locks in
+            try await RedisLocks.with(.node(server.url, isDurable: true), configuration: .patient) { locks in
                 let error = await #expect(throws: LockError.self) { try await locks.connect() }
                 #expect(error?.code == .misconfigured)
                 #expect("\(error as Any)".contains("appendonly yes"))
@@ -82,7 +82,7 @@ struct QuorumTests {
     func refusingNodes(count: Int) async throws {
         try await withServers(3) { servers in
             for server in servers.prefix(count) { try server.command("CONFIG", "SET", "requirepass", "secret") }
-            try await RedisLocks.with(.redlock(servers.map(\.url))) { locks in
+            try await RedisLocks.with(.redlock(servers.map(\.url)), configuration: .patient) { locks in
                 let error: LockError?
                 do throws(LockError) {
                     try await locks.connect()

@@ -97,6 +97,7 @@ struct WaitingProcessTests {
                 }
                 try await waitUntil("all wait") { clients.allSatisfy { $0.engine.waiterCount == 3 } }
                 try await waitUntil("all are told") { try server.trackingCount() == 64 }
+                try await waitUntil("all have registered") { try server.calls(of: ["client|caching"]) >= 64 + 56 }
                 for (name, count) in [("x", 64), ("y", 56)] {
                     let asked = try await server.settledCount()
                     try server.command("DEL", name)

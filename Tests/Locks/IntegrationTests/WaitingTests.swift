@@ -82,12 +82,13 @@ struct WaitingTests {
             let order = VisitLog()
             let tasks = (others + others).map { other in
                 Task {
-                    try await other.withLock("job") {
+                    try await other.withLock("job", wait: .upTo(.seconds(600))) {
                         order.enter($0.fencingToken); order.leave()
                     }
                 }
             }
             try await waitUntil("all are told") { try server.trackingCount() == 8 }
+            try await waitUntil("all have asked again") { try server.calls(of: ["evalsha"]) >= 16 }
             let asked = try await server.settledCount()
             #expect(asked >= 16)
             for renewal in 1...3 {
@@ -110,7 +111,9 @@ struct WaitingTests {
     func cancellation() async throws {
         try await withLocks(configuration: .patient) { server, locks in
             for index in 0..<50 { try server.command("SET", "job:\(index)", "foreign", "PX", "600000") }
-            let tasks = (0..<200).map { index in Task { try await locks.withLock("job:\(index % 50)") { _ in } } }
+            let tasks = (0..<200).map { index in
+                Task { try await locks.withLock("job:\(index % 50)", wait: .upTo(.seconds(600))) { _ in } }
+            }
             try await server.waitUntilRegistered(50)
             _ = try await server.settledCount()
             let before = try server.commands()
@@ -186,7 +189,7 @@ struct WaitingTests {
             let order = VisitLog()
             let tasks = (0..<64).map { _ in
                 Task {
-                    try await locks.withLock("job") { lease in
+                    try await locks.withLock("job", wait: .upTo(.seconds(600))) { lease in
                         order.enter(lease.fencingToken)
                         order.leave()
                     }

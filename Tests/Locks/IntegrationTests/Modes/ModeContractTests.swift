@@ -96,6 +96,7 @@ private struct ModeContract {
         }
         #expect(try await fleet.second.acquireIfAvailable("doc", as: .shared) == nil)
         for group in [[0], [1, 2], [3], [4], []] {
+            try await fleet.settle()
             let tokens = holders.map(\.fencingToken).sorted()
             #expect(try await fleet.first.status(of: "doc").holders.map(\.fencingToken) == tokens)
             while let lease = holders.popLast() { try await lease.release() }

@@ -21,6 +21,7 @@ import HistoryChecking
                 try await quorum.withClient { others in
                     // What it compares later answers with.
                     try await others.acquire("y").release()
+                    try await others.readAllAnswers()
                     try quorum.clocks[0].jump(by: .seconds(60) + .seconds(5))
                     let error = try await refusal(others)
                     #expect(error.code == .waitTimedOut, "the others hold it: \(error)")

@@ -60,6 +60,7 @@ struct QuorumHoldingTests {
     func foreignRelease() async throws {
         try await withNodes { quorum, locks in
             let lease = try await locks.acquire("x")
+            try await quorum.waitUntilHeld("x", by: [0, 1, 2])
             try await quorum.withClient { others in
                 #expect(try await others.breakLock("x"))
                 let next = try await others.acquire("x")
@@ -112,6 +113,7 @@ struct QuorumHoldingTests {
         try await withNodes(.init(isProxied: true)) { quorum, locks in
             try await quorum.withClient(isDirect: true) { others in
                 let lease = try await others.acquire("x")
+                try await quorum.waitUntilHeld("x", by: [0, 1, 2])
                 let task = Task { try await locks.acquire("x", wait: .patient) }
                 for proxy in quorum.proxies { try await proxy.waitForReplies(.acquire, count: 2) }
                 task.cancel()

@@ -245,6 +245,7 @@ struct QuorumMessageTests {
     func askedAgain() async throws {
         try await withNodes(.init(isProxied: true)) { quorum, locks in
             try await locks.acquire(["a", "b"]).release()
+            try await locks.readAllAnswers()
             try await quorum.waitUntilFree("a")
             let server = quorum.servers[2]
             #expect(try server.command("SCRIPT", "FLUSH") == "OK")

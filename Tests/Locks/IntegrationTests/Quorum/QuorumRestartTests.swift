@@ -55,14 +55,14 @@ struct QuorumRestartTests {
 
     @Test("Row 19: nodes that restart while nobody wants a lock: to look at them is enough for the quarantine to end")
     func idle() async throws {
-        try await withNodes(configuration: .short(.seconds(1))) { quorum, locks in
+        try await withNodes(configuration: .short(.seconds(4))) { quorum, locks in
             try await quorum.restartEmpty([0, 1])
             try await waitUntil("all nodes vote again") {
                 try await locks.status(of: "x").nodes.allSatisfy { $0.state == .free && $0.quarantine == nil }
             }
             #expect(try quorum.holders(of: "x") == [])
-            // A quarantine that began only now would last for three seconds.
-            try await locks.acquire("x", wait: .upTo(.seconds(2))).release()
+            // A quarantine that began only now would last for six seconds.
+            try await locks.acquire("x", wait: .upTo(.seconds(4))).release()
         }
     }
 
@@ -75,6 +75,7 @@ struct QuorumRestartTests {
             try await RedisLocks.with(nodes, configuration: .patient) { locks in
                 _ = try await locks.initializeNodes()
                 let lease = try await locks.acquire("x")
+                try await locks.readAllAnswers()
                 let before = try quorum.servers.map { try $0.command("PEXPIRETIME", "x") }
                 try await quorum.restart(0..<3)
                 #expect(try quorum.servers.map { try $0.command("PEXPIRETIME", "x") } == before)
@@ -101,8 +102,9 @@ struct QuorumRestartTests {
         var server = RedisTestServer.Options()
         server.isPersistent = true
         server.configuration = ["appendfsync everysec"]
-        try await withNodes(.init(server: server), configuration: .short(.seconds(1))) { quorum, locks in
+        try await withNodes(.init(server: server), configuration: .short(.seconds(4))) { quorum, locks in
             try await locks.acquire("x").release()
+            try await locks.readAllAnswers()
             try await quorum.waitUntilFree("x")
             try await withTemporaryDirectory { folder in
                 for (index, server) in quorum.servers.enumerated() {
@@ -116,14 +118,14 @@ struct QuorumRestartTests {
                 try await quorum.restart(0..<2)
                 #expect(try quorum.servers[0].command("EXISTS", "x") == "0")
                 #expect(try quorum.tokens(of: "x")[0] < lease.fencingToken)
-                try await expectAbstention(quorum, .short(.seconds(1)), after: lease)
+                try await expectAbstention(quorum, .short(.seconds(4)), after: lease)
             }
         }
     }
 
     @Test("Row 22: FLUSHALL on a majority: the nodes abstain; SCRIPT FLUSH costs nothing")
     func flushed() async throws {
-        let configuration = RedisLocks.Configuration.short(.seconds(1))
+        let configuration = RedisLocks.Configuration.short(.seconds(4))
         try await withNodes(configuration: configuration) { quorum, locks in
             try await quorum.withClient { patient in
                 // Loads the scripts.
@@ -141,9 +143,10 @@ struct QuorumRestartTests {
 
     @Test("Row 23: an old RDB file restored: counters rolled back, the nodes abstain, and the next token is greater")
     func oldBackup() async throws {
-        let configuration = RedisLocks.Configuration.short(.seconds(1))
+        let configuration = RedisLocks.Configuration.short(.seconds(4))
         try await withNodes(configuration: configuration) { quorum, locks in
             try await locks.acquire("x").release()
+            try await locks.readAllAnswers()
             try await quorum.waitUntilFree("x")
             for server in quorum.servers.prefix(2) { try server.command("SAVE") }
             let lease = try await locks.acquire("x")

@@ -110,7 +110,7 @@ extension RedisLocks.Configuration {
 
     /// Leases that end soon if they are not renewed, on nodes that abstain for 3 s and a bit after a restart.
     static func short(_ ttl: Duration, maximumTTL: Duration? = nil) -> RedisLocks.Configuration {
-        var configuration = RedisLocks.Configuration()
+        var configuration = RedisLocks.Configuration.patient
         configuration.ttl = ttl
         configuration.maximumTTL = maximumTTL ?? ttl
         // As long as it may be, for a slow machine.

@@ -57,7 +57,10 @@ struct QuorumVoteTests {
         "Row 2: with one of five nodes stopped the lock is acquired and released while that one has not answered",
         arguments: [false, true])
     func minorityStopped(isTokenBehind: Bool) async throws {
-        try await withNodes(.init(count: 5, isProxied: true)) { quorum, locks in
+        // Longer than the test may take. After a timeout the connection is replaced, and a stopped server gets no request over the new
+        // one, whose handshake it does not answer.
+        let configuration = RedisLocks.Configuration.patient.lasting(.seconds(3600))
+        try await withNodes(.init(count: 5, isProxied: true), configuration: configuration) { quorum, locks in
             // If it is behind, the same owner asks again for a later one. All nodes must agree on that: each would begin its lanes by its
             // clock, a slow machine could split them two to two, and then the stopped one is waited for.
             try quorum.setTokens(of: "x", to: Array(repeating: isTokenBehind ? farAhead : 1, count: 5))

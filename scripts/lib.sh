@@ -102,7 +102,7 @@ end_build() {
 }
 
 # require_packages NAME...: of redis-server, hiredis, openssl, sqlite, libpq, postgresql, shellcheck, python, spin, cc, chromium, valgrind,
-# eslint, tsc, luacheck, pgbouncer. Installs what is missing and says so.
+# eslint, tsc, luacheck, pgbouncer, curl. Installs what is missing and says so.
 require_packages() {
     local name missing=() formulae=()
     for name in "$@"; do
@@ -149,10 +149,10 @@ require_packages() {
                 missing+=(pgbouncer)
                 formulae+=(pgbouncer)
                 ;;
-            shellcheck)
-                command -v shellcheck >/dev/null && continue
-                missing+=(shellcheck)
-                formulae+=(shellcheck)
+            shellcheck | curl)
+                command -v "$name" >/dev/null && continue
+                missing+=("$name")
+                formulae+=("$name")
                 ;;
             python)
                 python3 -c 'import ensurepip, venv' >/dev/null 2>&1 && continue

@@ -1,0 +1,39 @@
+/// Why a file is not imported: all that is wrong with it, so that it can be mended in one go.
+package struct ImportRefusal: Error {
+    private static let shown = 50
+
+    private var first: [(row: Int, text: String)] = []
+    private var count = 0
+
+    init() {}
+
+    /// About the file as a whole.
+    init(_ sentence: String) { (first, count) = ([(0, sentence)], 1) }
+
+    init(row: Int, _ sentence: String) { add(row: row, sentence) }
+
+    mutating func add(row: Int, _ sentence: String) { add(row: row, nil, sentence) }
+
+    mutating func add(row: Int, _ column: StockColumn?, _ sentence: String) {
+        count += 1
+        guard count <= Self.shown else { return }
+        first.append((row, "row \(row)\(column.map { ", column \($0)" } ?? ""): \(sentence)"))
+    }
+
+    func throwIfAny() throws(ImportRefusal) {
+        if count > 0 { throw self }
+    }
+
+    package var lines: [String] {
+        first.sorted { $0.row < $1.row }.map(\.text) + (count > Self.shown ? ["and \(count - Self.shown) more"] : [])
+    }
+}
+
+/// What is wrong with one cell, wherever it is.
+struct CellFlaw: Error {
+    let sentence: String
+
+    init(_ sentence: String) { self.sentence = sentence }
+
+    init(_ cell: String, _ predicate: String) { sentence = "\(CellText.quoted(cell)) \(predicate)" }
+}

@@ -1,0 +1,38 @@
+/// Keeps a spreadsheet from running or converting users' text. Quotes do not: it removes them first.
+package enum SpreadsheetText {
+    private static let formulaSigns = Set("=+-@＝＋－＠".unicodeScalars)
+    /// Letters within numbers, dates and times.
+    private static let numberWords = Set("e t z am pm 년 월 일 시 분 초".split(separator: " "))
+
+    /// With an apostrophe wherever a formula, a number or a date would begin.
+    package static func protecting(_ text: String) -> String {
+        var result = String.UnicodeScalarView()
+        // Where the separator is the semicolon, Excel begins a cell after each, whatever our quotes say.
+        var mayBeginCell = false
+        for scalar in text.unicodeScalars {
+            if mayBeginCell, formulaSigns.contains(scalar) { result.append("'") }
+            let isSkipped = scalar == " " || scalar == "\""
+            mayBeginCell = scalar == ";" || CellText.isControl(scalar) || (mayBeginCell && isSkipped)
+            result.append(scalar)
+        }
+        return (isAtRisk(text) ? "'" : "") + String(result)
+    }
+
+    private static func isAtRisk(_ text: String) -> Bool {
+        let folded = CellText.folded(text)
+        guard let first = folded.first else { return false }
+        guard first.isLetter || first.isNumber, folded != "true", folded != "false" else { return true }
+        // These are shown and saved as they are written.
+        if CellText.isDigits(text), text.count <= 11, first != "0" { return false }
+        let words = folded.split { !$0.isLetter }
+        let beginsDate = { (word: Substring) in DateReader.month(named: word) != nil || word == "오전" || word == "오후" }
+        if first.isLetter, !(words.first.map(beginsDate) ?? false) || !folded.contains(where: \.isNumber) {
+            return false
+        }
+        // "1 A" is one in the morning, and "1A" is not.
+        let mayBeTime = folded.contains(" ") || folded.contains(":")
+        return words.allSatisfy {
+            numberWords.contains($0) || beginsDate($0) || (mayBeTime && ["a", "p"].contains($0))
+        }
+    }
+}

@@ -1,0 +1,58 @@
+import Foundation
+import Subprocess
+import TestSupport
+import Testing
+
+@Suite("Import and export in a shell")
+struct ShopWalkTests {
+    /// Runs it in an empty folder, without the servers and proxies that happen to be exported. Answers all it has written.
+    private func shell(_ script: String, store: String = "") async throws -> String {
+        try await withTemporaryDirectory { folder in
+            let prelude = """
+                exec 2>&1; cd "$1"; unset "${!RESERVATION_@}" "${!REDISLOCK_@}"
+                export PATH="${0%/*}:$PATH" RESERVATION_STORE="$2" no_proxy='*'
+                """
+            return try await Subprocess.run(
+                .name("bash"), arguments: ["-c", "\(prelude)\n\(script)", Program.path, folder, store],
+                output: .string(limit: 1 << 16), error: .discarded
+            ).standardOutput
+        }
+    }
+
+    @Test("The manual's commands lead from a file to a paid order that the backend has heard of")
+    func walkThrough() async throws {
+        let root = (0..<5).reduce(URL(fileURLWithPath: #filePath)) { url, _ in url.deletingLastPathComponent() }
+        let page = try String(contentsOf: root.appendingPathComponent("docs/shop.md"), encoding: .utf8)
+        let blocks = { (tag: String) in
+            page.components(separatedBy: "```").filter { $0.hasPrefix(tag) }.map { $0.dropFirst(tag.count) }
+        }
+        let parts = blocks("sh\n").joined().components(separatedBy: " &\n")
+        try #require(parts.count == 2)
+        // On a free port, which "Listening on URL" tells.
+        let output = try await shell(
+            """
+            set -e; mkfifo ready; trap 'test $? = 0 || kill $!; wait' EXIT
+            \(parts[0]) --port 0 >ready &
+            read -r _ _ SHOP <ready
+            \(parts[1])
+            """)
+        let report = try #require(blocks("text\n").first)
+        for expected in [String(report), #""kind":"confirmed""#, ",confirmed,ann,pay-1001,gala,1B,,1,"] {
+            #expect(output.contains(expected), "\(output)")
+        }
+    }
+
+    @Test("Neither a dry run nor a refused file nor an export makes a store", arguments: StoreKind.allCases)
+    func noStore(kind: StoreKind) async throws {
+        let output = try await shell(
+            """
+            printf 'item,capacity\\ncap,5' | reservation-service import - --dry-run; echo "dry $?"
+            printf 'item,capacity\\ncap,x' | reservation-service import -; echo "refused $?"
+            reservation-service import typo.csv; echo "missing $?"
+            reservation-service export; echo "export $? [$(ls)]"
+            """, store: kind == .sqlite ? "" : try await TestService.makeDatabase())
+        for expected in ["cap (new)", "dry 0", "row 2, column capacity", "refused 65", "missing 66", "export 78 []"] {
+            #expect(output.contains(expected), "\(output)")
+        }
+    }
+}

@@ -1,0 +1,136 @@
+import Foundation
+import ReservationServiceKit
+import Reservations
+import Testing
+
+@Suite("A stock file as people save it")
+struct StockFileTests {
+    private static let clean = "item,seat,night,capacity\n공연,1A,,\nshirt,,,1500\nroom,,2031-03-04,8\n"
+    private static let levels = [
+        StockLevel(.seat("공연", "1A"), capacity: 1), StockLevel(.counted("shirt"), capacity: 1_500),
+        StockLevel(.night("room", "2031-03-04"), capacity: 8),
+    ]
+    private static let spellings: [String] = [
+        clean, "\u{FEFF}\(clean)", clean.replacing("\n", with: "\r\n"), clean.replacing("\n", with: "\r"),
+        clean.replacing(",", with: "\t"), "sep=;\n\(clean.replacing(",", with: ";"))",
+        clean.replacing(",", with: "\u{A0}, "), clean.replacing("\n", with: ",\n,,,\n\n"),
+        "Our \"spring\" stock; final\nName,Kim\n\n\(clean)", clean.decomposedStringWithCanonicalMapping,
+        "Capacity,NIGHT,Price,Seat,\"Item\"\n1,,9,1A,공연\n\"1,500\",,9,,shirt\n8.0,2031/3/4,9,,room",
+    ]
+
+    private func read(_ text: String, order: DateOrder? = nil) throws -> StockFile {
+        try StockFile(Array(text.utf8), dateOrder: order)
+    }
+
+    private func causes(_ bytes: some Sequence<UInt8>) throws -> [String] {
+        let bytes = Array(bytes)
+        return try #require(throws: ImportRefusal.self) { try StockFile(bytes) }.lines
+    }
+
+    @Test("Separators, titles, spaces and the order of columns make no difference", arguments: spellings)
+    func layout(text: String) throws {
+        #expect(try read(text).levels == Self.levels)
+    }
+
+    @Test("UTF-16 is read with and without a mark", arguments: ["", "\u{FEFF}"], [true, false])
+    func utf16(mark: String, isBigEndian: Bool) throws {
+        let data = try #require((mark + Self.clean).data(using: isBigEndian ? .utf16BigEndian : .utf16LittleEndian))
+        #expect(try StockFile(Array(data)).levels == Self.levels)
+        #expect(try causes(data.dropLast())[0].contains("cut off"))
+    }
+
+    @Test("The code pages of Korean and Western Excel are recognized, and others must be named")
+    func codePages() throws {
+        let file = { (item: [UInt8]) in Array("capacity,item\n1,".utf8) + item }
+        let korean = try StockFile(file([0xB0, 0xF8, 0xBF, 0xAC]))
+        #expect(korean.levels[0].bucket.item == "공연")
+        #expect(korean.notes == ["Read as CP949: if \"공연\" looks wrong, give --encoding."])
+        // Valid CP949, too.
+        #expect(try StockFile(file([0x47, 0x72, 0xF6, 0xDF, 0x65])).levels[0].bucket.item == "Größe")
+        let russian = file([0xC7, 0xE0, 0xEB, 0xFB])
+        #expect(try causes(russian)[0].hasPrefix("row 2: this is not UTF-8"))
+        #expect(try StockFile(russian, encoding: "CP1251").levels[0].bucket.item == "Залы")
+    }
+
+    @Test(
+        "A thousand has many spellings",
+        arguments: ["1,000", "1.000", "1 000", "1\u{202F}000", "1'000", "1000.0", "1.000,00", "1.00E+03", "１０００"])
+    func numbers(cell: String) throws {
+        #expect(try read("item\tcapacity\na\t\(cell)\nb\t5").levels.map(\.capacity) == [1_000, 5])
+    }
+
+    @Test(
+        "A date has many spellings",
+        arguments: [
+            "2031. 4. 25.", "2031년 4월 25일 (금)", "25/04/2031", "4/25/2031", "25.04.2031", "25-Apr-2031", "20310425",
+            "Friday, April 25th, 2031", "2031-04-25 00:00:00", "4/25/2031 12:00 AM",
+        ])
+    func dates(cell: String) throws {
+        #expect(try read("item;night;capacity\nroom;\(cell);1").levels[0].bucket.night == "2031-04-25")
+    }
+
+    @Test("Another row or the option says whether the day comes first, but not rows that disagree")
+    func dateOrder() throws {
+        let text = "item,night,capacity\nroom,03/04/2031,1\n"
+        #expect(try read(text, order: .mdy).levels[0].bucket.night == "2031-03-04")
+        #expect(try read(text.replacing("2031", with: "31"), order: .dmy).levels[0].bucket.night == "2031-04-03")
+        #expect(try read(text + "room,25/04/2031,1").levels[0].bucket.night == "2031-04-03")
+        #expect(try causes("\(text)room,25/04/2031,1\nroom,04/26/2031,1".utf8)[0].contains("ambiguous"))
+    }
+
+    private static let mistakes: [(String, String)] = [
+        ("", "the file is empty"),
+        ("PK\u{3}\u{4}", "this is a workbook (.xlsx"),
+        ("shirt,5", "none of the first 100 rows is a header"),
+        ("item,seat\n", "row 1: there are no rows"),
+        ("item,seat,limt\na,1,2", "row 1: the column \"limt\" is unknown: call it \"limit\""),
+        ("item,date,capacity\na,2031-03-04,2", "row 1: the column \"date\" is unknown: call it \"night\""),
+        ("item,seat,Seat\na,1,2", "row 1, column seat: there are two"),
+        ("item,name\na,b", "row 1: the column \"capacity\" is missing"),
+        ("item,seat\na,\"1\na,2\n", "row 2: a quote (\") is not closed"),
+        ("item,capacity\na,1\n12\" record,1", "row 3: a quote (\") is out of place"),
+        ("item,capacity\na,1,000", "row 2: it has more cells"),
+        ("item,capacity,limit\na,1,500,", "row 2: it has more cells"),
+        ("item,capacity\na,1.000", "row 2, column capacity: \"1.000\" is ambiguous"),
+        ("item;capacity\na;1.000\nb;5.0", "row 2, column capacity: \"1.000\" is ambiguous"),
+        ("item,capacity\na,2.5", "row 2, column capacity: \"2.5\" is no whole number"),
+        ("item,capacity\na,1e99", "row 2, column capacity: \"1e99\" is no whole number"),
+        ("item,capacity\na,", "row 2, column capacity: \"a\" has no seat"),
+        ("item,capacity\na,5\nTotal,5", "row 3, column item: \"Total\" looks like a row of totals"),
+        ("item,capacity\na,5\na,6", "row 3, column item: a is already in row 2, with capacity 5"),
+        ("item,capacity\n#REF!,5", "row 2, column item: \"#REF!\" is a spreadsheet's error"),
+        ("item,seat\na,1A\na,1a", "row 3, column seat: a seat 1a is already in row 2"),
+        ("item,seat\na,1\nA,2", "row 3, column item: \"A\" is \"a\" in row 2"),
+        ("item,seat\na,1.00E+05", "row 2, column seat: \"1.00E+05\" was made a number"),
+        ("item,seat\na,\u{1B}[1m", "row 2, column seat: \"\u{FFFD}[1m\" cannot be used"),
+        ("item,seat,capacity\na,1,2", "row 2, column capacity: \"2\" is too much for a seat"),
+        ("item,seat,capacity\na,1,\na,,5", "row 3, column seat: \"a\" has counted stock here and seats in row 2"),
+        ("item,seat,limit\na,1,2\na,2,3", "row 3, column limit: \"3\" contradicts \"2\" in row 2"),
+        ("item,seat,night\na,1,2031-03-04", "row 2, column night: a row has a seat or a night"),
+        ("item,night,capacity\na,03/04/2031,1", "row 2, column night: \"03/04/2031\" is ambiguous"),
+        ("item,night,capacity\na,25-04-31,1", "row 2, column night: \"25-04-31\" is ambiguous"),
+        ("item,night,capacity\na,2031-02-29,1", "row 2, column night: \"2031-02-29\" is no day"),
+        ("item,night,capacity\na,47911,1", "row 2, column night: \"47911\" looks like a spreadsheet's serial"),
+    ]
+
+    @Test("A mistake is refused with its place and cause", arguments: mistakes)
+    func mistake(text: String, cause: String) throws {
+        let lines = try causes(text.utf8)
+        #expect(lines.count == 1 && lines[0].hasPrefix(cause), "\(lines)")
+    }
+
+    @Test("Mistakes are told together, by the rows of the spreadsheet, up to fifty")
+    func several() throws {
+        let text = "Stock\n\nitem,name,capacity,strategy\na,\"two\nlines\",x,fast\n\n"
+        let lines = try causes((text + String(repeating: ",,1\n", count: 60)).utf8)
+        let places = lines.prefix(3).map { String($0.prefix { $0 != ":" }) }
+        #expect(places == ["row 4, column capacity", "row 4, column strategy", "row 6, column item"])
+        #expect(lines.last == "and 12 more")
+    }
+
+    @Test("Too many rows are refused before any is parsed")
+    func tooLong() throws {
+        let text = String(repeating: "a\n", count: Inventory.maximumLevels + 200)
+        #expect(try causes(text.utf8) == ["the file has more than 500000 rows: split it"])
+    }
+}

@@ -11,6 +11,11 @@ package struct Catalogue: Sendable {
         package var strategy: StrategyName?
         /// What the item is stocked with when nobody has stocked it yet.
         package let stock: [(bucket: Bucket, capacity: Int)]
+        /// `false` for what was imported, whatever its name.
+        package fileprivate(set) var isDemo = true
+        package fileprivate(set) var isClosed = false
+        /// How many units one buyer may have.
+        package fileprivate(set) var limit: Int?
 
         package init(
             _ id: String, _ kind: Bucket.Kind, english: String, korean: String, strategy: StrategyName? = nil,
@@ -24,6 +29,15 @@ package struct Catalogue: Sendable {
             self.stock = stock
         }
 
+        /// `nil` for terms that no import has written.
+        fileprivate init?(imported terms: ItemTerms) {
+            guard let kind = terms.attributes["kind"].flatMap(Bucket.Kind.init(rawValue:)) else { return nil }
+            let name = terms.attributes["name"] ?? terms.item
+            let strategy = terms.attributes["strategy"].flatMap(StrategyName.init(rawValue:))
+            self.init(terms.item, kind, english: name, korean: name, strategy: strategy, stock: [])
+            isDemo = false
+        }
+
         package func title(in language: ReservationError.Language) -> String {
             switch language {
             case .english: english
@@ -33,27 +47,41 @@ package struct Catalogue: Sendable {
     }
 
     package private(set) var items: [Item]
+    private let indices: [String: Int]
 
     package init(items: [Item]) {
         self.items = items
+        indices = Dictionary(zip(items.map(\.id), items.indices)) { first, _ in first }
     }
 
-    package func item(_ id: String) -> Item? { items.first { $0.id == id } }
+    /// What was imported into a store, or else the demonstration.
+    ///
+    /// - Parameter strategies: by item; they go before the items' own.
+    init(stored: [ItemState], strategies: [String: StrategyName]) {
+        let imported = stored.compactMap { Item(imported: $0.terms) }
+        self.init(items: imported.isEmpty ? Self.demo.items : imported)
+        for state in stored {
+            guard let index = indices[state.terms.item] else { continue }
+            items[index].isClosed = state.isClosed
+            items[index].limit = state.terms.limitPerBuyer
+        }
+        for (id, strategy) in strategies {
+            if let index = indices[id] { items[index].strategy = strategy }
+        }
+    }
+
+    package var isDemo: Bool { items.allSatisfy(\.isDemo) }
+    var openItems: [Item] { items.filter { !$0.isClosed } }
+
+    package func item(_ id: String) -> Item? { indices[id].map { items[$0] } }
 
     /// How buyers know an item; `nil` when there is none.
     package func title(of id: String, in language: ReservationError.Language) -> String? {
         item(id)?.title(in: language)
     }
 
-    /// `false` when there is no such item.
-    package mutating func claim(_ id: String, with strategy: StrategyName) -> Bool {
-        guard let index = items.firstIndex(where: { $0.id == id }) else { return false }
-        items[index].strategy = strategy
-        return true
-    }
-
     /// A concert hall, a counted item, a hotel, and one sale for each strategy, so that they can be compared.
-    package static var demo: Catalogue {
+    package static let demo: Catalogue = {
         let seats = "ABCDEFGH".flatMap { row in (1...12).map { Bucket.seat("concert", "\(row)\($0)") } }
         let nights = (1...14).map { Bucket.night("harbour-room", "2027-05-\($0 < 10 ? "0" : "")\($0)") }
         let shown = [
@@ -74,11 +102,11 @@ package struct Catalogue: Sendable {
                 strategy: strategy, stock: [(.counted(id), 0)])
         }
         return Catalogue(items: shown + drops)
-    }
+    }()
 
     /// Stocks what has never been stocked. Any number of processes may do it: the key makes it happen once.
     package func stock(_ service: ReservationService) async throws {
-        for item in items {
+        for item in items where item.isDemo {
             let known = Set(try await service.allBuckets(of: item.id).map(\.bucket))
             for (bucket, capacity) in item.stock where !known.contains(bucket) {
                 try await service.restock(bucket, by: capacity, actor: "catalogue", key: "first-stock-\(bucket)")

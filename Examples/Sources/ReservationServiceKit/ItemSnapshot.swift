@@ -5,27 +5,19 @@ import Reservations
 struct ItemSnapshot: Sendable {
     let item: Catalogue.Item
     let strategy: StrategyName
-    let states: [BucketState]
-
-    var capacity: Int { states.reduce(0) { $0 + $1.capacity } }
-    var held: Int { states.reduce(0) { $0 + $1.held } }
-    var sold: Int { states.reduce(0) { $0 + $1.sold } }
-    /// Rises with every change, for the versions of its buckets do.
-    var version: Int64 { states.reduce(0) { $0 + $1.version } }
+    let totals: StockTotals
 
     func members(in language: ReservationError.Language) -> [(String, JSON?)] {
-        [
-            ("id", .string(item.id)), ("kind", .string(item.kind.rawValue)),
-            ("title", .string(item.title(in: language))),
-            ("strategy", .string(strategy.rawValue)),
-        ] + counts
+        item.members(in: language) + [
+            ("strategy", .string(strategy.rawValue)), ("closed", .bool(item.isClosed)), ("demo", .bool(item.isDemo)),
+        ] + totals.members
     }
 
-    var counts: [(String, JSON?)] {
-        [
-            ("capacity", .int(capacity)), ("held", .int(held)), ("sold", .int(sold)),
-            ("available", .int(capacity - held - sold)), ("version", .int(version)),
-        ]
+    /// An import may change a name or a limit and leave the version as it is.
+    func entityTag(in language: ReservationError.Language) -> String {
+        let isBuiltIn = item.isDemo && !item.isClosed && item.limit == nil
+        let terms = isBuiltIn ? "" : "-" + shortDigest(of: JSON.members(members(in: language)).text)
+        return "\(totals.version)-\(language.rawValue)\(terms)"
     }
 
     static func json(_ states: some Sequence<BucketState>) -> JSON {
@@ -39,9 +31,18 @@ struct ItemSnapshot: Sendable {
     }
 }
 
+extension Catalogue.Item {
+    func members(in language: ReservationError.Language) -> [(String, JSON?)] {
+        [
+            ("id", .string(id)), ("kind", .string(kind.rawValue)), ("title", .string(title(in: language))),
+            ("limit", limit.map { .int($0) }),
+        ]
+    }
+}
+
 extension Reservation {
     /// - Parameter now: by the store's clock, as the reservation's own times are.
-    func json(strategy: StrategyName, now: Date) -> JSON {
+    func json(strategy: StrategyName, now: Date, showsHolder: Bool) -> JSON {
         .members([
             ("id", .string("\(id)")), ("state", .string(state.rawValue)),
             (
@@ -55,6 +56,8 @@ extension Reservation {
             ),
             ("hardDeadline", .time(hardDeadline)), ("createdAt", .time(createdAt)),
             ("resolvedAt", resolvedAt.map(JSON.time)), ("serverTime", .time(now)),
+            ("holder", showsHolder ? .string(holder) : nil), ("reference", reference.map(JSON.string)),
+            ("replaces", replaces.map { .string("\($0)") }), ("replacedBy", replacedBy.map { .string("\($0)") }),
         ])
     }
 }

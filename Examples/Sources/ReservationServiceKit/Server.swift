@@ -54,7 +54,7 @@ package struct Server: Sendable {
     ) async throws {
         var settings = settings
         settings.limits.fit(openFiles: OpenFiles.limit)
-        let store = try await StoreChoice.open(settings.store)
+        let store = try await StoreChoice.open(settings.store, schema: settings.schema)
         do {
             try await store.migrate()
             // The store keeps the number that it got first.
@@ -62,13 +62,13 @@ package struct Server: Sendable {
             if partitions > 0 { settings.linePartitions = partitions }
             var configuration = settings.nodes.configuration(ttl: settings.lockTTL)
             configuration.clientName = "reservation-service"
+            configuration.maximumNamesPerLock = settings.limits.cartLines
             let locks = try RedisLocks(settings.nodes.lockNodes, configuration: configuration, logger: logger)
             let shop = try Shop(
                 settings: settings, store: store, locks: locks, registry: registry, logger: logger)
             do {
                 if !isNew { try await shop.lineCheck.refuseForeignOwners() }
-                if settings.stocksCatalogue { try await settings.catalogue.stock(shop.service) }
-                await shop.store.readClock()
+                try await shop.prepare()
                 try await serve(shop, onReady, body, isNew: isNew)
             } catch {
                 await locks.shutdown()
@@ -99,7 +99,8 @@ package struct Server: Sendable {
         // Services stop in reverse order: event streams end, then requests under way are answered, and only then do the
         // services stop that they need. Requests that wait in a line stay in the store.
         let services: [any Service] = [
-            shop.locks, shop.line, shop.lineCheck, shop.service, application, shop.lineHub, shop.hub, shop.rushDesk,
+            shop.locks, shop.line, shop.lineCheck, shop.service, shop.catalogueWatch, application, shop.lineHub,
+            shop.hub, shop.rushDesk,
         ]
         var configuration = ServiceGroupConfiguration(
             services: services.map { .init(service: $0) }, gracefulShutdownSignals: signals, logger: logger)

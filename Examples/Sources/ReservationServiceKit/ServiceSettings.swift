@@ -1,9 +1,12 @@
 import RedislockKit
+import Reservations
 
 /// How the service runs. The defaults serve one machine.
 package struct ServiceSettings: Sendable {
     /// `sqlite:PATH`, or a URL of PostgreSQL.
     package var store: String
+    /// Of PostgreSQL; `nil` for the library's default.
+    package var schema: String?
     package var nodes: NodeSet
     package var strategy = StrategyName.locked
     /// The server of waiting lines; `nil` for the first of the nodes.
@@ -21,6 +24,13 @@ package struct ServiceSettings: Sendable {
     package var adminToken: String? {
         didSet { if adminToken?.isEmpty == true { adminToken = nil } }
     }
+    /// With it a server acts for its users. `nil` or an empty text turns that off.
+    package var backendToken: String? {
+        didSet { if backendToken?.isEmpty == true { backendToken = nil } }
+    }
+    /// Whether buyers may confirm and return, or only the backend and the operator.
+    package var buyersConfirm = true
+    package var lateConfirmation = ReservationService.Configuration.LateConfirmation.reject
     /// For a service behind a proxy with TLS: its cookie is sent over nothing else and set by no other host.
     package var isBehindTLS = false
     /// How many proxies append to `X-Forwarded-For`; `nil` for one behind TLS, else none.
@@ -28,8 +38,9 @@ package struct ServiceSettings: Sendable {
     /// How long a hold lasts when the request does not say.
     package var hold: Duration = .seconds(180)
     package var limits = Limits()
-    package var catalogue = Catalogue.demo
-    /// Whether what was never stocked gets the catalogue's stock at the start.
+    /// By item; they go before the catalogue's.
+    package var itemStrategies: [String: StrategyName] = [:]
+    /// Whether a store without an import gets the demonstration's stock at the start.
     package var stocksCatalogue = true
 
     package struct Limits: Sendable {
@@ -63,6 +74,12 @@ package struct ServiceSettings: Sendable {
         package var lineSilence: Duration = .seconds(300)
         /// The shortest hold that may be asked for.
         package var shortestHold: Duration = .seconds(2)
+        /// With all its extensions; `nil` for the library's defaults.
+        package var longestHold: Duration?
+        /// How many lines a cart may have. A body has room for as many with the longest names.
+        package var cartLines = 50 {
+            didSet { bodyBytes = max(bodyBytes, cartLines * 320) }
+        }
 
         package init() {}
 
@@ -90,6 +107,22 @@ package struct ServiceSettings: Sendable {
 
     /// Of every lock that the service takes, so that the client checks its settings against it at the start.
     var lockTTL: Duration { min(.seconds(5), nodes.maximumTTL) }
+
+    /// All but the strategies.
+    var reservations: ReservationService.Configuration {
+        var configuration = ReservationService.Configuration()
+        configuration.hold = hold
+        configuration.lateConfirmation = lateConfirmation
+        configuration.limits.minimumHold = min(limits.shortestHold, hold)
+        configuration.limits.linesPerRequest = limits.cartLines
+        configuration.limits.liveHoldsPerHolder = limits.liveHolds
+        if let longest = limits.longestHold {
+            configuration.limits.maximumHold = longest
+            configuration.limits.maximumTotalHold = longest
+            configuration.requestRetention = max(configuration.requestRetention, longest)
+        }
+        return configuration
+    }
 
     package init(store: String, nodes: NodeSet) {
         self.store = store

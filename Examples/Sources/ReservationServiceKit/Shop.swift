@@ -8,7 +8,9 @@ import Reservations
 package final class Shop: Sendable {
     package let settings: ServiceSettings
     package let store: WatchedStore
-    package let service: ReservationService
+    let offer: Offer
+    let catalogueWatch: CatalogueWatch
+    let stock: StockReader
     package let locks: RedisLocks
     package let line: WaitingLine
     let queue: RedisStreamQueue
@@ -18,15 +20,15 @@ package final class Shop: Sendable {
     let lineHub: LineHub
     let lineWatch: LineWatch
     let lineCheck: LineCheck
-    /// Apart, so that those who want a hold cannot shut out those who have one.
-    package let admission: (newcomers: Admission, holders: Admission)
-    let auditor: Auditor
+    package let admission: Admissions
+    /// The guarantee check. It reads everything, and PostgreSQL sells more slowly meanwhile.
+    let auditor: SharedReading<(report: AuditReport, at: Date)>
     let rushDesk: RushDesk
     let logger: Logger
     let started = Date()
 
     package init(
-        settings: ServiceSettings, store: any QueueingReservationStore, locks: RedisLocks, registry: PrometheusRegistry,
+        settings: ServiceSettings, store: any ShopStore, locks: RedisLocks, registry: PrometheusRegistry,
         logger: Logger
     ) throws {
         self.settings = settings
@@ -36,47 +38,31 @@ package final class Shop: Sendable {
         self.logger = logger
         queue = try Self.makeQueue(settings, logger)
         line = try Self.makeLine(settings, self.store, queue, locks, logger)
-        service = try ReservationService(
-            store: self.store, configuration: Self.configuration(settings, locks, line), logger: logger)
+        let offer = try Offer(settings: settings, store: self.store, locks: locks, line: line, logger: logger)
+        self.offer = offer
+        catalogueWatch = CatalogueWatch(offer: offer)
+        stock = StockReader(offer: offer)
         let room = ListenerRoom(size: settings.limits.streams)
-        hub = ItemHub(service: service, limits: settings.limits, room: room)
+        hub = ItemHub(stock: stock, limits: settings.limits, room: room)
         lineHub = LineHub(limits: settings.limits, room: room)
         lineWatch = LineWatch(line: line)
         lineCheck = LineCheck(settings: settings, store: self.store, locks: locks, logger: logger)
-        admission = (Admission(size: settings.limits.requests), Admission(size: settings.limits.requests))
-        auditor = Auditor(service: service)
+        admission = Admissions(size: settings.limits.requests)
+        auditor = SharedReading(keeps: { _ in true }, read: { (try await offer.service.audit(), Date()) })
         rushDesk = RushDesk()
     }
 
-    private static func configuration(
-        _ settings: ServiceSettings, _ locks: RedisLocks, _ line: WaitingLine
-    ) -> ReservationService.Configuration {
-        var configuration = ReservationService.Configuration()
-        configuration.hold = settings.hold
-        configuration.limits.minimumHold = min(settings.limits.shortestHold, settings.hold)
-        // One lock covers at most 16 names.
-        configuration.limits.linesPerRequest = 16
-        configuration.limits.liveHoldsPerHolder = settings.limits.liveHolds
-        configuration.strategy = strategy(settings.strategy, settings, locks, line)
-        for item in settings.catalogue.items {
-            if let name = item.strategy { configuration.strategies[item.id] = strategy(name, settings, locks, line) }
-        }
-        return configuration
-    }
+    package var service: ReservationService { offer.service }
+    package var catalogue: Catalogue { offer.catalogue }
 
-    private static func strategy(
-        _ name: StrategyName, _ settings: ServiceSettings, _ locks: RedisLocks, _ line: WaitingLine
-    ) -> Strategy {
-        var options = Strategy.LockOptions()
-        options.ttl = settings.lockTTL
-        options.prefix = settings.prefix
-        return switch name {
-        case .locked: .locked(locks, options: options)
-        case .atomic: .atomic
-        case .optimistic: .optimistic()
-        case .pessimistic: .pessimistic()
-        case .queued: .queued(line)
+    /// Reads the catalogue, and stocks the demonstration if that is what is on offer.
+    func prepare() async throws {
+        try await catalogueWatch.refresh()
+        if let unknown = settings.itemStrategies.keys.sorted().first(where: { catalogue.item($0) == nil }) {
+            throw Failure(.usage, "--item-strategy names \(unknown), which is not in the catalogue")
         }
+        if settings.stocksCatalogue { try await catalogue.stock(service) }
+        await store.readClock()
     }
 
     static func makeQueue(_ settings: ServiceSettings, _ logger: Logger) throws -> RedisStreamQueue {
@@ -115,7 +101,7 @@ package final class Shop: Sendable {
     }
 
     package func strategyName(of item: String) -> StrategyName {
-        settings.catalogue.item(item)?.strategy ?? settings.strategy
+        offer.strategy(of: catalogue.item(item))
     }
 
     /// A rush on this service from its own process.
@@ -128,73 +114,16 @@ package final class Shop: Sendable {
     /// Whether such a cart may have to wait in a line.
     func isQueued(_ lines: [Line]) -> Bool { lines.contains { strategyName(of: $0.bucket.item) == .queued } }
 
-    func json(_ reservation: Reservation) -> JSON {
-        reservation.json(strategy: strategyName(of: reservation.lines.first?.bucket.item ?? ""), now: store.clock.now)
+    /// - Parameter caller: `nil` for those who see everybody's. Only buyers are not told the holder.
+    func json(_ reservation: Reservation, for caller: Caller?) -> JSON {
+        reservation.json(
+            strategy: strategyName(of: reservation.lines.first?.bucket.item ?? ""), now: store.clock.now,
+            showsHolder: caller?.isBackend ?? true)
     }
 
-    /// An item as it stands; a problem when there is none.
-    func snapshot(of id: String) async throws -> ItemSnapshot {
-        guard let item = settings.catalogue.item(id) else { throw Problem(.noSuchResource) }
-        return ItemSnapshot(
-            item: item, strategy: strategyName(of: id), states: try await service.allBuckets(of: id))
-    }
-}
-
-/// The guarantee check. It reads everything, so there is one at a time, and the longer it takes, the more rarely it begins.
-actor Auditor {
-    typealias Report = (report: AuditReport, at: Date)
-
-    private let service: ReservationService
-    private var last: Report?
-    private var running: Task<Report, any Error>?
-    /// Of the last one, whether or not it came to an end.
-    private var begun: ContinuousClock.Instant?
-    private var took = Duration.zero
-
-    init(service: ReservationService) {
-        self.service = service
-    }
-
-    /// A report of this moment. Whoever asks while one is made gets the next, for that one does not know what has happened since
-    /// it began.
-    func audit() async throws -> Report {
-        let asked = ContinuousClock.now
-        while let running, let begun, begun < asked {
-            _ = try? await Self.report(of: running)
-            try Task.checkCancellation()
-        }
-        return try await Self.report(of: running ?? begin())
-    }
-
-    /// The audit goes on when whoever waits for it is cancelled, but the wait ends.
-    private static func report(of audit: Task<Report, any Error>) async throws -> Report {
-        let (reports, teller) = AsyncThrowingStream<Report, any Error>.makeStream()
-        Task {
-            teller.yield(with: await audit.result)
-            teller.finish()
-        }
-        for try await report in reports { return report }
-        throw CancellationError()
-    }
-
-    /// The last report, if there is one. Begins another now and then, for a twentieth of the time at most: PostgreSQL sells more
-    /// slowly meanwhile.
-    func recent() -> Report? {
-        let isDue = begun.map { ContinuousClock.now - $0 > max(.seconds(5), took * 20) } ?? true
-        if isDue, running == nil { _ = begin() }
-        return last
-    }
-
-    /// Not part of the request: if that has run out of time, the report is there for the next one.
-    private func begin() -> Task<Report, any Error> {
-        let start = ContinuousClock.now
-        let task = Task {
-            defer { (running, took) = (nil, .now - start) }
-            let report: Report = (try await service.audit(), Date())
-            last = report
-            return report
-        }
-        (running, begun) = (task, start)
-        return task
+    /// An item of the catalogue, open or closed; a problem when there is none.
+    func item(_ id: String) async throws -> Catalogue.Item {
+        guard let item = await catalogueWatch.catalogue(for: [id]).item(id) else { throw Problem(.noSuchResource) }
+        return item
     }
 }

@@ -7,7 +7,11 @@ import Reservations
 
 struct ServeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "serve", abstract: "Answers requests until Ctrl-C, and then finishes those under way.")
+        commandName: "serve", abstract: "Answers requests until Ctrl-C, and then finishes those under way.",
+        discussion: """
+            Offers what was imported, or else the demonstration. With RESERVATION_BACKEND_TOKEN
+            set, a server of yours may act for its users, and follow the feed of events.
+            """)
 
     @OptionGroup var options: ServeOptions
 
@@ -29,7 +33,7 @@ struct MigrateCommand: AsyncParsableCommand {
     @OptionGroup var store: StoreOption
 
     func run() async throws {
-        let store = try await StoreChoice.open(store.value)
+        let store = try await store.open()
         do {
             try await store.migrate()
         } catch {
@@ -56,7 +60,7 @@ struct AuditCommand: AsyncParsableCommand {
     @OptionGroup var store: StoreOption
 
     func run() async throws {
-        let store = try await StoreChoice.open(store.value, createsFile: false)
+        let store = try await store.open(createsFile: false)
         let report: AuditReport
         do {
             report = try await store.audit(grace: .seconds(30))
@@ -65,9 +69,9 @@ struct AuditCommand: AsyncParsableCommand {
             throw Failure(error)
         }
         await store.close()
-        for finding in report.findings { Console.print("\(finding.rule.rawValue): \(finding.detail)") }
+        for finding in report.allFindings { Console.print("\(finding.rule): \(finding.detail)") }
         Console.print(
-            "\(report.buckets) buckets and \(report.reservations) reservations, \(report.findings.count) findings"
+            "\(report.buckets) buckets and \(report.reservations) reservations, \(report.allFindings.count) findings"
                 + (report.mayHaveMore
                     ? "; there may be more, for a report ends there: mend these, and audit again" : ""))
         if !report.isClean { throw ExitCode(1) }
@@ -94,7 +98,7 @@ struct RushCommand: AsyncParsableCommand {
         help: "The address of the service; repeated for several processes, which get the buyers in turn.")
     var urls = ["http://127.0.0.1:8080"]
 
-    @Option(help: "A counted item of the catalogue.")
+    @Option(help: "A counted item of the demonstration.")
     var item = "drop-locked"
 
     @Option(help: "Units to add before; 0 sells what is there.")
@@ -215,6 +219,8 @@ struct PausedHolderCommand: AsyncParsableCommand {
     @Option var prefix = ServiceSettings.defaultPrefix
 
     func run() async throws {
-        try await PausedHolder(store: store.value, nodes: nodes.nodeSet(), item: item, prefix: prefix).run()
+        try await PausedHolder(
+            store: store.value, schema: store.schema, nodes: nodes.nodeSet(), item: item, prefix: prefix
+        ).run()
     }
 }

@@ -10,6 +10,9 @@ struct Demonstration: Sendable {
     let isOver: Bool
 
     func show(_ running: Server.Running) async throws {
+        guard running.shop.catalogue.isDemo, running.shop.settings.buyersConfirm else {
+            throw Failure(.usage, "the demonstration is not for imported stock or --backend-confirms: use `serve`")
+        }
         Console.print("The page: \(running.url)")
         Console.print("\nA flash sale: all buyers want one item, under the distributed lock")
         var plan = running.shop.rushPlan(url: running.url, item: "drop-locked")

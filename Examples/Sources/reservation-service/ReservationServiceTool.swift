@@ -16,9 +16,8 @@ struct ReservationServiceTool: AsyncParsableCommand {
             file is used: `reservation-service serve` works alone.
             """,
         subcommands: [
-            ServeCommand.self, MigrateCommand.self, AuditCommand.self, BackupCommand.self, RestoreCommand.self,
-            RushCommand.self, DemoCommand.self,
-            PausedHolderCommand.self,
+            ServeCommand.self, ImportCommand.self, ExportCommand.self, MigrateCommand.self, AuditCommand.self,
+            BackupCommand.self, RestoreCommand.self, RushCommand.self, DemoCommand.self, PausedHolderCommand.self,
         ])
 
     static func main() async {
@@ -60,9 +59,16 @@ struct StoreOption: ParsableArguments {
             valueName: "sqlite:PATH | postgres://..."))
     var store: String?
 
+    @Option(help: ArgumentHelp("The schema of PostgreSQL with the tables; default reservations.", valueName: "name"))
+    var schema: String?
+
     var isGiven: Bool { store != nil || Console.environment("RESERVATION_STORE") != nil }
 
     var value: String { store ?? Console.environment("RESERVATION_STORE") ?? "sqlite:reservations.sqlite" }
+
+    func open(createsFile: Bool = true) async throws(Failure) -> any ShopStore {
+        try await StoreChoice.open(value, schema: schema, createsFile: createsFile)
+    }
 }
 
 struct NodeOption: ParsableArguments {
@@ -105,9 +111,10 @@ struct ItemStrategy: ExpressibleByArgument {
     let strategy: StrategyName
 
     init?(argument: String) {
-        let parts = argument.split(separator: "=", omittingEmptySubsequences: false)
-        guard parts.count == 2, let strategy = StrategyName(rawValue: String(parts[1])) else { return nil }
-        (item, self.strategy) = (String(parts[0]), strategy)
+        guard let sign = argument.lastIndex(of: "="),
+            let strategy = StrategyName(rawValue: String(argument[sign...].dropFirst()))
+        else { return nil }
+        (item, self.strategy) = (String(argument[..<sign]), strategy)
     }
 }
 
@@ -152,10 +159,7 @@ struct ServeOptions: ParsableArguments {
             "Turns on administration and the operator's page. Better: RESERVATION_ADMIN_TOKEN.", valueName: "token"))
     var adminToken: String?
 
-    @Option(
-        help: ArgumentHelp("How long a hold lasts; default 3m.", valueName: "duration"),
-        transform: duration)
-    var hold = Duration.seconds(180)
+    @OptionGroup var sale: SaleOptions
 
     @Flag(
         help: """
@@ -199,21 +203,15 @@ struct ServeOptions: ParsableArguments {
         guard (1...1_024).contains(linePartitions) else { throw ValidationError("--line-partitions is from 1 to 1024") }
         guard trustedProxies ?? 0 >= 0 else { throw ValidationError("--trusted-proxies must be at least 0") }
         guard maximumRequests >= 1 else { throw ValidationError("--maximum-requests must be at least 1") }
-        for choice in itemStrategies where Catalogue.demo.item(choice.item) == nil {
-            throw ValidationError("--item-strategy names \(choice.item), which is not in the catalogue")
-        }
         // The time until the next request may come must be one that can be told.
         guard rate >= 0.001 else { throw ValidationError("--rate must be at least 0.001") }
-        let longest = ReservationLimits().maximumHold
-        guard hold >= .seconds(1), hold <= longest else {
-            throw ValidationError("--hold is from 1 s to \(longest.forPeople)")
-        }
     }
 
     func settings() throws(Failure) -> ServiceSettings {
         var settings = try ServiceSettings(store: store.value, nodes: nodes.nodeSet())
+        settings.schema = store.schema
         settings.strategy = strategy
-        for choice in itemStrategies { _ = settings.catalogue.claim(choice.item, with: choice.strategy) }
+        for choice in itemStrategies { settings.itemStrategies[choice.item] = choice.strategy }
         settings.queueNode = queueNode
         settings.decidesInLines = !leavesLinesToOthers
         settings.prefix = prefix
@@ -221,7 +219,7 @@ struct ServeOptions: ParsableArguments {
         settings.host = host
         settings.port = port
         settings.adminToken = adminToken ?? Console.environment("RESERVATION_ADMIN_TOKEN")
-        settings.hold = hold
+        try sale.apply(to: &settings)
         settings.isBehindTLS = behindTls
         settings.trustedProxies = trustedProxies
         settings.limits.requests = maximumRequests

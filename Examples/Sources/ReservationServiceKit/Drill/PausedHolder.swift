@@ -17,13 +17,15 @@ import Reservations
 /// refuses the late write, and the strategy does the work again with a new token.
 package struct PausedHolder: Sendable {
     package let store: String
+    package let schema: String?
     package let nodes: NodeSet
     package let item: String
     package let prefix: String
     package static let leaseTime: Duration = .seconds(1)
 
-    package init(store: String, nodes: NodeSet, item: String, prefix: String) {
+    package init(store: String, schema: String?, nodes: NodeSet, item: String, prefix: String) {
         self.store = store
+        self.schema = schema
         self.nodes = nodes
         self.item = item
         self.prefix = prefix
@@ -31,7 +33,7 @@ package struct PausedHolder: Sendable {
 
     package func run() async throws {
         let tally = Tally()
-        let store = PausingStore(WatchedStore(try await StoreChoice.open(store), tally: tally))
+        let store = PausingStore(WatchedStore(try await StoreChoice.open(store, schema: schema), tally: tally))
         var configuration = nodes.configuration()
         configuration.clientName = "paused-holder"
         try await RedisLocks.with(nodes.lockNodes, configuration: configuration) { locks in

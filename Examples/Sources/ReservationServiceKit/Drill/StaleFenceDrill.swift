@@ -38,9 +38,11 @@ package struct StaleFenceDrill: Sendable {
         guard let program = program ?? Bundle.main.executablePath else {
             throw RushFailure("this program does not know its path")
         }
+        let schema = shop.settings.schema.map { ["--schema=\($0)"] } ?? []
         // To a process that does not know it, a restarted node is forgetful: it would keep it from voting, for everybody.
         let arguments =
             ["paused-holder", "--item", item, "--prefix=\(shop.settings.prefix)"] + shop.settings.nodes.arguments
+            + schema
         var options = PlatformOptions()
         options.teardownSequence = [.send(signal: .kill, allowedDurationToNextStep: .seconds(1))]
         let report = try await Subprocess.run(

@@ -41,3 +41,20 @@ package final class Admission: Sendable {
 
     private static var full: Problem { Problem(.overloaded, retryAfter: .seconds(1)) }
 }
+
+/// Places apart, so that those who want a hold cannot shut out those who have one, and long polls take no buyer's.
+package struct Admissions: Sendable {
+    package let newcomers: Admission
+    package let holders: Admission
+    package let backend: Admission
+
+    init(size: Int) {
+        (newcomers, holders, backend) = (Admission(size: size), Admission(size: size), Admission(size: size))
+    }
+
+    func room(for path: String, isBackend: Bool) -> Admission {
+        if isBackend, path.hasPrefix("/v1/backend/") { return backend }
+        let isHolder = path.hasPrefix("/v1/reservations/") && path.utf8.split(separator: UInt8(ascii: "/")).count > 2
+        return isHolder || path.hasPrefix("/v1/admin/") ? holders : newcomers
+    }
+}

@@ -36,9 +36,12 @@ struct ReservationRequest: Decodable {
         lines = try members.decode([Line].self, forKey: .lines)
         ttl = try members.wholeNumberIfPresent(.ttl)
     }
+}
 
-    func cart(of catalogue: Catalogue) throws -> [Reservations.Line] {
-        try lines.enumerated().map { index, line in
+extension [ReservationRequest.Line] {
+    /// - Parameter catalogue: what is on offer; `nil` for a return, which may be of anything that was ever sold.
+    func cart(of catalogue: Catalogue? = nil) throws -> [Reservations.Line] {
+        try enumerated().map { index, line in
             let bucket: Bucket =
                 switch (line.seat, line.night) {
                 case (nil, nil): .counted(line.item)
@@ -46,7 +49,11 @@ struct ReservationRequest: Decodable {
                 case (nil, let night?): .night(line.item, night)
                 case (_?, _?): throw Problem.invalid("/lines/\(index)", "A line has a seat or a night, not both.")
                 }
-            if let kind = catalogue.item(line.item)?.kind, kind != bucket.kind {
+            // The demonstration's stock cannot be deleted, but an import ends its sale.
+            if let catalogue, catalogue.item(line.item) == nil, Catalogue.demo.item(line.item) != nil {
+                throw ReservationError(.unknownBucket(bucket), "\(line.item) is not on offer.")
+            }
+            if let kind = catalogue?.item(line.item)?.kind, kind != bucket.kind {
                 let advice =
                     switch kind {
                     case .seat: "has seats: say which \"seat\"."
@@ -121,7 +128,7 @@ private struct AnyName: CodingKey {
 
 extension Decoder {
     /// Refuses unknown members: a request with `qty` for `quantity` would get only one.
-    fileprivate func members<Member: CodingKey & CaseIterable>(
+    func members<Member: CodingKey & CaseIterable>(
         _ type: Member.Type, of owner: String
     ) throws -> KeyedDecodingContainer<Member> {
         let all = try container(keyedBy: AnyName.self)

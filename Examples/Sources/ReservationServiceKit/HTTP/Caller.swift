@@ -7,8 +7,10 @@ import Hummingbird
 /// is stored: the holder of reservations is its digest, so neither the database nor its ledger lets anybody act as somebody
 /// else, and every process and every restart knows everybody. An identity costs nothing here; a shop would ask for a login.
 package struct Caller: Sendable, Hashable {
-    /// The name under which reservations are held: a digest of the secret.
+    /// The name under which reservations are held: a digest of the secret, or the id of a backend's user.
     package let holder: String
+    /// Whether the backend asks on the holder's behalf.
+    let isBackend: Bool
 
     /// The cookie's name. Behind TLS, browsers accept this name only from this host. Otherwise another site of the same
     /// domain could set the cookie, and buyers would act under an identity that the other site knows.
@@ -19,8 +21,11 @@ package struct Caller: Sendable, Hashable {
     /// `nil` for anything that this service has not made.
     package init?(secret: some StringProtocol) {
         guard Self.isSecret(secret) else { return nil }
-        let name = digest(of: secret).prefix(16)
-        holder = "b-" + name.map { String($0 >> 4, radix: 16) + String($0 & 15, radix: 16) }.joined()
+        (holder, isBackend) = ("b-" + shortDigest(of: secret), false)
+    }
+
+    init(user: String) {
+        (holder, isBackend) = (user, true)
     }
 
     private static func isSecret(_ text: some StringProtocol) -> Bool {

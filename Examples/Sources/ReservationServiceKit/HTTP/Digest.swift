@@ -17,3 +17,8 @@ func digest(of secret: some StringProtocol) -> [UInt8] {
         }
     #endif
 }
+
+/// The first 128 bits, in hexadecimal digits.
+func shortDigest(of text: some StringProtocol) -> String {
+    digest(of: text).prefix(16).map { String($0 >> 4, radix: 16) + String($0 & 15, radix: 16) }.joined()
+}

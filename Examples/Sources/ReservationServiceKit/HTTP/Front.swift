@@ -9,18 +9,19 @@ import Reservations
 package struct Front<Inner: HTTPResponder>: HTTPResponder where Inner.Context == ShopContext {
     let inner: Inner
     let limiter: RateLimiter
-    let admission: (newcomers: Admission, holders: Admission)
+    let admission: Admissions
+    let backendToken: String?
     let isBehindTLS: Bool
     /// How many stand in front: then the client's address is in `X-Forwarded-For`, and not the peer's.
     let proxies: Int
     let requestTime: Duration
-    let catalogue: Catalogue
+    let offer: Offer
     let logger: Logger
 
     package func respond(to request: Request, context: ShopContext) async throws -> Response {
         let start = ContinuousClock.now
         var context = context
-        context.caller = Caller(request.headers, isBehindTLS: isBehindTLS)
+        context.credentials = Credentials(request.headers, backendToken: backendToken, isBehindTLS: isBehindTLS)
         context.language = ReservationError.Language(acceptLanguage: request.headers[.acceptLanguage])
         let notes = RequestNotes()
         var response = await RequestNotes.$current.withValue(notes) { [context] in
@@ -34,9 +35,7 @@ package struct Front<Inner: HTTPResponder>: HTTPResponder where Inner.Context ==
 
     private func answer(_ request: Request, _ context: ShopContext) async -> Response {
         do {
-            if let wait = limiter.admit(context.caller?.holder ?? peer(request, context), path: request.uri.path) {
-                throw Problem(.rateLimited, retryAfter: wait)
-            }
+            try throttle(request, context)
             try refuseOtherSites(request)
             let response = try await admitted(request, context)
             // The router's own errors lack `Cache-Control`, which all answers of ours have: replace them.
@@ -47,6 +46,13 @@ package struct Front<Inner: HTTPResponder>: HTTPResponder where Inner.Context ==
         }
     }
 
+    /// Not the backend, which speaks for all its users.
+    private func throttle(_ request: Request, _ context: ShopContext) throws {
+        guard !context.credentials.isBackend else { return }
+        let name = (try? context.requireCaller().holder) ?? peer(request, context)
+        if let wait = limiter.admit(name, path: request.uri.path) { throw Problem(.rateLimited, retryAfter: wait) }
+    }
+
     private func peer(_ request: Request, _ context: ShopContext) -> String {
         ForwardedFor.client(in: request.headers[values: .forwardedFor], behind: proxies) ?? context.peer
     }
@@ -55,8 +61,7 @@ package struct Front<Inner: HTTPResponder>: HTTPResponder where Inner.Context ==
     private func admitted(_ request: Request, _ context: ShopContext) async throws -> Response {
         let path = request.uri.path
         guard !RateLimiter.free.contains(path) else { return try await limited(request, context) }
-        let isHolder = path.hasPrefix("/v1/reservations/") && path.utf8.split(separator: UInt8(ascii: "/")).count > 2
-        let room = isHolder || path.hasPrefix("/v1/admin/") ? admission.holders : admission.newcomers
+        let room = admission.room(for: path, isBackend: context.credentials.isBackend)
         return try await room.inside { try await limited(request, context) }
     }
 
@@ -106,7 +111,9 @@ package struct Front<Inner: HTTPResponder>: HTTPResponder where Inner.Context ==
     private func problem(for error: any Error) -> Problem {
         switch error {
         case let problem as Problem: return problem
-        case let error as ReservationError: return Problem(error, catalogue)
+        case let error as ReservationError: return Problem(error, offer.catalogue)
+        case let error as StoreError: return Problem(ReservationError(reading: error), offer.catalogue)
+        case is CancellationError: return Problem(.timedOut, retryAfter: .seconds(1))
         case let error as any HTTPResponseError:
             return Self.problem(for: error.status)
         default:
@@ -171,6 +178,7 @@ extension HTTPField.Name {
     package static let idempotentReplayed = constant("Idempotent-Replayed")
     package static let fencingToken = constant("Fencing-Token")
     package static let lastEventID = constant("Last-Event-ID")
+    static let onBehalfOf = constant("On-Behalf-Of")
     static let forwardedFor = constant("X-Forwarded-For")
     static let secFetchSite = constant("Sec-Fetch-Site")
     static let referrerPolicy = constant("Referrer-Policy")

@@ -40,7 +40,7 @@ struct IdempotencyKey {
         case restock(Bucket, callers: [String])
     }
 
-    /// For requests that answer the same whenever they are repeated, with whatever key.
+    /// For requests that answer the same whenever they are repeated, with whatever key; and for those never stored with quotes.
     var text: String { bare ?? sent }
 
     /// The key to give to the library. Asks the store only about one in quotes.
@@ -55,8 +55,7 @@ struct IdempotencyKey {
             for name in names where try await Self.isUsed(name, in: store) { return sent }
             return bare
         } catch {
-            guard error.code != .misconfigured else { throw ReservationError(.misconfigured, error.message) }
-            throw ReservationError(.unavailable, error.message, retryAfter: .seconds(1))
+            throw ReservationError(reading: error)
         }
     }
 
@@ -102,4 +101,11 @@ struct IdempotencyKey {
 
 extension Request {
     var idempotencyKey: IdempotencyKey? { headers[.idempotencyKey].map(IdempotencyKey.init) }
+
+    var requiredKey: IdempotencyKey {
+        get throws {
+            guard let idempotencyKey else { throw Problem(.idempotencyKeyMissing) }
+            return idempotencyKey
+        }
+    }
 }

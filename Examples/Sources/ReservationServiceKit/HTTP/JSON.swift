@@ -10,6 +10,8 @@ package enum JSON: Sendable {
     case string(String)
     case array([JSON])
     case object([(String, JSON)])
+    /// The ``text`` of a value that is sent many times.
+    case written(String)
 
     /// Members that are `nil` are left out.
     package static func members(_ pairs: [(String, JSON?)]) -> JSON {
@@ -30,6 +32,7 @@ package enum JSON: Sendable {
 
     private func write(into text: inout String) {
         switch self {
+        case .written(let value): text += value
         case .null: text += "null"
         case .bool(let value): text += value ? "true" : "false"
         case .int(let value): text += String(value)

@@ -32,6 +32,10 @@ extension Problem {
         case .alreadyConfirmed(let time): [("state", .string("confirmed")), ("resolvedAt", .time(time))]
         case .alreadyCancelled(let time): [("state", .string("cancelled")), ("resolvedAt", .time(time))]
         case .alreadyReturned(let time): [("state", .string("returned")), ("resolvedAt", .time(time))]
+        case .alreadyChanged(let id): [("replacedBy", .string("\(id)"))]
+        case .itemClosed(let item): [("item", .string(item))]
+        case .buyerLimit(let item, let limit, let current):
+            [("item", .string(item)), ("limit", .int(limit)), ("current", .int(current))]
         case .extensionLimit(let deadline): [("hardDeadline", .time(deadline))]
         case .queueFull(let waiting): [("waiting", .int(waiting))]
         case .holdLimit(let limit, let current), .queueLimit(let limit, let current):
@@ -72,6 +76,13 @@ extension Problem {
         .array(flaws.map { .object([("pointer", .string($0.pointer)), ("detail", .string($0.detail))]) })
     }
 
+    /// For a buyer who confirms or returns where only the backend does.
+    static var leftToBackend: Problem {
+        Problem(code: Own.forbidden.rawValue, status: .forbidden, isRetryable: false) { language in
+            language == .korean ? "예약 확정과 반품은 판매처에서 처리합니다." : "Only the shop can confirm or return a reservation."
+        }
+    }
+
     /// A flaw in the request that only this service can see.
     static func invalid(_ pointer: String, _ detail: String) -> Problem {
         Problem(
@@ -79,6 +90,17 @@ extension Problem {
             members: [("errors", errors([(pointer, detail)]))]
         ) { language in
             language == .korean ? "요청 내용이 올바르지 않습니다: \(pointer)" : "This request cannot be: \(detail)"
+        }
+    }
+}
+
+extension ReservationError {
+    /// For a read that went to the store directly.
+    init(reading error: StoreError) {
+        if error.code == .misconfigured {
+            self.init(.misconfigured, error.message)
+        } else {
+            self.init(.unavailable, error.message, retryAfter: .seconds(1))
         }
     }
 }

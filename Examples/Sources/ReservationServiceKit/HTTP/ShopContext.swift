@@ -1,3 +1,4 @@
+import Foundation
 import Hummingbird
 import Logging
 import NIOCore
@@ -6,8 +7,7 @@ import Reservations
 /// What is known of a request while it is served.
 package struct ShopContext: RequestContext {
     package var coreContext: CoreRequestContextStorage
-    /// Who asks; `nil` for somebody who has shown nothing.
-    package var caller: Caller?
+    var credentials = Credentials()
     package var language = ReservationError.Language.english
     package let peer: String
 
@@ -17,8 +17,19 @@ package struct ShopContext: RequestContext {
     }
 
     /// The caller; throws a problem if it is unknown.
-    func requireCaller() throws -> Caller {
-        guard let caller else { throw Problem(.unauthenticated) }
-        return caller
+    func requireCaller() throws -> Caller { try credentials.caller.get() }
+
+    /// The reservation that the address names.
+    var reservationID: ReservationID {
+        get throws {
+            guard let id = parameters.get("id").flatMap({ ReservationID($0) }) else { throw Problem(.noSuchResource) }
+            return id
+        }
+    }
+
+    /// A part of the address that may be any text.
+    func text(_ name: String) throws -> String {
+        guard let text = try parameters.require(name).removingPercentEncoding else { throw Problem(.noSuchResource) }
+        return text
     }
 }

@@ -18,11 +18,17 @@ package actor ItemHub: Service {
         var changed: [Bucket: Int64] = [:]
         /// The version that was seen first: older listeners need everything.
         var since: Int64
-        var version: Int64
+        var totals: StockTotals
+        /// All buckets as JSON, written once for all who come before the next change.
+        var written: String?
+        /// A large item is not read again before then.
+        var restsUntil = ContinuousClock.now
         var listeners: [Int: AsyncStream<Event>.Continuation] = [:]
+
+        var version: Int64 { totals.version }
     }
 
-    private let service: ReservationService
+    private let stock: StockReader
     private let room: ListenerRoom
     private let buffered: Int
     private let roundsPerHeartbeat: Int
@@ -33,8 +39,8 @@ package actor ItemHub: Service {
     private var isOver = false
     private static let interval: Duration = .seconds(1)
 
-    init(service: ReservationService, limits: ServiceSettings.Limits, room: ListenerRoom) {
-        self.service = service
+    init(stock: StockReader, limits: ServiceSettings.Limits, room: ListenerRoom) {
+        self.stock = stock
         self.room = room
         buffered = max(1, limits.bufferedEvents)
         roundsPerHeartbeat = max(1, Int(limits.heartbeat / Self.interval))
@@ -68,17 +74,17 @@ package actor ItemHub: Service {
         _ item: String, _ number: Int, _ continuation: AsyncStream<Event>.Continuation, _ lastVersion: Int64?
     ) async throws {
         if items[item] == nil {
-            let states = try await service.allBuckets(of: item)
+            let states = try await stock.states(of: item)
             // All may have been let go meanwhile, or this one, which has listened to another item already.
             guard streams.contains(number) else { throw Problem(.tooManyStreams, retryAfter: .seconds(3)) }
-            let version = states.reduce(0) { $0 + $1.version }
+            let totals = StockTotals(states)
             // Another caller may have added it meanwhile.
             if items[item] == nil {
-                items[item] = Watched(states: states, since: version, version: version)
+                items[item] = Watched(states: states, since: totals.version, totals: totals)
             }
         }
         items[item]?.listeners[number] = continuation
-        if let watched = items[item] { continuation.yield(.text(Self.greeting(item, watched, lastVersion))) }
+        if let watched = items[item] { continuation.yield(.text(greeting(item, watched, lastVersion))) }
     }
 
     private func leave(_ names: [String], _ number: Int) {
@@ -114,22 +120,39 @@ package actor ItemHub: Service {
 
     private func round(isHeartbeat: Bool) async {
         for item in items.keys.sorted() {
-            // A store that is away has no news; the next round asks again.
-            if let states = try? await service.allBuckets(of: item) { publish(item, states) }
+            await look(at: item)
             if isHeartbeat { send(.heartbeat, to: item) }
         }
     }
 
+    private func look(at item: String) async {
+        let start = ContinuousClock.now
+        // A store that is away has no news; the next round asks again.
+        guard let due = items[item]?.restsUntil, due <= start, let states = try? await stock.states(of: item) else {
+            return
+        }
+        if states.count > StockReader.fewBuckets {
+            items[item]?.restsUntil = start + min((.now - start) * 5, .seconds(10))
+        }
+        publish(item, states)
+    }
+
     private func publish(_ item: String, _ states: [BucketState]) {
         guard var watched = items[item] else { return }
-        let version = states.reduce(0) { $0 + $1.version }
-        guard version > watched.version else { return }
-        let known = Set(watched.states)
-        let changes = states.filter { !known.contains($0) }
-        for state in changes { watched.changed[state.bucket] = version }
-        (watched.states, watched.version) = (states, version)
+        let totals = StockTotals(states)
+        guard watched.states.first.map({ $0.bucket.kind == states.first?.bucket.kind }) ?? true else {
+            // An import has taken the name of a demonstration's item: listeners come back, and begin anew.
+            for listener in watched.listeners.values { listener.finish() }
+            return
+        }
+        guard totals.version > watched.version else { return }
+        // Buckets are never removed and keep their order, so the known ones come up one after the other.
+        var known = watched.states[...]
+        let changes = states.filter { known.first?.bucket != $0.bucket || known.removeFirst() != $0 }
+        for state in changes { watched.changed[state.bucket] = totals.version }
+        (watched.states, watched.totals, watched.written) = (states, totals, nil)
         items[item] = watched
-        send(.text(Self.event("delta", item, watched, changes)), to: item)
+        send(.text(Self.event("delta", item, watched, ItemSnapshot.json(changes))), to: item)
     }
 
     private func send(_ event: Event, to item: String) {
@@ -140,23 +163,24 @@ package actor ItemHub: Service {
 
     // MARK: Events as text
 
-    private static func greeting(_ item: String, _ watched: Watched, _ lastVersion: Int64?) -> String {
+    private func greeting(_ item: String, _ watched: Watched, _ lastVersion: Int64?) -> String {
         guard let lastVersion, lastVersion >= watched.since, lastVersion <= watched.version else {
-            return event("state", item, watched, watched.states)
+            let written = watched.written ?? ItemSnapshot.json(watched.states).text
+            items[item]?.written = written
+            return Self.event("state", item, watched, .written(written))
         }
         let changes = watched.states.filter { watched.changed[$0.bucket, default: 0] > lastVersion }
-        return event("delta", item, watched, changes)
+        return Self.event("delta", item, watched, ItemSnapshot.json(changes))
     }
 
     private static func event(
-        _ name: String, _ item: String, _ watched: Watched, _ changes: [BucketState]
+        _ name: String, _ item: String, _ watched: Watched, _ buckets: JSON
     ) -> String {
-        let states = watched.states
-        let (capacity, held, sold) = states.reduce((0, 0, 0)) { ($0.0 + $1.capacity, $0.1 + $1.held, $0.2 + $1.sold) }
+        let (capacity, held, sold) = (watched.totals.capacity, watched.totals.held, watched.totals.sold)
         let data = JSON.members([
             ("item", .string(item)), ("version", .int(watched.version)), ("capacity", .int(capacity)),
             ("held", .int(held)), ("sold", .int(sold)), ("available", .int(capacity - held - sold)),
-            ("serverTime", .time(Date())), ("buckets", ItemSnapshot.json(changes)),
+            ("serverTime", .time(Date())), ("buckets", buckets),
         ])
         return "event: \(name)\nid: \(watched.version)\ndata: \(data.text)\n\n"
     }

@@ -2,58 +2,55 @@ import HTTPTypes
 import Hummingbird
 import Reservations
 
-/// What an operator does, with the token. Without one in the settings there is nothing at these addresses.
+/// What an operator does with the stock, and with the service as a whole.
 struct AdminRoutes {
     let shop: Shop
     private static let longestPage = 10_000
 
-    func add(to router: Router<ShopContext>) {
-        router.get("/v1/admin/overview") { request, context in
-            try admit(request)
-            return Response.json(try await OperatorView(shop: shop).json(in: context.language))
+    func add(to router: RouterGroup<ShopContext>) {
+        router.get("/v1/admin/overview") { _, context in
+            Response.json(try await OperatorView(shop: shop).json(in: context.language))
         }
         router.post("/v1/admin/items/{id}/stock") { request, context in
-            try admit(request)
-            return try await stock(request, context)
+            try await stock(request, context)
+        }
+        router.post("/v1/admin/items/{id}/close") { request, context in try await set(closed: true, request, context) }
+        router.post("/v1/admin/items/{id}/reopen") { request, context in
+            try await set(closed: false, request, context)
         }
         router.get("/v1/admin/items/{id}/ledger") { request, context in
-            try admit(request)
-            return try await ledger(request, context)
+            try await ledger(request, context)
         }
-        router.get("/v1/admin/invariants") { request, _ in
-            try admit(request)
-            let (report, time) = try await shop.auditor.audit()
+        router.get("/v1/admin/invariants") { _, _ in
+            let (report, time) = try await shop.auditor.fresh()
             return Response.json(OperatorView.json(report, at: time))
         }
         router.post("/v1/admin/rush") { request, context in
-            try admit(request)
-            return try await startRush(request, context)
+            try await startRush(request, context)
         }
-        router.get("/v1/admin/rush") { request, _ in
-            try admit(request)
-            return Response.json(await shop.rushDesk.json())
+        router.get("/v1/admin/rush") { _, _ in
+            Response.json(await shop.rushDesk.json())
         }
     }
 
-    private func admit(_ request: Request) throws {
-        guard let expected = shop.settings.adminToken else { throw Problem(.noSuchResource) }
-        guard let token = Bearer.token(of: request.headers) else { throw Problem(.unauthenticated) }
-        guard Bearer.matches(token, expected) else { throw Problem(.forbidden) }
+    private func set(closed: Bool, _ request: Request, _ context: ShopContext) async throws -> Response {
+        let id = try await shop.item(context.text("id")).id
+        let actor = try await request.decoded(ReasonRequest.self, upTo: shop.settings.limits.bodyBytes).reason.actor
+        if closed {
+            try await shop.service.inventory.close(id, actor: actor)
+        } else {
+            try await shop.service.inventory.reopen(id, actor: actor)
+        }
+        // So that the operator's next look shows it. It is done even if this fails.
+        try? await shop.catalogueWatch.refresh()
+        return .json(.object([("id", .string(id)), ("closed", .bool(closed))]))
     }
 
     private func stock(_ request: Request, _ context: ShopContext) async throws -> Response {
-        guard let sent = request.idempotencyKey else { throw Problem(.idempotencyKeyMissing) }
-        guard let item = shop.settings.catalogue.item(try context.parameters.require("id")) else {
-            throw Problem(.noSuchResource)
-        }
+        let sent = try request.requiredKey
+        let item = try await shop.item(context.text("id"))
         let body = try await request.decoded(StockRequest.self, upTo: shop.settings.limits.bodyBytes)
-        let reason = body.reason
-        guard !reason.isEmpty, reason.utf8.count <= 64 else {
-            throw Problem.invalid("/reason", "The reason has from 1 to 64 bytes.")
-        }
-        guard !reason.unicodeScalars.contains(where: { $0.properties.generalCategory == .control }) else {
-            throw Problem.invalid("/reason", "The reason has a control character.")
-        }
+        let reason = try Reason(body.reason, upTo: 64)
         let bucket: Bucket =
             switch (body.seat, body.night) {
             case (let seat?, nil): .seat(item.id, seat)
@@ -64,7 +61,7 @@ struct AdminRoutes {
         guard bucket.kind == item.kind else {
             throw Problem.invalid("/seat", "\(item.id) is of the kind \(item.kind.rawValue).")
         }
-        let (actor, caller) = ("operator: \(reason)", "operator")
+        let (actor, caller) = (reason.actor, "operator")
         let key = try await sent.text(for: .restock(bucket, callers: [actor, caller]), in: shop)
         let state = try await shop.service.restock(bucket, by: body.delta, actor: actor, key: key, of: caller)
         return .json(
@@ -76,8 +73,7 @@ struct AdminRoutes {
     }
 
     private func ledger(_ request: Request, _ context: ShopContext) async throws -> Response {
-        let id = try context.parameters.require("id")
-        guard shop.settings.catalogue.item(id) != nil else { throw Problem(.noSuchResource) }
+        let id = try await shop.item(context.text("id")).id
         let after = try number("after", of: request) ?? 0
         let asked = Int(clamping: try number("limit", of: request) ?? 100)
         let limit = min(max(asked, 1), Self.longestPage)
@@ -111,8 +107,13 @@ struct AdminRoutes {
 
     private func startRush(_ request: Request, _ context: ShopContext) async throws -> Response {
         let body = try await request.decoded(RushRequest.self, upTo: shop.settings.limits.bodyBytes)
-        guard let item = shop.settings.catalogue.item(body.item), item.kind == .counted else {
-            throw Problem.invalid("/item", "A load test needs a counted item of the catalogue.")
+        // Virtual buyers must not get real stock, even if it was imported a moment ago.
+        try await shop.catalogueWatch.refresh()
+        guard let item = shop.catalogue.item(body.item), item.isDemo, !item.isClosed, item.kind == .counted else {
+            throw Problem.invalid("/item", "A load test needs an open, counted item of the demonstration.")
+        }
+        guard shop.settings.buyersConfirm else {
+            throw Problem.invalid("/item", "A load test needs buyers who confirm: serve without --backend-confirms.")
         }
         for (name, value, range) in [
             ("units", body.units, 1...100_000), ("buyers", body.buyers, 1...50_000), ("seconds", body.seconds, 1...120),

@@ -6,51 +6,70 @@ import Reservations
 /// What is on offer, and how much of it is left.
 struct ItemRoutes {
     let shop: Shop
+    private static let itemsPerStream = 100
 
     func add(to router: Router<ShopContext>) {
+        router.get("/v1/shop") { request, context in storefront(request, context) }
         router.get("/v1/items") { _, context in try await list(context) }
-        router.get("/v1/items/{id}") { request, context in try await item(request, context) }
+        router.get("/v1/items/{id}") { request, context in try await item(request, context) { _ in [] } }
         router.get("/v1/items/{id}/seats") { request, context in
-            try await buckets(request, context, of: .seat, named: "seats")
+            try await item(request, context, of: .seat) { [("seats", ItemSnapshot.json($0))] }
         }
         router.get("/v1/items/{id}/nights") { request, context in try await nights(request, context) }
-        router.get("/v1/items/{id}/events") { request, context in try await events(request, context) }
+        router.get("/v1/items/{id}/events") { request, context in
+            let ids = try context.parameters.require("id").split(separator: ",")
+            return try await events(of: ids.map { $0.removingPercentEncoding ?? "" }, request)
+        }
+        router.get("/v1/stock/events") { request, _ in
+            let ids = try Query(request, names: ["item"]).all("item")
+            guard !ids.isEmpty else { throw Problem.invalid("?item", "Name at least one item.") }
+            return try await events(of: ids, request)
+        }
+    }
+
+    /// Reads no stock, so pages may ask often.
+    private func storefront(_ request: Request, _ context: ShopContext) -> Response {
+        let catalogue = shop.catalogue
+        let items = catalogue.openItems.map { item in
+            let isQueued = shop.offer.strategy(of: item) == .queued
+            return JSON.members(item.members(in: context.language) + [("queued", .bool(isQueued))])
+        }
+        let text = JSON.object([
+            ("demo", .bool(catalogue.isDemo)), ("buyersConfirm", .bool(shop.settings.buyersConfirm)),
+            ("cartLines", .int(shop.settings.limits.cartLines)), ("items", .array(items)),
+        ]).text
+        return Self.tagged(shortDigest(of: text), request) { .written(text) }
     }
 
     private func list(_ context: ShopContext) async throws -> Response {
-        var items: [JSON] = []
-        for item in shop.settings.catalogue.items {
-            items.append(.members(try await shop.snapshot(of: item.id).members(in: context.language)))
-        }
+        let snapshots = try await shop.stock.snapshots(of: shop.catalogue.openItems)
+        let items = snapshots.map { JSON.members($0.members(in: context.language)) }
         return .json(.object([("items", .array(items)), ("serverTime", .time(Date()))]))
     }
 
-    private func item(_ request: Request, _ context: ShopContext) async throws -> Response {
-        let snapshot = try await shop.snapshot(of: try context.parameters.require("id"))
-        return Self.tagged(snapshot, request, context) { snapshot.members(in: context.language) }
-    }
-
-    private func buckets(
-        _ request: Request, _ context: ShopContext, of kind: Bucket.Kind, named name: String
+    /// - Parameter more: the members that tell of its buckets.
+    private func item(
+        _ request: Request, _ context: ShopContext, of kind: Bucket.Kind? = nil,
+        more: ([BucketState]) throws -> [(String, JSON?)]
     ) async throws -> Response {
-        let snapshot = try await shop.snapshot(of: try context.parameters.require("id"))
-        guard snapshot.item.kind == kind else { throw Problem(.noSuchResource) }
-        return Self.tagged(snapshot, request, context) {
-            snapshot.members(in: context.language) + [(name, ItemSnapshot.json(snapshot.states))]
+        let item = try await shop.item(context.text("id"))
+        guard kind == nil || item.kind == kind else { throw Problem(.noSuchResource) }
+        let states = try await shop.stock.states(of: item.id)
+        let snapshot = ItemSnapshot(item: item, strategy: shop.offer.strategy(of: item), totals: StockTotals(states))
+        return try Self.tagged(snapshot.entityTag(in: context.language), request) {
+            .members(try snapshot.members(in: context.language) + more(states))
         }
     }
 
     /// From and to are the first and the last night, as ISO dates; dates compare as text.
     private func nights(_ request: Request, _ context: ShopContext) async throws -> Response {
-        let snapshot = try await shop.snapshot(of: try context.parameters.require("id"))
-        guard snapshot.item.kind == .night else { throw Problem(.noSuchResource) }
-        let from = try date("from", of: request)
-        let to = try date("to", of: request)
-        let states = snapshot.states.filter { state in
-            (from.map { state.bucket.night >= $0 } ?? true) && (to.map { state.bucket.night <= $0 } ?? true)
-        }
-        return Self.tagged(snapshot, request, context) {
-            snapshot.members(in: context.language) + [("nights", ItemSnapshot.json(states))]
+        try await item(request, context, of: .night) { states in
+            let from = try date("from", of: request)
+            let to = try date("to", of: request)
+            let wanted = states.filter { state in
+                (from.map { state.bucket.night >= $0 } ?? true) && (to.map { state.bucket.night <= $0 } ?? true)
+            }
+            return [("nights", ItemSnapshot.json(wanted))]
         }
     }
 
@@ -63,11 +82,9 @@ struct ItemRoutes {
         return text
     }
 
-    /// The version is the entity tag: a client that has it already gets `304 Not Modified`.
-    private static func tagged(
-        _ snapshot: ItemSnapshot, _ request: Request, _ context: ShopContext, _ members: () -> [(String, JSON?)]
-    ) -> Response {
-        let tag = "\"\(snapshot.version)-\(context.language.rawValue)\""
+    /// A client that has this entity tag already gets `304 Not Modified`.
+    private static func tagged(_ name: String, _ request: Request, _ body: () throws -> JSON) rethrows -> Response {
+        let tag = "\"\(name)\""
         let headers: HTTPFields = [.eTag: tag, .cacheControl: "no-cache", .vary: "Accept-Language"]
         let known = request.headers[values: .ifNoneMatch].flatMap { field in
             field.split(separator: ",").map { $0.drop(while: \.isWhitespace) }
@@ -75,14 +92,16 @@ struct ItemRoutes {
         if known.contains(where: { $0 == tag || $0 == "W/\(tag)" || $0 == "*" }) {
             return Response(status: .notModified, headers: headers)
         }
-        return .json(.members(members()), headers: headers)
+        return .json(try body(), headers: headers)
     }
 
-    private func events(_ request: Request, _ context: ShopContext) async throws -> Response {
-        let names = Set(try context.parameters.require("id").split(separator: ",").map(String.init)).sorted()
-        guard !names.isEmpty, names.allSatisfy({ shop.settings.catalogue.item($0) != nil }) else {
-            throw Problem(.noSuchResource)
+    private func events(of ids: [String], _ request: Request) async throws -> Response {
+        guard !ids.isEmpty else { throw Problem(.noSuchResource) }
+        guard Set(ids).count <= Self.itemsPerStream else {
+            throw Problem.invalid("?item", "One stream has at most \(Self.itemsPerStream) items.")
         }
+        var names: [String] = []
+        for id in Set(ids).sorted() { names.append(try await shop.item(id).id) }
         let last = request.headers[.lastEventID].flatMap { Int64($0) }
         let stream = try await shop.hub.listen(to: names, after: last)
         return .events(stream)

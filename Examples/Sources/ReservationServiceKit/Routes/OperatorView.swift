@@ -8,11 +8,10 @@ struct OperatorView {
     func json(in language: ReservationError.Language) async throws -> JSON {
         var items: [JSON] = []
         var (held, retries) = (0, 0)
-        for item in shop.settings.catalogue.items {
-            let counts = shop.tally.counts(of: item.id)
+        for snapshot in try await shop.stock.snapshots(of: shop.catalogue.items) {
+            let counts = shop.tally.counts(of: snapshot.item.id)
             held += counts.held
             retries += counts.retries
-            let snapshot = try await shop.snapshot(of: item.id)
             items.append(
                 .members(
                     snapshot.members(in: language) + [
@@ -43,10 +42,17 @@ struct OperatorView {
             (
                 "findings",
                 .array(
-                    report.findings.map {
-                        .object([("rule", .string($0.rule.rawValue)), ("detail", .string($0.detail))])
+                    report.allFindings.map {
+                        .object([("rule", .string($0.rule)), ("detail", .string($0.detail))])
                     })
             ),
         ])
+    }
+}
+
+extension AuditReport {
+    /// Those about stock, and those about orders.
+    package var allFindings: [(rule: String, detail: String)] {
+        findings.map { ($0.rule.rawValue, $0.detail) } + orderFindings.map { ($0.rule.rawValue, $0.detail) }
     }
 }

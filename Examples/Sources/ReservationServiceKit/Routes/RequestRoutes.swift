@@ -40,19 +40,19 @@ struct RequestRoutes {
 
     private func events(_ context: ShopContext) async throws -> Response {
         let (key, holder) = try await name(context)
-        let language = context.language
+        let (caller, language) = (try context.requireCaller(), context.language)
         switch try await shop.service.ticket(key, for: holder) {
         case .waiting(let ticket):
             return .events(
                 try await shop.lineHub.listen(to: ticket, of: holder) { update in
                     switch update {
                     case .waiting(let standing): Self.event("standing", json(standing, of: ticket))
-                    case .decided(let result): Self.event("decided", decision(result, in: language))
+                    case .decided(let result): Self.event("decided", decision(result, for: caller, in: language))
                     }
                 })
         case .decided(let result):
             let (stream, continuation) = AsyncStream<ItemHub.Event>.makeStream()
-            continuation.yield(.text(Self.event("decided", decision(result, in: language))))
+            continuation.yield(.text(Self.event("decided", decision(result, for: caller, in: language))))
             continuation.finish()
             return .events(stream)
         }
@@ -60,9 +60,7 @@ struct RequestRoutes {
 
     private func name(_ context: ShopContext) async throws -> (key: String, holder: String) {
         let caller = try context.requireCaller()
-        guard let key = try context.parameters.require("key").removingPercentEncoding else {
-            throw Problem(.noSuchResource)
-        }
+        let key = try context.text("key")
         return (try await IdempotencyKey(key).text(for: .reserve(holder: caller.holder), in: shop), caller.holder)
     }
 
@@ -93,14 +91,14 @@ struct RequestRoutes {
     }
 
     private func decision(
-        _ result: Result<Reservation, ReservationError>, in language: ReservationError.Language
+        _ result: Result<Reservation, ReservationError>, for caller: Caller, in language: ReservationError.Language
     ) -> JSON {
         switch result {
         case .success(let reservation):
             // What was decided; `reservation` says what has become of it since.
             .object([
                 ("state", .string("held")), ("location", .string("/v1/reservations/\(reservation.id)")),
-                ("reservation", shop.json(reservation)),
+                ("reservation", shop.json(reservation, for: caller)),
             ])
         case .failure(let error): refusal(error, in: language)
         }
@@ -108,7 +106,7 @@ struct RequestRoutes {
 
     private func refusal(_ error: ReservationError, in language: ReservationError.Language) -> JSON {
         .object([
-            ("state", .string("refused")), ("problem", Problem(error, shop.settings.catalogue).json(in: language)),
+            ("state", .string("refused")), ("problem", Problem(error, shop.catalogue).json(in: language)),
         ])
     }
 

@@ -2,13 +2,16 @@ import HTTPTypes
 import Hummingbird
 import Reservations
 
-/// What a buyer does. Other buyers' reservations are answered as not found.
+/// What a buyer does, or the backend for one. Other buyers' reservations are answered as not found.
 struct ReservationRoutes {
     let shop: Shop
 
     func add(to router: Router<ShopContext>) {
         router.post("/v1/sessions") { _, _ in session() }
         router.post("/v1/reservations") { request, context in try await create(request, context) }
+        router.get("/v1/reservations") { request, context in
+            try await ReservationSearch(shop: shop).page(request, of: context.requireCaller())
+        }
         router.get("/v1/reservations/{id}") { request, context in
             try await one(request, context) { id, holder, _ in try await shop.service.status(id, for: holder) }
         }
@@ -19,6 +22,7 @@ struct ReservationRoutes {
             }
         }
         router.post("/v1/reservations/{id}/confirm") { request, context in
+            try requireRightToConfirm(context)
             try await request.refuseParts(upTo: shop.settings.limits.bodyBytes)
             return try await one(request, context) { id, holder, key in
                 let key = try await key?.text(for: .confirm(id, holder: holder), in: shop)
@@ -26,10 +30,15 @@ struct ReservationRoutes {
             }
         }
         router.post("/v1/reservations/{id}/return") { request, context in
+            try requireRightToConfirm(context)
             try await request.refuseParts(upTo: shop.settings.limits.bodyBytes)
             return try await one(request, context) { id, holder, key in
                 try await shop.service.giveBack(id, for: holder, key: key?.text)
             }
+        }
+        router.post("/v1/reservations/{id}/change") { request, context in try await change(request, context) }
+        router.post("/v1/reservations/{id}/partial-return") { request, context in
+            try await returnPart(request, context)
         }
         router.post("/v1/reservations/{id}/extend") { request, context in
             let body = try await request.decoded(
@@ -52,9 +61,9 @@ struct ReservationRoutes {
 
     private func create(_ request: Request, _ context: ShopContext) async throws -> Response {
         let caller = try context.requireCaller()
-        guard let sent = request.idempotencyKey else { throw Problem(.idempotencyKeyMissing) }
+        let sent = try request.requiredKey
         let body = try await request.decoded(ReservationRequest.self, upTo: shop.settings.limits.bodyBytes)
-        let lines = try body.cart(of: shop.settings.catalogue)
+        let lines = try await cart(body.lines)
         let ttl = body.ttl.map { Duration.seconds($0) }
         guard shop.line.isRunning || !shop.isQueued(lines) else {
             throw Problem(.lineClosed, retryAfter: .seconds(1))
@@ -66,8 +75,35 @@ struct ReservationRoutes {
             // A repetition: the request was decided in its line before.
             RequestNotes.current?.note { if $0.claims == 0 { $0.isReplayed = true } }
             return .json(
-                shop.json(reservation), status: .created, headers: [.location: "/v1/reservations/\(reservation.id)"])
+                shop.json(reservation, for: caller), status: .created,
+                headers: [.location: "/v1/reservations/\(reservation.id)"])
         }
+    }
+
+    private func change(_ request: Request, _ context: ShopContext) async throws -> Response {
+        try await one(request, context) { id, holder, _ in
+            let key = try request.requiredKey.text
+            let body = try await request.decoded(LinesRequest.self, upTo: shop.settings.limits.bodyBytes)
+            let lines = try await cart(body.lines)
+            return try await shop.service.orders.change(id, to: lines, for: holder, key: key)
+        }
+    }
+
+    private func returnPart(_ request: Request, _ context: ShopContext) async throws -> Response {
+        try requireRightToConfirm(context)
+        return try await one(request, context) { id, holder, _ in
+            let key = try request.requiredKey.text
+            let body = try await request.decoded(LinesRequest.self, upTo: shop.settings.limits.bodyBytes)
+            return try await shop.service.orders.giveBack(body.lines.cart(), of: id, for: holder, key: key)
+        }
+    }
+
+    private func cart(_ lines: [ReservationRequest.Line]) async throws -> [Line] {
+        try lines.cart(of: await shop.catalogueWatch.catalogue(for: lines.map(\.item)))
+    }
+
+    private func requireRightToConfirm(_ context: ShopContext) throws {
+        guard try shop.settings.buyersConfirm || context.requireCaller().isBackend else { throw Problem.leftToBackend }
     }
 
     private func one(
@@ -75,9 +111,7 @@ struct ReservationRoutes {
         _ act: (ReservationID, String, IdempotencyKey?) async throws -> Reservation
     ) async throws -> Response {
         let caller = try context.requireCaller()
-        guard let id = context.parameters.get("id").flatMap({ ReservationID($0) }) else {
-            throw Problem(.noSuchResource)
-        }
-        return .json(shop.json(try await act(id, caller.holder, request.idempotencyKey)))
+        let reservation = try await act(context.reservationID, caller.holder, request.idempotencyKey)
+        return .json(shop.json(reservation, for: caller))
     }
 }

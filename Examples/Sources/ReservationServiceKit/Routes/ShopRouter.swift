@@ -10,7 +10,11 @@ package enum ShopRouter {
         ItemRoutes(shop: shop).add(to: router)
         ReservationRoutes(shop: shop).add(to: router)
         RequestRoutes(shop: shop).add(to: router)
-        AdminRoutes(shop: shop).add(to: router)
+        let admin = router.group().add(middleware: TokenGate(expected: shop.settings.adminToken))
+        AdminRoutes(shop: shop).add(to: admin)
+        AdminOrderRoutes(shop: shop).add(to: admin)
+        let backend = router.group().add(middleware: TokenGate(expected: shop.settings.backendToken))
+        BackendRoutes(shop: shop).add(to: backend)
         return router
     }
 
@@ -36,8 +40,8 @@ package enum ShopRouter {
         return Front(
             inner: router.buildResponder(),
             limiter: RateLimiter(perSecond: limits.requestsPerSecond, burst: limits.burst),
-            admission: shop.admission, isBehindTLS: shop.settings.isBehindTLS,
+            admission: shop.admission, backendToken: shop.settings.backendToken, isBehindTLS: shop.settings.isBehindTLS,
             proxies: shop.settings.trustedProxies ?? (shop.settings.isBehindTLS ? 1 : 0),
-            requestTime: limits.requestTime, catalogue: shop.settings.catalogue, logger: shop.logger)
+            requestTime: limits.requestTime, offer: shop.offer, logger: shop.logger)
     }
 }

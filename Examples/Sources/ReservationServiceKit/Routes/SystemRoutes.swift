@@ -38,7 +38,7 @@ struct SystemRoutes {
             }
             guard status.isHeld != nil, isConfirmed else { throw Problem(.timedOut) }
         }
-        let strategies = Set(shop.settings.catalogue.items.map { shop.strategyName(of: $0.id) })
+        let strategies = Set(shop.catalogue.openItems.map { shop.offer.strategy(of: $0) })
         // Before its lines are open, a service that has just begun can take no request for them.
         var lines = await shop.lineCheck.isClear && shop.line.isRunning
         if lines, strategies.contains(.queued) { lines = await check { _ = try await shop.queue.lastPosition(of: 0) } }
@@ -92,7 +92,7 @@ package enum ProblemCodes {
             "hold-expired",
             "already-confirmed", "already-cancelled", "already-returned", "not-confirmed", "extension-limit",
             "not-found", "idempotency-key-reused", "idempotency-in-progress", "hold-limit",
-            "queue-full", "queue-limit", "withdrawn", "turn-missed",
+            "queue-full", "queue-limit", "withdrawn", "turn-missed", "buyer-limit", "item-closed", "already-changed",
             "capacity-below-commitments", "invalid-request", "cancelled", "closed", "misconfigured", "failed",
         ])
 }

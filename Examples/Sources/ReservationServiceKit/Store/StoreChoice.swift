@@ -10,8 +10,11 @@ import ReservationsSQLite
 package enum StoreChoice {
     /// - Parameter createsFile: whether SQLite may make a file that does not exist. For who only reads, that is a mistyped path.
     package static func open(
-        _ argument: String, createsFile: Bool = true
-    ) async throws(Failure) -> any QueueingReservationStore {
+        _ argument: String, schema: String? = nil, createsFile: Bool = true
+    ) async throws(Failure) -> any ShopStore {
+        if schema != nil, argument.hasPrefix("sqlite:") {
+            throw Failure(.usage, "--schema is for PostgreSQL; on SQLite, give each shop a file of its own")
+        }
         if !createsFile, argument.hasPrefix("sqlite:") { _ = try existingFile(of: argument) }
         do throws(StoreError) {
             if argument.hasPrefix("sqlite:") {
@@ -20,6 +23,7 @@ package enum StoreChoice {
             if argument.hasPrefix("postgres://") || argument.hasPrefix("postgresql://") {
                 var configuration = PostgreSQLReservationStore.Configuration()
                 configuration.logger = Logger(label: "reservation-service")
+                if let schema { configuration.schema = schema }
                 return try PostgreSQLReservationStore(url: argument, configuration: configuration)
             }
         } catch {

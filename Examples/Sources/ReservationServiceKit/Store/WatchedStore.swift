@@ -89,11 +89,11 @@ package final class Tally: Sendable {
 
 /// A store that tells what passes through it, and changes nothing.
 package struct WatchedStore: ReservationStore {
-    let store: any QueueingReservationStore
+    let store: any ShopStore
     let tally: Tally
     package let clock = StoreClock()
 
-    package init(_ store: any QueueingReservationStore, tally: Tally) {
+    package init(_ store: any ShopStore, tally: Tally) {
         self.store = store
         self.tally = tally
     }
@@ -151,7 +151,7 @@ package struct WatchedStore: ReservationStore {
         return outcome
     }
 
-    private func noted(_ outcome: ResolutionOutcome) -> ResolutionOutcome {
+    func noted(_ outcome: ResolutionOutcome) -> ResolutionOutcome {
         if case .repeated = outcome { RequestNotes.current?.note { $0.isReplayed = true } }
         return outcome
     }

@@ -1,0 +1,52 @@
+import Foundation
+import HTTPTypes
+import Hummingbird
+import Reservations
+
+/// Whom a request acts for: a buyer for themselves, or the backend for one of its users.
+struct Credentials: Sendable {
+    private(set) var isBackend = false
+    /// Or why there is none, which matters only to the routes that need one.
+    private(set) var caller = Result<Caller, Problem>.failure(Problem(.unauthenticated))
+
+    init() {}
+
+    init(_ headers: HTTPFields, backendToken: String?, isBehindTLS: Bool) {
+        let token = Bearer.token(of: headers)
+        if let token, let backendToken, Bearer.matches(token, backendToken) {
+            isBackend = true
+            caller = Self.user(headers[values: .onBehalfOf])
+        } else if let buyer = Caller(headers, isBehindTLS: isBehindTLS) {
+            caller = headers.contains(.onBehalfOf) ? .failure(Problem(.forbidden)) : .success(buyer)
+        }
+    }
+
+    private static func user(_ fields: [String]) -> Result<Caller, Problem> {
+        let longest = ReservationLimits().textLength
+        // Only ASCII: bytes that are no UTF-8 have been replaced by now, so two users could have become one.
+        guard fields.count == 1, fields[0].allSatisfy(\.isASCII), let user = fields[0].removingPercentEncoding,
+            (1...longest).contains(user.utf8.count), !user.hasControlCharacter
+        else {
+            return .failure(
+                .invalid(
+                    "On-Behalf-Of",
+                    "The backend names its user in one header On-Behalf-Of: 1 to \(longest) bytes of UTF-8 "
+                        + "without control characters, percent-encoded."))
+        }
+        return .success(Caller(user: user))
+    }
+}
+
+/// Lets only the bearer of a token pass. Without one in the settings there is nothing at these addresses.
+struct TokenGate: RouterMiddleware {
+    let expected: String?
+
+    func handle(
+        _ request: Request, context: ShopContext, next: (Request, ShopContext) async throws -> Response
+    ) async throws -> Response {
+        guard let expected else { throw Problem(.noSuchResource) }
+        guard let token = Bearer.token(of: request.headers) else { throw Problem(.unauthenticated) }
+        guard Bearer.matches(token, expected) else { throw Problem(.forbidden) }
+        return try await next(request, context)
+    }
+}

@@ -1,0 +1,78 @@
+/// What a change and a partial return take.
+struct LinesRequest: Decodable {
+    let lines: [ReservationRequest.Line]
+
+    private enum Member: String, CodingKey, CaseIterable {
+        case lines
+    }
+
+    init(from decoder: any Decoder) throws {
+        lines = try decoder.members(Member.self, of: "This request").decode(
+            [ReservationRequest.Line].self, forKey: .lines)
+    }
+}
+
+/// Why an operator acts, for the ledger.
+struct Reason: Decodable {
+    let text: String
+
+    init(_ text: String, upTo bytes: Int) throws(Problem) {
+        guard !text.isEmpty, text.utf8.count <= bytes else {
+            throw .invalid("/reason", "The reason has from 1 to \(bytes) bytes.")
+        }
+        guard !text.unicodeScalars.contains(where: { $0.properties.generalCategory == .control }) else {
+            throw .invalid("/reason", "The reason has a control character.")
+        }
+        self.text = text
+    }
+
+    init(from decoder: any Decoder) throws {
+        try self.init(String(from: decoder), upTo: 200)
+    }
+
+    var actor: String { "operator: \(text)" }
+}
+
+/// An operator's action that needs nothing but its reason.
+struct ReasonRequest: Decodable {
+    let reason: Reason
+
+    private enum Member: String, CodingKey, CaseIterable {
+        case reason
+    }
+
+    init(from decoder: any Decoder) throws {
+        reason = try decoder.members(Member.self, of: "This request").decode(Reason.self, forKey: .reason)
+    }
+}
+
+struct OperatorConfirmation: Decodable {
+    let reason: Reason
+    let reference: String?
+
+    private enum Member: String, CodingKey, CaseIterable {
+        case reason, reference
+    }
+
+    init(from decoder: any Decoder) throws {
+        let members = try decoder.members(Member.self, of: "A confirmation")
+        reason = try members.decode(Reason.self, forKey: .reason)
+        reference = try members.decodeIfPresent(String.self, forKey: .reference)
+    }
+}
+
+struct OperatorReturn: Decodable {
+    let reason: Reason
+    /// `nil` for all.
+    let lines: [ReservationRequest.Line]?
+
+    private enum Member: String, CodingKey, CaseIterable {
+        case reason, lines
+    }
+
+    init(from decoder: any Decoder) throws {
+        let members = try decoder.members(Member.self, of: "A return")
+        reason = try members.decode(Reason.self, forKey: .reason)
+        lines = try members.decodeIfPresent([ReservationRequest.Line].self, forKey: .lines)
+    }
+}

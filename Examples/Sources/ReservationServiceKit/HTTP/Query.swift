@@ -1,0 +1,45 @@
+import Foundation
+import Hummingbird
+
+/// The parameters of an address, as forms and client libraries write them: a plus is a space.
+struct Query {
+    private var values: [String: [String]] = [:]
+
+    /// Refuses other names: a search with `user` for `holder` would find everybody's reservations.
+    init(_ request: Request, names: [String]) throws(Problem) {
+        for pair in (request.uri.query ?? "").split(separator: "&") {
+            let name = String(pair.prefix { $0 != "=" })
+            guard names.contains(name) else {
+                throw .invalid("?\(name)", "There is no parameter \"\(name)\", only \(names.joined(separator: ", ")).")
+            }
+            let sent = String(pair.dropFirst(name.count + 1)).replacingOccurrences(of: "+", with: " ")
+            guard let value = sent.removingPercentEncoding, !value.hasControlCharacter else {
+                throw .invalid("?\(name)", "\(name) must be percent-encoded UTF-8 without control characters.")
+            }
+            values[name, default: []].append(value)
+        }
+    }
+
+    func all(_ name: String) -> [String] { values[name] ?? [] }
+
+    /// `nil` for an empty one, too: that is how a form sends a field that nobody has filled in.
+    func text(_ name: String) throws(Problem) -> String? {
+        guard all(name).count <= 1 else { throw .invalid("?\(name)", "\(name) may be given only once.") }
+        return all(name).first { !$0.isEmpty }
+    }
+
+    func value<Value>(_ name: String, mustBe form: String, _ parse: (String) -> Value?) throws(Problem) -> Value? {
+        guard let text = try text(name) else { return nil }
+        guard let value = parse(text) else { throw .invalid("?\(name)", "\(name) must be \(form).") }
+        return value
+    }
+
+    func number(_ name: String) throws(Problem) -> Int? {
+        try value(name, mustBe: "a whole number that is not negative") { Int($0).flatMap { $0 < 0 ? nil : $0 } }
+    }
+}
+
+extension String {
+    /// As the library understands it for holders and keys.
+    var hasControlCharacter: Bool { utf8.contains { $0 < 0x20 || $0 == 0x7F } }
+}

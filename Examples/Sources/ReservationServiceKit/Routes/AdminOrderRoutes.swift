@@ -1,0 +1,36 @@
+import Hummingbird
+import Reservations
+
+/// What an operator does with anybody's reservations. The ledger keeps the reason.
+struct AdminOrderRoutes {
+    let shop: Shop
+
+    func add(to router: RouterGroup<ShopContext>) {
+        let bytes = shop.settings.limits.bodyBytes
+        router.get("/v1/admin/reservations") { request, _ in try await ReservationSearch(shop: shop).page(request) }
+        router.get("/v1/admin/export") { request, _ in try await ReservationSearch(shop: shop).export(request) }
+        router.get("/v1/admin/reservations/{id}") { _, context in
+            answer(try await shop.service.orders.reservation(context.reservationID))
+        }
+        router.post("/v1/admin/reservations/{id}/confirm") { request, context in
+            let body = try await request.decoded(OperatorConfirmation.self, upTo: bytes)
+            return answer(try await acting(body.reason).confirm(context.reservationID, reference: body.reference))
+        }
+        router.post("/v1/admin/reservations/{id}/cancel") { request, context in
+            let body = try await request.decoded(ReasonRequest.self, upTo: bytes)
+            return answer(try await acting(body.reason).cancel(context.reservationID))
+        }
+        router.post("/v1/admin/reservations/{id}/return") { request, context in
+            let body = try await request.decoded(OperatorReturn.self, upTo: bytes)
+            let (id, actions) = (try context.reservationID, acting(body.reason))
+            guard let lines = body.lines else { return answer(try await actions.giveBack(id)) }
+            return answer(try await actions.giveBack(lines.cart(), of: id, key: request.requiredKey.text))
+        }
+    }
+
+    private func acting(_ reason: Reason) -> OperatorActions {
+        shop.service.acting(as: "operator", reason: reason.text)
+    }
+
+    private func answer(_ reservation: Reservation) -> Response { .json(shop.json(reservation, for: nil)) }
+}

@@ -1,0 +1,40 @@
+import Hummingbird
+import Reservations
+import ServiceLifecycle
+
+/// What a shop's own server asks about all its users. For one of them it uses the buyers' routes.
+struct BackendRoutes {
+    let shop: Shop
+
+    func add(to router: RouterGroup<ShopContext>) {
+        router.get("/v1/backend/reservations") { request, _ in try await ReservationSearch(shop: shop).page(request) }
+        router.get("/v1/backend/events") { request, _ in try await events(request) }
+    }
+
+    private func events(_ request: Request) async throws -> Response {
+        let query = try Query(request, names: ["after", "limit", "wait"])
+        let after = Int64(try query.number("after") ?? 0)
+        let limit = try query.number("limit") ?? 100
+        // The rest of the request's time is for the last read.
+        let wait = min(.seconds(try query.number("wait") ?? 0), shop.settings.limits.requestTime * 0.75)
+        do {
+            let page = try await cancelWhenGracefulShutdown {
+                try await shop.service.feed.page(after: after, limit: limit, wait: wait)
+            }
+            return answer(page.events, cursor: page.cursor)
+        } catch  where Task.isShuttingDownGracefully {
+            return answer([], cursor: after)
+        }
+    }
+
+    private func answer(_ events: [ReservationEvent], cursor: Int64) -> Response {
+        let events = events.map { event in
+            JSON.object([
+                ("cursor", .int(event.cursor)), ("kind", .string(event.kind.rawValue)),
+                ("actor", .string(event.actor)), ("at", .time(event.at)),
+                ("reservation", shop.json(event.reservation, for: nil)),
+            ])
+        }
+        return .json(.object([("events", .array(events)), ("cursor", .int(cursor))]))
+    }
+}

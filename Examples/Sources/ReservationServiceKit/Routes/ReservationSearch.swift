@@ -1,0 +1,49 @@
+import HTTPTypes
+import Hummingbird
+import Reservations
+
+/// Finds reservations by the parameters of an address, for buyers, the backend and the operator alike.
+struct ReservationSearch {
+    let shop: Shop
+    private static let filters = ["state", "item", "reference"]
+
+    /// - Parameter caller: whose reservations; `nil` for everybody's.
+    func page(_ request: Request, of caller: Caller? = nil) async throws -> Response {
+        let query = try Query(request, names: (caller == nil ? ["holder"] : []) + Self.filters + ["after", "limit"])
+        let after = try query.value("after", mustBe: "the \"next\" of the page before") { ReservationID($0) }
+        let page = try await shop.service.orders.find(
+            Self.filter(query, holder: caller?.holder), after: after, limit: query.number("limit") ?? 100)
+        return .json(
+            .members([
+                ("reservations", .array(page.reservations.map { shop.json($0, for: caller) })),
+                ("next", page.next.map { .string("\($0)") }),
+            ]))
+    }
+
+    /// The body is written as it is read, after the request's time limit has ceased to count.
+    func export(_ request: Request) async throws -> Response {
+        let filter = try Self.filter(Query(request, names: ["holder"] + Self.filters), holder: nil)
+        // Once the head is sent, a refusal can only break the connection.
+        _ = try await shop.service.orders.find(filter, limit: 1)
+        let body = ResponseBody { [shop] writer in
+            try await ReservationExport(orders: shop.service.orders, query: filter).write {
+                try await writer.write(ByteBuffer(string: $0))
+            }
+            try await writer.finish(nil)
+        }
+        let headers: HTTPFields = [
+            .contentType: "text/csv; charset=utf-8", .cacheControl: "no-store",
+            .contentDisposition: "attachment; filename=\"reservations.csv\"",
+        ]
+        return Response(status: .ok, headers: headers, body: body)
+    }
+
+    private static func filter(_ query: Query, holder: String?) throws -> ReservationQuery {
+        let state = try query.value("state", mustBe: "held, confirmed, cancelled, expired or returned") {
+            Reservation.State(rawValue: $0)
+        }
+        return try ReservationQuery(
+            holder: holder ?? query.text("holder"), state: state, item: query.text("item"),
+            reference: query.text("reference"))
+    }
+}

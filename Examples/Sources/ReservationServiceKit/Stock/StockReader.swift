@@ -1,0 +1,91 @@
+import Reservations
+import Synchronization
+
+/// The sums over an item's buckets.
+struct StockTotals: Sendable {
+    private(set) var buckets = 0
+    private(set) var capacity = 0
+    private(set) var held = 0
+    private(set) var sold = 0
+    /// Rises with every change, for the versions of the buckets do.
+    private(set) var version: Int64 = 0
+
+    init(_ states: [BucketState]) {
+        buckets = states.count
+        for state in states {
+            capacity += state.capacity
+            held += state.held
+            sold += state.sold
+            version += state.version
+        }
+    }
+
+    var members: [(String, JSON?)] {
+        [
+            ("capacity", .int(capacity)), ("held", .int(held)), ("sold", .int(sold)),
+            ("available", .int(capacity - held - sold)), ("version", .int(version)),
+        ]
+    }
+}
+
+/// Reads the stock of the catalogue's items, so that a crowd costs the store no more than one reader.
+final class StockReader: Sendable {
+    /// Up to so many buckets are read whenever somebody wants them.
+    static let fewBuckets = 5_000
+
+    private let offer: Offer
+    private let items = Mutex<[String: SharedReading<[BucketState]>]>([:])
+    private let all: SharedReading<[String: StockTotals]>
+
+    init(offer: Offer) {
+        self.offer = offer
+        all = SharedReading(
+            keeps: { totals in totals.values.reduce(0) { $0 + $1.buckets } > Self.fewBuckets },
+            read: { try await Self.totals(of: offer) })
+    }
+
+    /// The buckets of an item of the catalogue, as they stand.
+    func states(of id: String) async throws -> [BucketState] {
+        let reading = items.withLock { [offer] items in
+            let reading = items[id] ?? SharedReading(read: { try await Self.states(of: id, in: offer) })
+            items[id] = reading
+            return reading
+        }
+        return try await reading.fresh()
+    }
+
+    /// In a large shop the sums may be a moment old.
+    func snapshots(of items: [Catalogue.Item]) async throws -> [ItemSnapshot] {
+        var totals = try await all.paced()
+        if items.contains(where: { totals[$0.id] == nil }) { totals = try await all.fresh() }
+        return items.map {
+            ItemSnapshot(item: $0, strategy: offer.strategy(of: $0), totals: totals[$0.id] ?? StockTotals([]))
+        }
+    }
+
+    private static func states(of id: String, in offer: Offer) async throws -> [BucketState] {
+        let states = try await offer.service.allBuckets(of: id)
+        guard let item = offer.catalogue.item(id), !item.isDemo else { return states }
+        // The demonstration may have left buckets of another kind under this name.
+        return states.filter { $0.bucket.kind == item.kind }
+    }
+
+    private static func totals(of offer: Offer) async throws -> [String: StockTotals] {
+        var totals: [String: StockTotals] = [:]
+        var counted: [Bucket] = []
+        for item in offer.catalogue.items {
+            if item.kind == .counted, !item.isDemo {
+                counted.append(.counted(item.id))
+            } else {
+                totals[item.id] = StockTotals(try await states(of: item.id, in: offer))
+            }
+        }
+        // There may be thousands, each with one bucket.
+        for start in stride(from: 0, to: counted.count, by: 500) {
+            for state in try await offer.store.states(of: Array(counted[start...].prefix(500))) {
+                totals[state.bucket.item] = StockTotals([state])
+            }
+        }
+        return totals
+    }
+}

@@ -131,7 +131,9 @@ extension PostgreSQLReservationStore {
         let statements = [
             // One snapshot for all of it.
             Statement("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"),
-            Statement("SELECT set_config('statement_timeout', $1, true)", [ClientConfiguration.milliseconds(timeout)]),
+            Statement(
+                "SELECT set_config('statement_timeout', $1, true), set_config('enable_seqscan', 'on', true)",
+                [ClientConfiguration.milliseconds(timeout)]),
             Statement(
                 "SELECT rule, detail FROM audit($1::bigint * interval '1 microsecond', $2)",
                 [Answers.micros(grace), "\(AuditReport.maximumFindings)"]),

@@ -121,6 +121,9 @@ public struct Reservation: Hashable, Sendable, Codable {
     /// The reservation that took its place.
     public var replacedBy: ReservationID?
 
+    /// Whether a partial return made it: it was never held, and is no late confirmation.
+    var isRestOfReturn: Bool { replaces != nil && replaces != id.replacement && hardDeadline <= createdAt }
+
     /// Whether it has its units.
     var isLive: Bool { state == .held || state == .confirmed }
 

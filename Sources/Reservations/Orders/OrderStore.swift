@@ -1,7 +1,7 @@
 /// A store whose reservations can be changed, found and followed. The promises of ``ReservationStore`` hold here, too.
 ///
 /// It keeps ``Resolution/reference`` with the reservation, and answers a confirmation that has it as
-/// ``ResolutionOutcome/repeated(_:)`` for ever.
+/// ``ResolutionOutcome/repeated(_:)`` for ever. To cancel or return what was replaced is a conflict.
 public protocol OrderStore: ReservationStore {
     /// Ends a reservation and makes a linked one, or changes nothing. The answer is the new one.
     ///

@@ -26,7 +26,8 @@ public struct Orders: Sendable {
         where line.quantity > 0 && service.strategy(for: Cart(trusted: [line])).line != nil {
             throw .hasLine(line.bucket.item)
         }
-        return try await replace(old, by: cart, isReturn: false, actor: holder, key: key)
+        let request = Self.request("change", of: old, cart, key: key)
+        return try await replace(old, by: cart, isReturn: false, actor: holder, request)
     }
 
     /// Takes back a part of what was sold.
@@ -35,7 +36,7 @@ public struct Orders: Sendable {
     ///   - lines: what is given back.
     ///   - id: which reservation. It is returned.
     ///   - holder: whose it is.
-    ///   - key: the idempotency key.
+    ///   - key: the idempotency key. It counts for the rest, too: a repetition that names the new id returns nothing more.
     /// - Returns: the rest, confirmed, with **a new id** and the same reference; the returned reservation if nothing is left.
     /// - Throws: as ``ReservationService/giveBack(_:for:key:)``; ``ReservationError/Code/invalidRequest(_:)`` for more than it has.
     public func giveBack(
@@ -48,29 +49,46 @@ public struct Orders: Sendable {
         _ lines: [Line], of old: Reservation, actor: String, key: String
     ) async throws(ReservationError) -> Reservation {
         try limits.check(holder: old.holder, key: key)
-        let rest = old.lines.subtracting(try Cart(merging: lines, limits: limits).lines)
+        let returned = try Cart(merging: lines, limits: limits)
+        let rest = old.lines.subtracting(returned.lines)
+        var order = old
+        while order.isRestOfReturn, let earlier = order.replaces { order = try await reservation(earlier) }
+        let request = Self.request("partial-return", of: order, returned, key: key)
         if let excess = rest.first(where: { $0.quantity < 0 }) {
+            // A repetition may have returned them. Stores tell that only in answer to a change: this is one that none makes.
+            if order.id != old.id {
+                do throws(ReservationError) {
+                    return try await replace(old, by: Cart(trusted: order.lines), isReturn: true, actor: actor, request)
+                } catch {
+                    guard case .alreadyConfirmed = error.code else { throw error }
+                }
+            }
             throw .invalid(
                 "/lines", "The reservation does not have that many of \(excess.bucket).",
                 korean: "'\(excess.bucket)' 수량을 예약하신 것보다 많이 반환할 수 없습니다.")
         }
-        guard !rest.isEmpty else {
-            return try await service.resolve(.return, old.id, holder: old.holder, key: key, actor: actor)
-        }
-        return try await replace(old, by: Cart(trusted: rest), isReturn: true, actor: actor, key: key)
+        return try await replace(old, by: Cart(trusted: rest), isReturn: true, actor: actor, request)
+    }
+
+    private static func request(_ operation: String, of reservation: Reservation, _ cart: Cart, key: String)
+        -> RequestKey
+    {
+        RequestKey(
+            caller: reservation.holder, key: key, operation: operation, about: [reservation.id.purchase],
+            [Fingerprint.of(operation, cart, [])])
     }
 
     private func replace(
-        _ old: Reservation, by cart: Cart, isReturn: Bool, actor: String, key: String
+        _ old: Reservation, by cart: Cart, isReturn: Bool, actor: String, _ request: RequestKey
     ) async throws(ReservationError) -> Reservation {
         let store = try service.store(as: (any OrderStore).self)
-        let operation = isReturn ? "partial-return" : "change"
-        let request = RequestKey(
-            caller: old.holder, key: key, operation: operation, about: [old.id.purchase],
-            [Fingerprint.of(operation, cart, [])])
-        return try await Resolving(operation: operation, service: service, seats: cart.seats).run(old.id) {
+        return try await Resolving(operation: request.operation, service: service, seats: cart.seats).run(old.id) {
             (id) async throws(StoreError) in
-            try await store.replace(
+            guard !cart.lines.isEmpty else {
+                return try await store.resolve(
+                    Resolution(id: id, holder: old.holder, kind: .return, actor: actor, request: request))
+            }
+            return try await store.replace(
                 Replacement(
                     id: id, holder: old.holder, isReturn: isReturn, successor: .make(), cart: cart, actor: actor,
                     request: request))

@@ -33,6 +33,9 @@ public struct ReservationEvent: Sendable, Hashable, Codable {
     /// When, by the store's clock.
     public let at: Date
 
+    /// Whether it is a ``Kind/changed`` that gave back sold units, and no change of a hold.
+    public var isPartialReturn: Bool { kind == .changed && reservation.isRestOfReturn }
+
     /// For stores, and for tests of code that handles events.
     public init(cursor: Int64, kind: Kind, reservation: Reservation, actor: String, at: Date) {
         (self.cursor, self.kind, self.reservation, self.actor, self.at) = (cursor, kind, reservation, actor, at)
@@ -74,11 +77,10 @@ public struct EventPage: Sendable, Hashable {
         let reservation = step.reservation
         let isLate = reservation.replaces == reservation.id.replacement
         let isChange = reservation.replaces != nil && !isLate
-        let wasNeverHeld = reservation.hardDeadline <= reservation.createdAt
         return switch step.kind {
         case .stock: nil
         case .hold: isLate ? nil : isChange ? .changed : .held
-        case .confirm: isChange && wasNeverHeld ? nil : .confirmed
+        case .confirm: reservation.isRestOfReturn ? nil : .confirmed
         case .cancel: reservation.replacedBy == nil ? .cancelled : nil
         case .return: reservation.replacedBy == nil ? .returned : nil
         case .expire: .expired

@@ -84,7 +84,8 @@ package struct Rules {
         case (.cancel, .held): state = .cancelled
         case (.return, .confirmed): state = .returned
         case (.confirm, .confirmed), (.cancel, .cancelled), (.return, .returned):
-            return resolution.answer(forEnded: found)
+            // After a change, the buyer still has units.
+            return found.replacedBy == nil ? resolution.answer(forEnded: found) : .conflict(found)
         case (.confirm, .expired):
             guard let id = resolution.replacement else { return .conflict(found) }
             return try replace(stored, by: id, resolution)
@@ -134,7 +135,7 @@ package struct Rules {
         var ended = old.with(change.isReturn ? .returned : .cancelled, at: rows.now)
         ended.replacedBy = change.successor
         try write(ended, actor: change.actor)
-        // By this the feed knows that the rest of a return was never held.
+        // See `Reservation.isRestOfReturn`.
         let deadline = change.isReturn ? min(old.hardDeadline, rows.now) : old.hardDeadline
         let new = Reservation(
             id: change.successor, holder: old.holder, lines: change.cart.lines, state: old.state,

@@ -37,10 +37,6 @@ struct Resolving {
             service.observer.resolved(operation, reservation, since: start)
             return reservation
         case .repeated(let reservation):
-            // A change has ended it, and its units are still the buyer's.
-            if operation == "cancel" || operation == "return", reservation.replacedBy != nil {
-                throw .conflict(reservation, operation, attempts: asked.attempts)
-            }
             service.observer.replayed(operation, since: start)
             return reservation
         case .conflict(let reservation): throw .conflict(reservation, operation, attempts: asked.attempts)

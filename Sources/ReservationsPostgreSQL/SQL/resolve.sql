@@ -90,7 +90,7 @@ BEGIN
     END;
     IF was = 'none' THEN
         outcome := 'notFound';
-    ELSIF was = target THEN
+    ELSIF was = target AND row_found.replaced_by IS NULL THEN
         outcome := 'repeated';
     ELSIF p_kind = 'return' AND was = 'confirmed' OR p_kind <> 'return' AND was = 'held' THEN
         UPDATE reservation SET state = target, resolved_at = moment, reference = coalesce(reference, payment) WHERE id = p_id;

@@ -19,6 +19,11 @@ package struct Rush: Sendable {
         beforeCounting: @Sendable () async throws -> Void = {}
     ) async throws -> RushResult {
         try await RushClient.with(plan) { client in
+            guard try await client.item(plan.item).demo != false else {
+                throw RushFailure(
+                    "\(plan.item) is real stock, and what virtual buyers confirm stays sold: "
+                        + "run the load test on a service whose store has no import")
+            }
             if plan.units > 0 { try await stock(client) }
             let count = try await RushCount(plan: plan, client: client, book: book)
             let start = ContinuousClock.now

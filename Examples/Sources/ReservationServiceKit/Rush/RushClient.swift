@@ -50,6 +50,8 @@ struct RushClient: Sendable {
         let held: Int
         let sold: Int
         let available: Int
+        /// Version 0.1.0 does not say: it has only the demonstration's items.
+        let demo: Bool?
     }
 
     struct Audit: Decodable {
@@ -148,7 +150,8 @@ struct RushClient: Sendable {
 
     /// The name was typed, and may have what an address may not.
     static func path(of item: String, under start: String = "/v1") -> String {
-        "\(start)/items/\(item.addingPercentEncoding(withAllowedCharacters: .urlPathAllowed) ?? item)"
+        let allowed = CharacterSet.urlPathAllowed.subtracting(CharacterSet(charactersIn: "/,"))
+        return "\(start)/items/\(item.addingPercentEncoding(withAllowedCharacters: allowed) ?? item)"
     }
 
     func item(_ id: String) async throws -> Item {

@@ -1,0 +1,63 @@
+// Asks the operator for a reason, and stays open until the service has done what was asked.
+import { $, explain } from './operator-common.js';
+import { t } from './operator-words.js';
+
+/** In bytes, as the service counts. */
+const LONGEST_REASON = 200;
+
+const dialog = /** @type {HTMLDialogElement} */ ($('dialog'));
+const input = /** @type {HTMLInputElement} */ ($('reason'));
+
+/**
+ * @typedef {object} Question
+ * @property {string} title also the label of the button
+ * @property {string} subject
+ * @property {string} help
+ * @property {HTMLElement[]} [fields]
+ * @property {() => string} [check] what is wrong with the fields; empty if nothing is
+ */
+
+/** @param {string} reason */
+function flawOf(reason) {
+  if (!reason) return t.noReason;
+  return new TextEncoder().encode(reason).length > LONGEST_REASON ? t.longReason : '';
+}
+
+/** @param {boolean} isBusy while it is, the dialog cannot be left: the answer would go unseen */
+function setBusy(isBusy) {
+  for (const id of ['dialog-do', 'dialog-back']) $(id).toggleAttribute('disabled', isBusy);
+  dialog.onkeydown = event => { if (isBusy && event.key === 'Escape') event.preventDefault(); };
+  if (isBusy) input.focus();
+}
+
+/**
+ * @template Answer
+ * @param {Question} question
+ * @param {(reason: string) => Promise<Answer>} act
+ * @returns {Promise<Answer | null>} null when the operator went back
+ */
+export function withReason({ title, subject, help, fields = [], check = () => '' }, act) {
+  for (const [part, text] of Object.entries({ title, subject, help, do: title, error: '' })) $(`dialog-${part}`).textContent = text;
+  $('dialog-fields').replaceChildren(...fields);
+  input.value = '';
+  /** @type {Answer | null} */
+  let answer = null;
+  $('dialog-back').onclick = () => dialog.close();
+  $('dialog-form').onsubmit = async event => {
+    event.preventDefault();
+    const reason = input.value.trim();
+    const flaw = check() || flawOf(reason);
+    $('dialog-error').textContent = flaw;
+    if (flaw) return;
+    setBusy(true);
+    try {
+      answer = await act(reason);
+      dialog.close();
+    } catch (error) {
+      $('dialog-error').textContent = explain(error);
+    }
+    setBusy(false);
+  };
+  dialog.showModal();
+  return new Promise(resolve => dialog.addEventListener('close', () => resolve(answer), { once: true }));
+}

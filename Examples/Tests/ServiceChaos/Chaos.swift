@@ -30,14 +30,32 @@ struct Chaos {
                 defer { for process in processes { process.end() } }
                 // One after the other: the first makes the schema.
                 for process in processes { try await process.start() }
-                return try await rush(on: processes, redis, store: cluster.url)
+                let store = try await StoreChoice.open(cluster.url)
+                do {
+                    let flaws = try await sell(on: processes, redis, store)
+                    await store.close()
+                    return flaws
+                } catch {
+                    await store.close()
+                    throw error
+                }
             }
         }
     }
 
-    private func rush(
-        on processes: [ServiceProcess], _ redis: ChaosRedis, store: String
+    private func sell(
+        on processes: [ServiceProcess], _ redis: ChaosRedis, _ store: any QueueingReservationStore
     ) async throws -> [String] {
+        let backend = Backend(urls: processes.map(\.url), adminToken: Self.token)
+        var flaws = try await Trade(backend: backend, store: store).run { try await rush(on: processes, redis) }
+        flaws += try await Self.audit(store)
+        for process in processes where !flaws.isEmpty {
+            Console.print("\(process.name) says:\n\(process.log.suffix(4_000))")
+        }
+        return flaws
+    }
+
+    private func rush(on processes: [ServiceProcess], _ redis: ChaosRedis) async throws -> [String] {
         // Never closed: the deeds may outlive a rush that fails, and a closed session ends the process that asks it.
         let http = WebClient()
         let torment = Torment(processes: processes, redis: redis, seconds: seconds, pause: Self.pause, http: http)
@@ -55,12 +73,7 @@ struct Chaos {
             "deeds: " + done.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }.joined(separator: ", "))
         Console.print(
             "stale fences refused, as far as the processes live that were refused: \(await torment.staleFences())")
-        flaws += try await isBack(processes)
-        flaws += try await Self.audit(store)
-        for process in processes where !flaws.isEmpty {
-            Console.print("\(process.name) says:\n\(process.log.suffix(4_000))")
-        }
-        return flaws
+        return flaws + (try await isBack(processes))
     }
 
     private func plan(for strategy: StrategyName, at urls: [String]) -> RushPlan {
@@ -103,25 +116,14 @@ struct Chaos {
         return flaws
     }
 
-    private static func audit(_ place: String) async throws -> [String] {
-        let store = try await StoreChoice.open(place)
-        var flaws: [String] = []
-        do {
-            let report = try await store.audit(grace: .seconds(30))
-            Console.print(
-                "audit: \(report.buckets) buckets, \(report.reservations) reservations, \(report.findings.count) findings"
-            )
-            flaws += report.findings.map { "\($0.rule.rawValue): \($0.detail)" }
-            for partition in try await store.lag().indices {
-                let waiting = try await store.waiting(
-                    in: partition, after: 0, through: .max, longerThan: .zero, limit: 10)
-                if !waiting.isEmpty { flaws.append("\(waiting.count) requests wait in line \(partition) still") }
-            }
-        } catch {
-            await store.close()
-            throw error
+    private static func audit(_ store: any QueueingReservationStore) async throws -> [String] {
+        let report = try await store.audit(grace: .seconds(30))
+        var flaws = report.allFindings.map { "\($0.rule): \($0.detail)" }
+        Console.print("audit: \(report.buckets) buckets, \(report.reservations) reservations, \(flaws.count) findings")
+        for partition in try await store.lag().indices {
+            let waiting = try await store.waiting(in: partition, after: 0, through: .max, longerThan: .zero, limit: 10)
+            if !waiting.isEmpty { flaws.append("\(waiting.count) requests wait in line \(partition) still") }
         }
-        await store.close()
         return flaws
     }
 }

@@ -26,7 +26,7 @@ final class ServiceProcess: Sendable {
 
     private func startOnce() async throws -> Bool {
         try await RedisTestServer.blocking { [supervisor, program, arguments] in
-            try supervisor.start(program, arguments)
+            try supervisor.start("/usr/bin/env", ["RESERVATION_BACKEND_TOKEN=\(Backend.token)", program] + arguments)
             let limit = ContinuousClock.now + .seconds(120)
             while try supervisor.waitForExit(within: .milliseconds(20)) == nil {
                 guard ContinuousClock.now < limit else {

@@ -5,7 +5,7 @@ import ReservationsSQLite
 
 /// One process of a service with a waiting line.
 struct LineProcess {
-    let store: any QueueingReservationStore
+    let store: SteppedStore
     let line: WaitingLine
     let service: ReservationService
     let locks: RedisLocks

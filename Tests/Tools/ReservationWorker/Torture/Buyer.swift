@@ -19,6 +19,7 @@ import TestSupport
 /// rewinding LINE TOKEN       it is about to set its line back
 /// inside                     it has a lock, and is about to write under it
 /// stale                      a row has refused a write, for a greater token was there
+/// order JSON                 a regular's receipt
 /// broken SENTENCE            something that must never be
 /// ```
 ///
@@ -29,6 +30,7 @@ struct Buyer {
     private let again: String?
     private let store: any ReservationStore
     private let service: ReservationService
+    private let desk: LibraryDesk
     private let line: LineProcess?
 
     init(_ arguments: ArraySlice<String>) async throws {
@@ -41,17 +43,18 @@ struct Buyer {
                 store: options["store"] ?? "", redis: options["redis"] ?? "",
                 mutant: options["mutant"].flatMap(Torture.Mutant.init))
             (store, service, line) = (process.store, process.service, process)
+            desk = try LibraryDesk(store: process.store.queueing, strategy: .queued(process.line))
             return
         }
         line = nil
-        store = LateStore(
-            inner: try await Self.store(at: options["store"] ?? ""),
-            mutant: options["mutant"].flatMap(Torture.Mutant.init))
+        let inner = try await Self.store(at: options["store"] ?? "")
+        store = LateStore(inner: inner, mutant: options["mutant"].flatMap(Torture.Mutant.init))
         var configuration = ReservationService.Configuration()
         configuration.limits.minimumHold = .seconds(1)
         configuration.limits.liveHoldsPerHolder = 2
         configuration.strategy = try Self.strategy(options)
         service = try ReservationService(store: store, configuration: configuration)
+        desk = try LibraryDesk(store: inner, strategy: configuration.strategy)
     }
 
     private static func store(at place: String) async throws -> any ReservationStore {
@@ -79,7 +82,7 @@ struct Buyer {
         }
     }
 
-    /// Two buyers at a time in each process; more where they wait in lines.
+    /// Two buyers at a time in each process; more where they wait in lines. And one regular.
     func run() async throws {
         guard let line else { return await buy(lanes: 2) }
         try await line.running { await buy(lanes: 8) }
@@ -87,6 +90,7 @@ struct Buyer {
 
     private func buy(lanes: Int) async {
         await withTaskGroup(of: Void.self) { group in
+            group.addTask { await order() }
             for lane in 0..<lanes {
                 group.addTask {
                     if lane == 0, let again { await purchase(again) }
@@ -97,6 +101,17 @@ struct Buyer {
                     }
                 }
             }
+        }
+    }
+
+    private func order() async {
+        let regular = Regular(desk: desk, extra: .counted("item \(items - 1)"), mayAskForMore: line == nil) {
+            say("order " + String(decoding: (try? JSONEncoder().encode($0)) ?? Data(), as: UTF8.self))
+        }
+        do {
+            try await regular.run { Parent.wantsAnEnd }
+        } catch {
+            say("broken \(error)")
         }
     }
 

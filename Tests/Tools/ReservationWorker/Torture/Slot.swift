@@ -26,14 +26,16 @@ final class Slot: Sendable {
 
     var isLocked: Bool { ["locked", "fallback", "queued"].contains(strategy) }
 
+    var isEnding: Bool { state.withLock { $0.isEnding } }
+
     func run() async throws {
         var round = 0
-        while !state.withLock({ $0.isEnding }) {
+        while !isEnding {
             var all = ["torture-buyer", "--name", "\(strategy)\(number).\(round)", "--strategy", strategy] + arguments
             if let again = state.withLock({ $0.unanswered }) { all += ["--again", again] }
             let worker = try WorkerProcess(all)
             state.withLock { $0.worker = worker }
-            if state.withLock({ $0.isEnding }) { worker.say("end") }
+            if isEnding { worker.say("end") }
             for await line in worker.lines { hear(line) }
             wakeWaiters()
             round += 1

@@ -7,6 +7,7 @@ import TestSupport
 
 /// Several processes on one store and one Redis; processes are killed and stopped, servers restarted, Redis without its
 /// memory. Afterwards: nothing oversold, nothing lost, nothing twice, no deadlock, and stale holders refused by the rows.
+/// Regulars change and return meanwhile, under a limit and a changing stock, and the feed must tell all of it.
 struct Torture {
     enum StoreKind: String, CaseIterable {
         case postgresql, sqlite
@@ -105,17 +106,28 @@ struct Torture {
             Slot(
                 number: $0, strategy: strategies[$0 % strategies.count], arguments: arguments, book: book)
         }
+        let service = try LibraryDesk(store: store, strategy: .atomic).service
+        let (keeper, follower) = (StockKeeper(service: service), FeedFollower())
+        try await keeper.open()
+        async let _ = follower.follow { cursor in
+            try await patiently { try await service.feed.page(after: cursor, limit: 1_000, wait: .seconds(1)) }
+                .events.map(FeedFollower.Mark.init)
+        }
+        async let keeping = keeper.run { slots.allSatisfy(\.isEnding) }
         try await withThrowingTaskGroup(of: Void.self) { group in
             for slot in slots { group.addTask { try await slot.run() } }
             try await torment(slots, store, cluster, redis)
             for slot in slots { slot.end() }
             try await group.waitForAll()
         }
+        let stockFlaws = try await keeping
         if let cluster { book.note(deadlocks: Self.deadlocks(in: cluster.log)) }
         if isLine { try await drain(store, at: place, redis) }
         let verdict = try await TortureVerdict.of(store, book.all, items: Self.capacities.count)
+        let orders = try await follower.verdict(on: service, book.all.receipts)
         await store.close()
-        return report(verdict)
+        say(orders.summary)
+        return report(verdict, orderFlaws: stockFlaws + orders.flaws)
     }
 
     /// Whoever waits still, for his process was killed, is served by the next one.
@@ -168,13 +180,13 @@ struct Torture {
     }
 
     /// A stop has to hit a moment between two statements of another process: on a slow machine that may take longer than was
-    /// asked for.
+    /// asked for. So may the regulars, until each of their steps has succeeded.
     private func isToGoOn(since start: ContinuousClock.Instant, _ store: any ReservationStore) async throws -> Bool {
         let elapsed = ContinuousClock.now - start
         guard elapsed > .seconds(seconds) else { return true }
         guard elapsed < .seconds(seconds + (mutant == nil ? 60 : 180)) else { return false }
         switch mutant {
-        case nil: return book.all.stale == 0
+        case nil: return book.all.stale == 0 || !book.all.receipts.missing.isEmpty
         // One may be a report that is still on its way.
         case .fence where isLine: return book.all.linesBroken.count < 2
         case .fence: return try await TortureVerdict.of(store, TortureBook.Contents(), items: 0).fencesBroken.isEmpty
@@ -195,7 +207,7 @@ struct Torture {
 
     // MARK: Report
 
-    private func report(_ verdict: TortureVerdict) -> Bool {
+    private func report(_ verdict: TortureVerdict, orderFlaws: [String]) -> Bool {
         let book = book.all
         let list = { (counts: [String: Int]) in
             counts.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }.joined(separator: ", ")
@@ -208,7 +220,7 @@ struct Torture {
         say("repeated: \(list(book.retries))")
         let bad =
             verdict.lost + verdict.duplicates + verdict.oversold + verdict.findings + verdict.fencesBroken + book.broken
-            + book.linesBroken
+            + book.linesBroken + orderFlaws
         for sentence in bad.prefix(20) { say("BAD \(sentence)") }
         say(
             "oversell \(verdict.oversold.count), lost \(verdict.lost.count), duplicates \(verdict.duplicates.count), "
@@ -216,7 +228,7 @@ struct Torture {
                 + "writes past a greater token \(verdict.fencesBroken.count), stale fences refused \(book.stale)")
         let isWell =
             verdict.isClean && book.broken.isEmpty && book.linesBroken.isEmpty && book.deadlocks == 0 && book.stale > 0
-            && !book.held.isEmpty
+            && !book.held.isEmpty && orderFlaws.isEmpty
         return isWell
     }
 }

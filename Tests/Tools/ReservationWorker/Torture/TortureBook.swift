@@ -1,3 +1,4 @@
+import Foundation
 import Reservations
 import Synchronization
 import TestSupport
@@ -10,6 +11,7 @@ final class TortureBook: Sendable {
         var asked: Set<String> = []
         var refused: [String: Int] = [:]
         var retries: [String: Int] = [:]
+        var receipts = Receipts()
         var stale = 0
         var broken: [String] = []
         var deeds: [String: Int] = [:]
@@ -60,6 +62,12 @@ final class TortureBook: Sendable {
                 contents.refused[code, default: 0] += 1
                 // Nobody wants too many, comes too late or ends what is not his: whatever else is refused is a bug.
                 if code != "out-of-stock" { contents.broken.append(line) }
+            case ("order", _):
+                let json = Data(line.utf8.dropFirst("order ".count))
+                guard let receipt = try? JSONDecoder().decode(Receipt.self, from: json) else {
+                    return contents.broken.append(line)
+                }
+                contents.receipts.add(receipt)
             case ("retry", 2): contents.retries[words[1], default: 0] += 1
             case ("stale", 1): contents.stale += 1
             case ("inside", 1): break
@@ -110,7 +118,7 @@ struct TortureVerdict {
         }
         try await verdict.read(ledgerOf: store)
         let report = try await store.audit(grace: .seconds(3_600))
-        verdict.findings = report.findings.map(\.detail)
+        verdict.findings = report.findings.map(\.detail) + report.orderFindings.map(\.detail)
         return verdict
     }
 
@@ -130,7 +138,10 @@ struct TortureVerdict {
                 taken[entry.bucket, default: 0] += entry.heldDelta + entry.soldDelta
                 capacities[entry.bucket, default: 0] += entry.capacityDelta
                 guard entry.kind == .hold, let id = entry.reservation else { continue }
-                reservations[entry.actor, default: []].insert(id)
+                // Regulars have many, and their receipts are checked instead.
+                if ![Regular.prefix, "operator"].contains(where: entry.actor.hasPrefix) {
+                    reservations[entry.actor, default: []].insert(id)
+                }
                 guard entry.fence > 0 else { continue }
                 if entry.fence < fences[entry.bucket, default: 0] {
                     fencesBroken.append("\(entry.bucket): \(entry.fence) after \(fences[entry.bucket, default: 0])")

@@ -1,0 +1,1 @@
+../../../../Tests/Tools/ReservationWorker/Orders/StockKeeper.swift

@@ -1,0 +1,51 @@
+import RedislockKit
+import Reservations
+import Synchronization
+
+/// A shop's ordinary day beside the rush: regulars and a follower of the feed over HTTP, and a keeper of the stock.
+final class Trade: Sendable {
+    private static let extra = Bucket.counted("poster")
+
+    private let backend: Backend
+    /// On the store itself, as an import is. A stopped process would close the sale long after it was asked to.
+    private let service: ReservationService
+    private let receipts = Mutex(Receipts())
+    private let rushEnded = Mutex<ContinuousClock.Instant?>(nil)
+
+    init(backend: Backend, store: any ReservationStore) throws {
+        self.backend = backend
+        service = try ReservationService(store: store)
+    }
+
+    /// Returns what is wrong, by `rush` and here.
+    func run(during rush: () async throws -> [String]) async throws -> [String] {
+        let (keeper, follower) = (StockKeeper(service: service), FeedFollower())
+        try await keeper.open()
+        _ = try await service.inventory.set([StockLevel(Self.extra, capacity: 1_000_000)], actor: "stock")
+        async let _ = follower.follow { try await self.backend.events(after: $0) }
+        async let stockFlaws = keeper.run { self.isOver }
+        async let bought: Void = buy()
+        var flaws = try await rush()
+        rushEnded.withLock { $0 = .now }
+        try await bought
+        flaws += try await stockFlaws
+        let verdict = try await follower.verdict(on: service, receipts.withLock { $0 })
+        Console.print(verdict.summary)
+        return flaws + verdict.flaws.prefix(20)
+    }
+
+    /// On a slow machine, not every step has had its turn when the rush ends.
+    private var isOver: Bool {
+        guard let end = rushEnded.withLock({ $0 }) else { return false }
+        return receipts.withLock { $0.missing.isEmpty } || end.duration(to: .now) > .seconds(120)
+    }
+
+    private func buy() async throws {
+        let regular = Regular(desk: backend, extra: Self.extra, mayAskForMore: true) { receipt in
+            self.receipts.withLock { $0.add(receipt) }
+        }
+        try await withThrowingDiscardingTaskGroup { group in
+            for _ in 0..<4 { group.addTask { try await regular.run { self.isOver } } }
+        }
+    }
+}

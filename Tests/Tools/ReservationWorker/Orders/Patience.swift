@@ -1,0 +1,24 @@
+import Reservations
+
+/// Asks again while the store is away or busy.
+func patiently<Answer>(_ ask: () async throws -> Answer) async throws -> Answer {
+    while true {
+        do {
+            return try await ask()
+        } catch let error as ReservationError {
+            guard error.isRetryable, error.code != .closed, error.code.name != "out-of-stock" else { throw error }
+            try await Task.sleep(for: .milliseconds(.random(in: 10...80)))  // sleep: the pace of asking again
+        }
+    }
+}
+
+extension OrderAnswer {
+    /// The library's final answer.
+    init(to ask: () async throws -> Reservation) async throws {
+        do {
+            self = .done(try await patiently(ask).id)
+        } catch let error as ReservationError {
+            self = .refused(code: error.code == .failed ? error.message : error.code.name)
+        }
+    }
+}

@@ -1,0 +1,99 @@
+import Foundation
+import Reservations
+
+// The chaos run has links to the files of this folder.
+
+/// One request about an order.
+struct OrderRequest: Sendable, Codable {
+    enum Step: String, CaseIterable, Codable {
+        case hold, change, confirm, returnPart
+        case operatorConfirm, operatorCancel, operatorReturn, operatorReturnPart
+
+        var isOperators: Bool { rawValue.hasPrefix("operator") }
+
+        var event: ReservationEvent.Kind {
+            switch self {
+            case .hold: .held
+            case .change, .returnPart, .operatorReturnPart: .changed
+            case .confirm, .operatorConfirm: .confirmed
+            case .operatorCancel: .cancelled
+            case .operatorReturn: .returned
+            }
+        }
+    }
+
+    static let reason = "on request"
+
+    let step: Step
+    /// Means nothing for a hold.
+    let id: ReservationID
+    let holder: String
+    /// What is to be held, or the part to return.
+    let lines: [Line]
+    let key: String
+}
+
+/// The library, or the service over HTTP.
+protocol OrderDesk: Sendable {
+    /// Asks until there is a final answer.
+    func send(_ request: OrderRequest) async throws -> OrderAnswer
+}
+
+enum OrderAnswer: Sendable, Equatable, Codable {
+    case done(ReservationID)
+    case refused(code: String)
+}
+
+/// What a regular asked, and was told.
+struct Receipt: Sendable, Codable {
+    let request: OrderRequest
+    let answer: OrderAnswer
+    /// What the reservation must have if it was done.
+    let lines: [Line]
+}
+
+/// A buyer who changes carts and returns parts, and has the operator end what is left.
+struct Regular: Sendable {
+    static let prefix = "regular-"
+    private static let stories: [[OrderRequest.Step]] = [
+        [.hold, .change, .confirm, .returnPart, .operatorReturn],
+        [.hold, .operatorConfirm, .operatorReturnPart],
+        [.hold, .change, .operatorCancel],
+    ]
+
+    let desk: any OrderDesk
+    /// In every cart beside the rooms, so that a request needs rows of two items.
+    let extra: Bucket
+    /// Not where there is a waiting line.
+    let mayAskForMore: Bool
+    let tell: @Sendable (Receipt) -> Void
+
+    func run(until isOver: () -> Bool) async throws {
+        while !isOver() {
+            try await go(through: Self.stories.randomElement() ?? [])
+            try await Task.sleep(for: .milliseconds(.random(in: 20...100)))  // sleep: leaves room for the other buyers
+        }
+    }
+
+    private func go(through story: [OrderRequest.Step]) async throws {
+        // All regulars of all processes share a name for half a second, and so race for one allowance.
+        let holder = Self.prefix + "\(Int(Date().timeIntervalSince1970 * 2))"
+        let nights = StockKeeper.nights.shuffled()
+        var (id, night, rooms) = (ReservationID.make(), nights[0], 3)
+        for step in story {
+            if step == .change { (night, rooms) = mayAskForMore ? (nights[1], .random(in: 2...5)) : (night, 2) }
+            let isPart = step == .returnPart || step == .operatorReturnPart
+            if isPart { rooms -= 1 }
+            let lines = [Line(night, quantity: rooms), Line(extra)]
+            let request = OrderRequest(
+                step: step, id: id, holder: holder, lines: isPart ? [Line(night)] : lines, key: UUID().uuidString)
+            let answer = try await desk.send(request)
+            tell(Receipt(request: request, answer: answer, lines: lines))
+            guard case .done(let next) = answer else { return }
+            if Int.random(in: 0..<4) == 0 {
+                tell(Receipt(request: request, answer: try await desk.send(request), lines: lines))
+            }
+            id = next
+        }
+    }
+}

@@ -1,0 +1,56 @@
+import Reservations
+
+/// Sets the rooms' capacities close to what is taken, and closes and reopens their sale, while regulars buy them.
+struct StockKeeper: Sendable {
+    static let item = "harbour-room"
+    /// Several, for the lock of a single row would keep the limit by itself.
+    static let nights = (1...3).map { Bucket.night(item, "2027-05-0\($0)") }
+    static let limit = 7
+    private static let actor = "keeper"
+
+    let service: ReservationService
+
+    func open() async throws {
+        _ = try await service.inventory.set(
+            Self.nights.map { StockLevel($0, capacity: 20) }, terms: [ItemTerms(Self.item, limitPerBuyer: Self.limit)],
+            actor: Self.actor)
+    }
+
+    /// At least one round. Returns what is wrong.
+    func run(until isOver: () -> Bool) async throws -> [String] {
+        var flaws: [String] = []
+        repeat {
+            if try await sellsWhileClosed() { flaws.append("\(Self.item) was not refused as closed") }
+            let expected = try await setCapacities()
+            try await Task.sleep(for: .milliseconds(500))  // sleep: how long the sale is open
+            let found = try await states().map(\.capacity)
+            if found != expected { flaws.append("the capacities are \(found), acknowledged as \(expected)") }
+        } while !isOver()
+        return flaws
+    }
+
+    private func states() async throws -> [BucketState] {
+        try await patiently { try await service.availability(of: Self.item, limit: Self.nights.count) }
+    }
+
+    /// Returns the capacities that there must be now: all new, or all old.
+    private func setCapacities() async throws -> [Int] {
+        let before = try await states()
+        let levels = before.map { StockLevel($0.bucket, capacity: max(0, $0.held + $0.sold + .random(in: -2...30))) }
+        do {
+            _ = try await patiently { try await service.inventory.set(levels, actor: Self.actor) }
+            return levels.map(\.capacity)
+        } catch let error as ReservationError where error.code.name == "capacity-below-commitments" {
+            return before.map(\.capacity)
+        }
+    }
+
+    private func sellsWhileClosed() async throws -> Bool {
+        try await patiently { try await service.inventory.close(Self.item, actor: Self.actor) }
+        let answer = try await OrderAnswer {
+            try await service.reserve([Line(Self.nights[0])], for: Self.actor, key: "while closed")
+        }
+        try await patiently { try await service.inventory.reopen(Self.item, actor: Self.actor) }
+        return ![.refused(code: "item-closed"), .refused(code: "out-of-stock")].contains(answer)
+    }
+}

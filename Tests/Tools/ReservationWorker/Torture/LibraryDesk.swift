@@ -1,0 +1,33 @@
+import Reservations
+
+/// Takes a regular's requests to the library.
+struct LibraryDesk: OrderDesk {
+    let service: ReservationService
+
+    init(store: any ReservationStore, strategy: Strategy) throws {
+        var configuration = ReservationService.Configuration()
+        configuration.strategy = strategy
+        // To count holds, a store lets one holder's claims take turns. The buyer's limit must hold without that.
+        configuration.limits.liveHoldsPerHolder = nil
+        // Connections break only with their server, so no lost attempt takes effect later: asking again is enough.
+        configuration.settlingPatience = .zero
+        service = try ReservationService(store: store, configuration: configuration)
+    }
+
+    func send(_ request: OrderRequest) async throws -> OrderAnswer {
+        let (id, holder, lines, key) = (request.id, request.holder, request.lines, request.key)
+        let staff = service.acting(as: "operator", reason: OrderRequest.reason)
+        return try await OrderAnswer {
+            switch request.step {
+            case .hold: try await service.reserve(lines, for: holder, key: key)
+            case .change: try await service.orders.change(id, to: lines, for: holder, key: key)
+            case .confirm: try await service.confirm(id, for: holder, key: key)
+            case .returnPart: try await service.orders.giveBack(lines, of: id, for: holder, key: key)
+            case .operatorConfirm: try await staff.confirm(id, reference: key)
+            case .operatorCancel: try await staff.cancel(id)
+            case .operatorReturn: try await staff.giveBack(id)
+            case .operatorReturnPart: try await staff.giveBack(lines, of: id, key: key)
+            }
+        }
+    }
+}

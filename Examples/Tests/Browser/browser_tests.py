@@ -7,25 +7,30 @@ import unittest
 from playwright.sync_api import expect
 
 from browser_case import BrowserCase
+from cart_tests import OneCart
 from hall_tests import LargeHall
 from line_tests import WaitingInLine
 from network_tests import BadNetwork
+from operator_tests import OperatorDesk
 from service import ADMIN
+from stock_tests import ConfirmedByTheShop, OwnStock
 from tab_tests import SeveralTabs
 from wait_tests import WaitingForARelease
 
-__all__ = ["BadNetwork", "LargeHall", "SeveralTabs", "WaitingForARelease", "WaitingInLine"]
+__all__ = [
+    "BadNetwork", "ConfirmedByTheShop", "LargeHall", "OneCart", "OperatorDesk", "OwnStock", "SeveralTabs", "WaitingForARelease",
+    "WaitingInLine",
+]
 
 
 class Buying(BrowserCase):
     def test_hold_and_confirm_by_mouse(self):
         page = self.open()
-        self.seat(page, "C5").click()
-        self.expect_seat(page, "C5", "yours")
+        self.take(page, "C5")
         expect(page.locator(".hold .clock")).to_have_text(re.compile(r"^[23]:\d\d$"))
         self.shot(page, "held")
-        page.get_by_role("button", name="Confirm: Seat C5").click()
-        expect(page.locator(".hold.booked")).to_contain_text("Seat C5")
+        page.get_by_role("button", name="Confirm").click()
+        expect(page.locator(".order.booked")).to_contain_text("Seat C5")
         expect(self.seat(page, "C5")).to_have_attribute("aria-label", "Seat C5, booked")
         self.assertEqual(self.service.item("concert")["sold"], 1)
         # Somebody else sees it sold.
@@ -34,7 +39,7 @@ class Buying(BrowserCase):
     def test_hold_and_release_by_keyboard(self):
         page = self.open()
         page.keyboard.press("Tab")
-        expect(page.get_by_role("link", name="Go to the seats")).to_be_focused()
+        expect(page.get_by_role("link", name="Go to what is on sale")).to_be_focused()
         page.keyboard.press("Enter")
         page.keyboard.press("Tab")
         expect(self.seat(page, "A1")).to_be_focused()
@@ -45,13 +50,14 @@ class Buying(BrowserCase):
         self.expect_seat(page, "C11", "yours")
         expect(self.seat(page, "C11")).to_be_focused()
         expect(page.locator("#announcer")).to_contain_text("Seat C11 is held for you")
-        for _ in range(3):
-            page.keyboard.press("Tab")
-        expect(page.get_by_role("button", name="Release: Seat C11")).to_be_focused()
+        # By the link to the cart that follows each item.
+        for key in ["Tab", "Enter", "Tab"]:
+            page.keyboard.press(key)
+        expect(page.get_by_role("button", name="Remove: Seat C11")).to_be_focused()
         page.keyboard.press("Enter")
         expect(page.locator(".hold")).to_have_count(0)
         self.expect_seat(page, "C11", "free")
-        expect(page.locator("#holds-title")).to_be_focused()
+        expect(page.locator("#cart-title")).to_be_focused()
 
     def test_two_browsers_race_for_one_seat(self):
         pages = [self.open(), self.open()]
@@ -77,21 +83,20 @@ class Buying(BrowserCase):
         page = self.open()
         self.seat(page, "E3").dblclick()
         self.expect_seat(page, "E3", "yours")
-        page.locator("#hold-poster").dblclick()
-        expect(page.locator(".hold")).to_have_count(2)
-        expect(page.locator("#hold-poster")).to_be_enabled()
+        self.add_button(page, "poster").dblclick()
+        self.expect_cart(page, "Seat E3", "Signed poster × 1")
+        expect(self.add_button(page, "poster")).to_be_enabled()
         self.assertEqual(self.service.item("concert")["held"], 1)
         self.assertEqual(self.service.item("poster")["held"], 1)
         expect(page.locator(".notice")).to_have_count(0)
 
     def test_reload_in_the_middle_of_a_hold(self):
         page = self.open()
-        self.seat(page, "F4").click()
-        self.expect_seat(page, "F4", "yours")
+        self.take(page, "F4")
         page.reload()
         self.expect_seat(page, "F4", "yours")
         expect(page.locator(".hold .clock")).to_have_text(re.compile(r"^2:\d\d$|^3:00$"))
-        page.get_by_role("button", name="More time: Seat F4").click()
+        page.get_by_role("button", name="More time").click()
         expect(page.locator("#announcer")).to_contain_text("more")
 
     def test_reload_while_the_answer_is_missing(self):
@@ -125,43 +130,44 @@ class Buying(BrowserCase):
             answers.append(route.fetch())
             route.fulfill(status=status, content_type="text/html", body="<h1>We will be right back</h1>")
 
-        page.route(path, replace, times=1)
+        self.intercept(page, path, replace)
         return answers
 
     def test_page_of_a_proxy_is_no_answer(self):
         page = self.open()
-        for label, status in (("G6", 200), ("G7", 408), ("G8", 502)):
-            answers = self.answer_instead(page, "**/v1/reservations", status)
+        for label, path, status in (("G6", "**/v1/reservations", 200), ("G7", "**/change", 408), ("G8", "**/change", 502)):
+            answers = self.answer_instead(page, path, status)
             self.seat(page, label).click()
             expect(page.locator(".notice")).to_contain_text("nothing is reserved twice")
             self.expect_seat(page, label, "yours")
             expect(page.locator(".notice")).to_have_count(0)
-            self.assertEqual(answers[0].status, 201)
+            self.assertTrue(answers[0].ok)
         self.assertEqual(self.service.item("concert")["held"], 3)
 
     def test_page_of_a_proxy_is_no_booking(self):
         page = self.open()
         self.seat(page, "G6").click()
+        # Or the page would learn of the booking by itself.
+        page.route("**/v1/reservations?*", lambda route: route.abort())
         self.answer_instead(page, "**/confirm", 200)
-        page.get_by_role("button", name="Confirm: Seat G6").click()
+        page.get_by_role("button", name="Confirm").click()
         page.get_by_role("button", name="Try now").click()
-        expect(page.locator(".hold.booked")).to_contain_text("Seat G6")
-        self.seat(page, "G7").click()
-        self.expect_seat(page, "G7", "yours")
+        expect(page.locator(".order.booked")).to_contain_text("Seat G6")
+        self.take(page, "G7")
 
     def test_poster_is_not_asked_for_anew_before_the_answer(self):
         page = self.open()
         page.route("**/v1/reservations", lambda route: route.abort())
-        page.locator("#hold-poster").click()
+        self.add_button(page, "poster").click()
         expect(page.locator(".notice")).to_contain_text("nothing is reserved twice")
-        expect(page.locator("#hold-poster")).to_be_disabled()
+        expect(self.add_button(page, "poster")).to_be_disabled()
         # Nor after a reload.
         page.reload()
         expect(page.locator(".notice")).to_contain_text("nothing is reserved twice")
-        expect(page.locator("#hold-poster")).to_be_disabled()
+        expect(self.add_button(page, "poster")).to_be_disabled()
         page.unroute("**/v1/reservations")
         expect(page.locator(".hold")).to_have_count(1)
-        expect(page.locator("#hold-poster")).to_be_enabled()
+        expect(self.add_button(page, "poster")).to_be_enabled()
         self.assertEqual(self.service.item("poster")["held"], 1)
 
     def test_browser_that_stores_nothing(self):
@@ -169,10 +175,9 @@ class Buying(BrowserCase):
         self.forbid_storage(page)
         page.reload()
         self.expect_live(page)
-        self.seat(page, "A7").click()
-        self.expect_seat(page, "A7", "yours")
-        page.get_by_role("button", name="Confirm: Seat A7").click()
-        expect(page.locator(".hold.booked")).to_contain_text("Seat A7")
+        self.take(page, "A7")
+        page.get_by_role("button", name="Confirm").click()
+        expect(page.locator(".order.booked")).to_contain_text("Seat A7")
 
     def test_refused_request_is_sent_by_nobody_but_the_buyer(self):
         page = self.open()
@@ -182,14 +187,14 @@ class Buying(BrowserCase):
         self.seat(page, "A5").click()
         expect(page.locator(".notice")).to_contain_text("Away for the moment.")
         page.unroute("**/v1/reservations")
-        self.seat(page, "A6").click()
-        self.expect_seat(page, "A6", "yours")
+        self.take(page, "A6")
         posts = []
         page.on("request", lambda request: request.method == "POST" and posts.append(request.url))
-        # What is sent again is sent before the page is live.
         page.reload()
         self.expect_live(page)
         self.expect_seat(page, "A6", "yours")
+        # Disabled while anything remains to be sent.
+        expect(page.get_by_role("button", name="Confirm")).to_be_enabled()
         self.assertEqual(posts, [])
         self.expect_seat(page, "A5", "free")
         self.assertEqual(self.service.item("concert")["held"], 1)
@@ -197,8 +202,8 @@ class Buying(BrowserCase):
     def test_link_from_another_site(self):
         page = self.open()
         self.seat(page, "C6").click()
-        page.get_by_role("button", name="Confirm: Seat C6").click()
-        expect(page.locator(".hold.booked")).to_have_count(1)
+        page.get_by_role("button", name="Confirm").click()
+        expect(page.locator(".order.booked")).to_have_count(1)
         mail = page.context.new_page()
         # To the browser, localhost is another site than 127.0.0.1.
         elsewhere = f"http://localhost:{self.service.port}/mail"
@@ -211,31 +216,29 @@ class Buying(BrowserCase):
             mail.get_by_role("link").click()
         self.assertEqual(arrival.value.request.header_value("sec-fetch-site"), "cross-site")
         self.expect_live(mail)
-        expect(mail.locator(".hold.booked")).to_contain_text("Seat C6")
+        expect(mail.locator(".order.booked")).to_contain_text("Seat C6")
         self.expect_seat(mail, "C6", "yours")
 
     def test_focus_stays_where_the_keyboard_is(self):
         page = self.open()
-        for label in ("F1", "F2"):
-            self.seat(page, label).click()
-            self.expect_seat(page, label, "yours")
-        more = page.get_by_role("button", name="More time: Seat F1")
+        self.take(page, "F1", "F2")
+        more = page.get_by_role("button", name="More time")
         more.focus()
         page.keyboard.press("Enter")
-        expect(page.locator("#announcer")).to_contain_text("Seat F1 is held for")
+        expect(page.locator("#announcer")).to_contain_text("Seat F1, Seat F2: held for")
         expect(more).to_be_focused()
-        page.get_by_role("button", name="Confirm: Seat F1").focus()
+        page.get_by_role("button", name="Confirm").focus()
         page.keyboard.press("Enter")
-        expect(page.locator(".hold.booked")).to_have_count(1)
-        expect(page.locator("#holds-title")).to_be_focused()
+        expect(page.locator(".order.booked")).to_have_count(1)
+        expect(page.locator("#cart-title")).to_be_focused()
 
     def test_honest_scarcity(self):
         for quantity in (12, 12):
             self.service.buy_elsewhere(item="poster", quantity=quantity)
         page = self.open()
-        expect(page.locator("#poster-left")).to_have_text("0")
-        expect(page.locator("#poster-note")).to_contain_text("24 are held at the moment")
-        page.locator("#hold-poster").click()
+        expect(self.card(page, "poster").locator(".left")).to_have_text("0")
+        expect(self.card(page, "poster").locator(".note")).to_contain_text("24 are held at the moment")
+        self.add_button(page, "poster").click()
         expect(page.locator(".notice")).to_contain_text("may become free")
         self.shot(page, "scarce")
         page.get_by_role("button", name=re.compile("^Wait for it")).click()
@@ -243,8 +246,7 @@ class Buying(BrowserCase):
 
     def test_service_restarted_under_an_open_page(self):
         page = self.open()
-        self.seat(page, "B2").click()
-        self.expect_seat(page, "B2", "yours")
+        self.take(page, "B2")
         self.service.stop()
         expect(page.locator("#live-text")).to_have_text("No connection, trying again")
         self.seat(page, "B3").click()
@@ -263,8 +265,7 @@ class ShortHolds(BrowserCase):
 
     def test_countdown_to_expiry(self):
         page = self.open()
-        self.seat(page, "H8").click()
-        self.expect_seat(page, "H8", "yours")
+        self.take(page, "H8")
         # Looked at once a second: "0:01" alone could be missed.
         expect(page.locator(".hold.soon .clock")).to_have_text(re.compile("0:0[01]"))
         self.shot(page, "soon")
@@ -323,10 +324,10 @@ class Looking(BrowserCase):
     def test_korean(self):
         page = self.open(locale="ko-KR")
         expect(page.locator("html")).to_have_attribute("lang", "ko")
-        expect(page.locator("h1")).to_have_text("좌석을 고르세요. 결정하는 동안 맡아 드립니다.")
-        expect(page.locator("#seats-title")).to_have_text("현악의 밤")
+        expect(page.locator("h1")).to_have_text("마음껏 고르세요. 결정하는 동안 맡아 드립니다.")
+        expect(self.card(page, "concert").locator("h2")).to_have_text("현악의 밤")
         self.service.buy_elsewhere(item="poster", quantity=24)
-        page.locator("#hold-poster").click()
+        self.add_button(page, "poster").click()
         expect(page.locator(".notice")).to_contain_text("다른 고객이 예약 중인")
         self.seat(page, "A1").click()
         expect(self.seat(page, "A1")).to_have_attribute("aria-label", "A1 좌석, 내 좌석")
@@ -340,11 +341,10 @@ class Looking(BrowserCase):
             self.check_accessibility(page, f"{scheme}, empty")
             taken = "A2" if scheme == "light" else "A3"
             self.service.buy_elsewhere(item="concert", seat=taken)
-            for label in ("B1" if scheme == "light" else "B2", "C1" if scheme == "light" else "C2"):
-                self.seat(page, label).click()
-                self.expect_seat(page, label, "yours")
+            self.take(page, "B1" if scheme == "light" else "B2")
             page.locator(".hold .primary").first.click()
-            expect(page.locator(".hold.booked")).to_have_count(1)
+            expect(page.locator(".order.booked")).to_have_count(1)
+            self.take(page, "C1" if scheme == "light" else "C2")
             self.expect_seat(page, taken, "held")
             page.evaluate("sessionStorage.clear()")
             self.check_accessibility(page, f"{scheme}, with reservations")

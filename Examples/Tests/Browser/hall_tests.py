@@ -15,16 +15,21 @@ class LargeHall(BrowserCase):
             {"seat": f"R{row:03}-{number}", "capacity": 1, "held": 0, "sold": 0}
             for row in range(250) for number in range(1, 201)
         ]
-        state = {"item": "concert", "version": 1, "capacity": len(seats), "held": 0, "sold": 0, "buckets": seats}
-        page.route("**/events", lambda route: route.fulfill(
+        state = {"item": "concert", "capacity": len(seats), "available": len(seats), "held": 0, "sold": 0, "buckets": seats}
+        page.route("**/stock/events*", lambda route: route.fulfill(
             content_type="text/event-stream", body=f"retry: 600000\nevent: state\ndata: {json.dumps(state)}\n\n"))
         page.reload()
-        expect(page.locator("#seats-left")).to_contain_text("50000", timeout=60_000)
-        self.seat(page, "R249-1").focus()
+        expect(self.card(page, "concert").locator(".left")).to_contain_text("50000", timeout=60_000)
+        expect(page.locator(".map .seat")).to_have_count(600)
+        page.get_by_label("Find a seat or row").fill("r249 1")
+        page.keyboard.press("Enter")
         page.keyboard.press("End")
         expect(self.seat(page, "R249-200")).to_be_focused()
-        # A picture of it would take longer than the test.
-        page.close()
+        # Into the part before.
+        page.keyboard.press("ArrowUp")
+        expect(self.seat(page, "R248-200")).to_be_focused()
+        page.get_by_label("Part of the hall").select_option(label="600 free: R003-1 – R005-200")
+        self.expect_seat(page, "R004-7", "free")
 
     def test_new_seat_appears(self):
         page = self.open()
@@ -35,10 +40,3 @@ class LargeHall(BrowserCase):
         self.expect_seat(page, "J1", "free")
         self.expect_seat(page, "A1", "free")
         expect(self.seat(page, "B3")).to_be_focused()
-
-    def test_page_says_that_it_forgets_reservations(self):
-        page = self.open()
-        expect(page.locator("#holds-more")).to_be_hidden()
-        page.evaluate("localStorage.reservations = JSON.stringify(Array.from({length: 30}, () => crypto.randomUUID()))")
-        self.seat(page, "A1").click()
-        expect(page.locator("#holds-more")).to_contain_text("latest 30")

@@ -14,7 +14,7 @@ class WaitingInLine(BrowserCase):
     arguments = ("--item-strategy", "poster=queued", "--no-line-owner")
 
     def line_up(self, page):
-        page.locator("#hold-poster").click()
+        self.add_button(page, "poster").click()
         expect(page.locator("#line")).to_be_visible()
 
     def decide(self):
@@ -58,7 +58,7 @@ class WaitingInLine(BrowserCase):
         expect(page.locator(".notice.calm")).to_contain_text("You left the line")
         expect(page.locator("#line")).to_be_hidden()
         page.reload()
-        expect(page.locator("#poster-left")).to_have_text("24")
+        expect(self.card(page, "poster").locator(".left")).to_have_text("24")
         expect(page.locator("#line")).to_be_hidden()
 
     def test_leave_the_line_heard_before_it_is_answered(self):
@@ -86,7 +86,7 @@ class WaitingInLine(BrowserCase):
     def test_places_leave_connections_to_act(self):
         page = self.open()
         for count in range(1, 5):
-            page.locator("#hold-poster").click()
+            self.add_button(page, "poster").click()
             expect(page.locator("#line .place")).to_have_count(count)
         page.get_by_role("button", name="Leave the line: Signed poster").first.click()
         expect(page.locator("#line .place")).to_have_count(3)

@@ -2,11 +2,13 @@
 
 import json
 import os
+import pathlib
 import signal
 import sqlite3
 import subprocess
 import tempfile
 import urllib.error
+import urllib.parse
 import urllib.request
 import uuid
 
@@ -16,20 +18,34 @@ DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
 class Service:
-    """`reservation-service serve` with a store of its own. `restart` starts it again on the same port and store."""
+    """`reservation-service serve` with a store of its own. `start` starts it again on the same port and store.
 
-    def __init__(self, *arguments):
+    It offers `stock`, the text of a CSV file, or else the demonstration.
+    """
+
+    def __init__(self, *arguments, stock=None):
         self.folder = tempfile.TemporaryDirectory(prefix="browser-")
         self.arguments = arguments
         self.port = 0
         self.process = None
+        self.store = f"sqlite:{self.folder.name}/r.sqlite"
+        if stock:
+            self.import_stock(stock)
         self.start()
+
+    def import_stock(self, text):
+        """Imports a CSV file with this text, also while the service runs."""
+        file = pathlib.Path(self.folder.name, "stock.csv")
+        file.write_text(text, encoding="utf-8")
+        done = subprocess.run(
+            [os.environ["RESERVATION_SERVICE"], "import", file, "--store", self.store], capture_output=True, text=True)
+        assert done.returncode == 0, done.stderr
 
     def start(self):
         program = os.environ["RESERVATION_SERVICE"]
         self.process = subprocess.Popen(
             [
-                program, "serve", "--store", f"sqlite:{self.folder.name}/r.sqlite", "--port", str(self.port),
+                program, "serve", "--store", self.store, "--port", str(self.port),
                 "--admin-token", ADMIN, "--log-level", "error", *self.arguments,
             ],
             stdout=subprocess.PIPE,
@@ -90,7 +106,7 @@ class Service:
             return error.code, json.load(error)
 
     def item(self, name):
-        return self.ask("GET", f"/v1/items/{name}")[1]
+        return self.ask("GET", f"/v1/items/{urllib.parse.quote(name, safe='')}")[1]
 
     def buy_elsewhere(self, **line):
         """Somebody else holds this. Their token and reservation."""

@@ -24,8 +24,8 @@ class WaitingForARelease(BrowserCase):
         self.expect_live(page)
         for quantity in (1, 2, 3, 4):
             if quantity > 1:
-                page.locator("#more").click()
-            page.locator("#hold-poster").click()
+                self.card(page, "poster").get_by_role("button", name="More").click()
+            self.add_button(page, "poster").click()
             page.get_by_role("button", name=re.compile("^Wait for it")).click()
             expect(self.notice(page, quantity)).to_be_visible()
         self.notice(page, 1).get_by_role("button", name="Stop waiting").click()

@@ -37,7 +37,7 @@ export function write(storage, name, value) {
   try { window[storage].setItem(name, value); } catch { /* Forgotten. */ }
 }
 
-/** Requests that were sent and not answered: key -> what was asked. */
+/** Wishes that have no answer yet, in their order: id -> what was asked. */
 export const pending = {
   all: () => read('sessionStorage', 'pending') ?? {},
   add(key, request) { write('sessionStorage', 'pending', JSON.stringify({ ...this.all(), [key]: request })); },
@@ -57,18 +57,6 @@ export const waitingLines = {
   },
 };
 
-/** Each is asked for whenever the page is loaded, and the service takes only so many requests at once. */
-export const MOST_KEPT = 30;
-
-/** Ids of this browser's reservations. Their state is asked of the service. */
-export const mine = {
-  all: () => read('localStorage', 'reservations') ?? [],
-  add(id) { write('localStorage', 'reservations', JSON.stringify([...new Set([...this.all(), id])].slice(-MOST_KEPT))); },
-  remove(id) { write('localStorage', 'reservations', JSON.stringify(this.all().filter(other => other !== id))); },
-  /** One was confirmed or has more time. Its id stays the same, and other pages hear only of what is stored anew. */
-  tell({ id, state, expiresAt }) { write('localStorage', 'changed', [id, state, expiresAt].join(' ')); },
-};
-
 /** Milliseconds. The service sends a heartbeat every 15 seconds. */
 const LONGEST_SILENCE = 40_000;
 
@@ -77,6 +65,7 @@ const LONGEST_SILENCE = 40_000;
  * has six to a host, for all its pages, and needs some to act.
  * EventSource comes back by itself with the last version it saw. What it gives up, this begins anew. So it does with a connection
  * that is silent: one may die without an end, as while the machine sleeps.
+ * Returns the function that ends the listening.
  */
 export function listen(items, onState, onConnection) {
   let source = null;
@@ -88,7 +77,7 @@ export function listen(items, onState, onConnection) {
   };
   const open = () => {
     if (source || document.hidden) return;
-    source = new EventSource(`/v1/items/${items.join(',')}/events`);
+    source = new EventSource(`/v1/stock/events?${items.map(item => `item=${encodeURIComponent(item)}`).join('&')}`);
     heard();
     source.onopen = () => { heard(); onConnection(true); };
     source.onerror = () => {
@@ -101,6 +90,8 @@ export function listen(items, onState, onConnection) {
     }
   };
   const close = () => { clearTimeout(timer); clearTimeout(alarm); source?.close(); source = null; };
-  document.addEventListener('visibilitychange', () => (document.hidden ? close() : open()));
+  const onVisibility = () => (document.hidden ? close() : open());
+  document.addEventListener('visibilitychange', onVisibility);
   open();
+  return () => { document.removeEventListener('visibilitychange', onVisibility); close(); };
 }

@@ -1,147 +1,137 @@
-// The seats: what state they are in, how they are shown, and the way through them by keys.
-import { heldHere } from './holds.js';
+// The drawing of a hall, one part at a time, and the way through it by keys and by search.
+import { field, make, setText } from './dom.js';
+import { layOut } from './labels.js';
 import { t } from './words.js';
 
-export const SEATS = 'concert';
-const map = document.getElementById('map');
-/** label -> { capacity, held, sold } */
-const seats = new Map();
-/** label -> its element: to search the map for each seat would take a large hall minutes. */
-const buttons = new Map();
-/** Seats that were asked for, and no answer came yet. */
-const busy = new Set();
-/** The seat that the Tab key reaches; from there, arrow keys go on. */
-let roving = null;
+/** @typedef {import('./labels.js').Row} Row */
 
-function owner(label) {
-  return heldHere().find(hold => hold.lines.some(line => line.item === SEATS && line.seat === label)) ?? null;
-}
+/** @type {Record<string, number[]>} By rows, and by seats. */
+const STEPS = { ArrowLeft: [0, -1], ArrowRight: [0, 1], ArrowUp: [-1, 0], ArrowDown: [1, 0], Home: [0, -Infinity], End: [0, Infinity] };
+/** More seats than this are a numbering rather than a row, and are wrapped like text. */
+const LONGEST_ROW = 60;
 
-function stateOf(label) {
-  if (owner(label)) return 'yours';
-  const seat = seats.get(label);
-  if (!seat || seat.sold > 0 || seat.capacity === 0) return 'sold';
-  return seat.held > 0 ? 'held' : 'free';
-}
+/** @type {<Value>(values: Value[], place: number) => Value} */
+const nearest = (values, place) => values[Math.max(0, Math.min(values.length - 1, place))];
+/** @type {(rows: Row[]) => string[]} */
+const labelsOf = rows => rows.flatMap(row => row.seats.map(seat => seat.label));
+/** @type {(label: string) => string} Without case and punctuation, but `1-12` stays apart from `11-2`. */
+const plain = label => label.toLowerCase().match(/\d+|\p{L}+/gu)?.join(' ') ?? label;
 
-export function isFree(label) { return !busy.has(label) && stateOf(label) === 'free'; }
-
-export function setBusy(labels, isBusy) {
-  for (const label of labels) {
-    if (isBusy) busy.add(label);
-    else busy.delete(label);
-    paintSeat(label);
+export class SeatMap {
+  /**
+   * @param {string} title
+   * @param {(label: string) => void} onChoice
+   * @param {() => void} onDrawn called when there are new buttons to paint
+   */
+  constructor(title, onChoice, onDrawn) {
+    this.onDrawn = onDrawn;
+    /** @type {Row[][]} */
+    this.parts = [];
+    /** @type {string[][]} Of each part. */
+    this.labels = [];
+    /** @type {Map<string, HTMLElement>} Of the part that is drawn. */
+    this.buttons = new Map();
+    /** The seat that the Tab key reaches; from there, arrow keys go on. */
+    this.roving = '';
+    this.map = make('div', { class: 'map', role: 'group', 'aria-label': title, 'aria-describedby': 'map-help' });
+    this.chooser = make('select');
+    this.search = make('input', { type: 'search', enterkeyhint: 'search' });
+    this.tools = make('form', { class: 'row', hidden: '' }, field(t.part, this.chooser), field(t.findSeat, this.search));
+    const frame = make('div', { class: 'map-frame' }, this.map);
+    // A phone shows no scroll bar.
+    const hint = make('p', { class: 'muted', hidden: '' }, t.scrollSeats);
+    new ResizeObserver(() => {
+      hint.hidden = this.map.offsetWidth <= frame.clientWidth && this.map.offsetHeight <= frame.clientHeight;
+    }).observe(this.map);
+    this.element = make('div', {}, this.tools, frame, hint);
+    this.chooser.addEventListener('change', () => this.draw(this.chooser.selectedIndex));
+    this.search.addEventListener('input', () => this.search.setCustomValidity(''));
+    this.tools.addEventListener('submit', event => { event.preventDefault(); this.find(); });
+    this.map.addEventListener('keydown', event => this.move(event));
+    this.map.addEventListener('click', event => {
+      const label = /** @type {HTMLElement} */ (event.target).dataset.seat;
+      // The second half of a double click would give the seat up again.
+      if (!label || event.detail > 1 && label === this.roving) return;
+      this.focus(label);
+      onChoice(label);
+    });
   }
-}
 
-/** What the service says of the seats: all of them, or those that changed. */
-export function onSeats(event, isWhole) {
-  if (isWhole) seats.clear();
-  for (const bucket of event.buckets) seats.set(bucket.seat, bucket);
-  const isNew = seats.size !== buttons.size || event.buckets.some(bucket => !buttons.has(bucket.seat));
-  if (isNew) build();
-  for (const label of isNew ? seats.keys() : event.buckets.map(bucket => bucket.seat)) paintSeat(label);
-  const free = [...seats.values()].filter(seat => seat.capacity > seat.held + seat.sold).length;
-  const own = heldHere().filter(hold => hold.state === 'held').flatMap(hold => hold.lines).filter(line => line.seat).length;
-  document.getElementById('seats-left').textContent = t.seatsLeft(free, event.capacity, Math.max(0, event.held - own));
-}
-
-// Painting.
-
-function button(label) { return buttons.get(label); }
-
-export function paintSeat(label) {
-  const element = button(label);
-  if (!element) return;
-  const reservation = owner(label);
-  const state = busy.has(label) ? 'pending' : stateOf(label);
-  const isBooked = reservation?.state === 'confirmed';
-  element.className = `seat ${state}${isBooked ? ' booked' : ''}`;
-  const words = { free: t.free, held: t.heldByOthers, sold: t.sold, yours: isBooked ? t.booked : t.yours, pending: t.pending };
-  element.setAttribute('aria-label', `${t.seat(label)}, ${words[state]}`);
-  element.setAttribute('aria-disabled', String(state !== 'free'));
-  element.title = `${label}: ${words[state]}`;
-  if (state === 'yours' && !isBooked) paintRings(reservation);
-}
-
-/** The time that is left, around the seats of a hold. */
-export function paintRings(reservation) {
-  const share = reservation.length ? (reservation.endsAt - Date.now()) / 1000 / reservation.length : 1;
-  for (const line of reservation.lines) {
-    if (line.seat) button(line.seat)?.style.setProperty('--left', Math.max(0, Math.min(1, share)).toFixed(3));
+  /** @param {Iterable<string>} labels all seats of the hall */
+  setSeats(labels) {
+    const hadFocus = this.map.contains(document.activeElement);
+    const before = this.chooser.selectedIndex;
+    this.parts = layOut(labels);
+    this.labels = this.parts.map(labelsOf);
+    this.chooser.replaceChildren(...this.parts.map(() => make('option')));
+    this.tools.hidden = this.parts.length < 2;
+    const part = this.partOf(this.roving);
+    this.draw(part >= 0 ? part : Math.max(0, Math.min(before, this.parts.length - 1)));
+    if (hadFocus) this.buttons.get(this.roving)?.focus({ preventScroll: true });
   }
-}
 
-function build() {
-  const rows = new Map();
-  for (const label of seats.keys()) {
-    const [, row, number] = /^(.*?)(\d+)$/.exec(label) ?? [null, label, '1'];
-    if (!rows.has(row)) rows.set(row, []);
-    rows.get(row).push([Number(number), label]);
+  /** @param {(label: string) => boolean} isFree */
+  countFree(isFree) {
+    for (const [part, labels] of this.labels.entries()) {
+      setText(this.chooser.options[part], t.partOf(labels[0], labels[labels.length - 1], labels.filter(isFree).length));
+    }
   }
-  const hadFocus = map.contains(document.activeElement);
-  buttons.clear();
-  const hall = document.createDocumentFragment();
-  for (const row of [...rows.keys()].sort()) hall.append(rowElement(row, rows.get(row)));
-  map.replaceChildren(hall);
-  if (!buttons.has(roving)) roving = buttons.keys().next().value ?? null;
-  if (roving) button(roving).tabIndex = 0;
-  if (hadFocus) returnToMap();
-}
 
-function rowElement(row, places) {
-  const line = document.createElement('div');
-  line.className = 'map-row';
-  line.style.setProperty('--seats', places.length);
-  const head = document.createElement('span');
-  head.textContent = row;
-  head.setAttribute('aria-hidden', 'true');
-  line.append(head);
-  for (const [number, label] of places.sort((a, b) => a[0] - b[0])) {
-    const element = document.createElement('button');
-    element.type = 'button';
-    element.dataset.seat = label;
-    element.textContent = number;
-    element.tabIndex = -1;
-    buttons.set(label, element);
-    line.append(element);
+  /** @param {string} label */
+  partOf(label) { return this.labels.findIndex(labels => labels.includes(label)); }
+
+  /** @param {number} part */
+  draw(part) {
+    const rows = this.parts[part] ?? [];
+    const isWrapped = (/** @type {Row} */ row) => !row.name || rows.length === 1 || row.seats.length > LONGEST_ROW;
+    const straight = rows.filter(row => !isWrapped(row));
+    this.chooser.selectedIndex = part;
+    this.buttons.clear();
+    this.map.style.setProperty('--seats', String(Math.max(1, ...straight.map(row => row.seats.length))));
+    this.map.replaceChildren(...rows.flatMap(row => [
+      make('span', { class: 'row-name', 'aria-hidden': 'true' }, row.name),
+      make('div', { class: isWrapped(row) ? 'map-row wrapped' : 'map-row' }, ...row.seats.map(({ label, short }) => {
+        const seat = make('button', { type: 'button', tabindex: '-1', 'data-seat': label }, short);
+        this.buttons.set(label, seat);
+        return seat;
+      })),
+    ]));
+    this.rove(this.buttons.has(this.roving) ? this.roving : rows[0]?.seats[0].label ?? '');
+    this.onDrawn();
   }
-  return line;
-}
 
-// Focus.
+  /** @param {string} label */
+  rove(label) {
+    this.buttons.get(this.roving)?.setAttribute('tabindex', '-1');
+    this.roving = label;
+    this.buttons.get(label)?.setAttribute('tabindex', '0');
+  }
 
-export function focusSeat(label) {
-  const element = label && button(label);
-  if (!element) return;
-  if (roving) button(roving).tabIndex = -1;
-  roving = label;
-  element.tabIndex = 0;
-  element.focus();
-}
+  /** @param {string} label */
+  focus(label) {
+    if (!this.buttons.has(label)) this.draw(this.partOf(label));
+    this.rove(label);
+    this.buttons.get(label)?.focus();
+  }
 
-export function returnToMap() { focusSeat(roving); }
+  find() {
+    const wanted = plain(this.search.value);
+    const labels = this.labels.flat();
+    const found = labels.find(label => plain(label) === wanted) ?? labels.find(label => plain(label).includes(wanted));
+    if (found) return this.focus(found);
+    this.search.setCustomValidity(t.noSuchSeat(labels[0]));
+    this.search.reportValidity();
+  }
 
-function move(event) {
-  const steps = { ArrowLeft: [0, -1], ArrowRight: [0, 1], ArrowUp: [-1, 0], ArrowDown: [1, 0], Home: [0, -Infinity], End: [0, Infinity] };
-  const step = steps[event.key];
-  const label = event.target.dataset?.seat;
-  if (!step || !label) return;
-  event.preventDefault();
-  const rows = [...map.children].map(row => [...row.querySelectorAll('button')]);
-  const row = rows.findIndex(elements => elements.some(element => element.dataset.seat === label));
-  const column = rows[row].findIndex(element => element.dataset.seat === label);
-  const target = rows[Math.max(0, Math.min(rows.length - 1, row + step[0]))];
-  focusSeat(target[Math.max(0, Math.min(target.length - 1, column + step[1]))].dataset.seat);
-}
-
-/** `onChoice(label)` hears which seat somebody wants. */
-export function beginMap(onChoice) {
-  map.addEventListener('keydown', move);
-  map.addEventListener('click', event => {
-    const label = event.target.closest('button')?.dataset.seat;
-    if (!label) return;
-    focusSeat(label);
-    onChoice(label);
-  });
+  /** @param {KeyboardEvent} event */
+  move(event) {
+    const step = STEPS[event.key];
+    const label = /** @type {HTMLElement} */ (event.target).dataset.seat;
+    if (!step || !label) return;
+    event.preventDefault();
+    const rows = this.parts.flat();
+    const placeIn = (/** @type {Row} */ row) => row.seats.findIndex(seat => seat.label === label);
+    const row = rows.findIndex(row => placeIn(row) >= 0);
+    this.focus(nearest(nearest(rows, row + step[0]).seats, placeIn(rows[row]) + step[1]).label);
+  }
 }

@@ -1,153 +1,181 @@
-// Reserving: each choice is one request with one key, however often it is sent until there is an answer.
-import { ask, pending, Refusal } from './api.js';
-import { settle } from './holds.js';
+// Turns the buyer's wishes into requests, one after the other: each change gives the cart the id that the next one needs.
+import { pending, Refusal, waitingLines } from './api.js';
+import { isQueued, name, shop } from './catalogue.js';
+import { byId } from './dom.js';
+import { explain } from './explain.js';
+import { total, units } from './goods.js';
+import { holds, lookAgain, news, settle } from './holds.js';
 import { wait } from './line.js';
-import { focusSeat, isFree, returnToMap, SEATS, setBusy } from './map.js';
-import { paintPoster, POSTER, setPosterBusy } from './poster.js';
-import { announce, name, notice, unsay } from './say.js';
+import { announce, notice } from './say.js';
+import { newKey, send } from './send.js';
 import { clock, t } from './words.js';
 
-/** Refusals after which nobody knows whether the request was carried out. */
-const UNKNOWN = ['outcome-unknown', 'timed-out', 'idempotency-in-progress'];
+/** @typedef {import('./goods.js').Line} Line */
+/** @typedef {import('./send.js').Request} Request */
+/**
+ * @typedef {object} Wish
+ * @property {'add' | 'remove' | 'return'} kind
+ * @property {Line[]} lines
+ * @property {string} [order] the reservation of which something is returned
+ * @property {Request} [request] what was sent for it, and not answered
+ */
 
-export function hold(lines) {
-  const key = crypto.randomUUID?.() ?? Array.from(crypto.getRandomValues(new Uint32Array(4)), n => n.toString(16)).join('-');
-  return begin({ lines, key });
-}
+/** Refusals that say that the cart is no longer the one that this page knew. */
+export const OUTDATED = ['already-changed', 'already-confirmed', 'already-cancelled', 'already-returned', 'hold-expired', 'not-found'];
 
-/** Kept until it is answered, so that a reload sends the same one again. */
-function begin(request) {
-  pending.add(request.key, request);
-  return send(request);
-}
+/** @type {Set<Wish>} */
+const wishes = new Set();
+let last = Promise.resolve();
+let turns = 0;
 
-export function holdSeat(label) {
-  if (isFree(label)) hold([{ item: SEATS, seat: label }]);
-}
+export function isBusy() { return turns > 0; }
 
-/** What was asked for cannot be asked for anew before there is an answer: that would be a second reservation. */
-function setAsked(request, isAsked) {
-  setBusy(request.lines.map(line => line.seat).filter(Boolean), isAsked);
-  if (request.lines.some(line => line.item === POSTER)) setPosterBusy(request.key, isAsked);
-}
+/**
+ * What was asked of an item, and not answered yet.
+ * @param {string} item
+ */
+export function asked(item) { return [...wishes].flatMap(wish => wish.lines).filter(line => line.item === item); }
 
-/** Ends with the answer. `request.isInDoubt`: the service may have carried out an earlier try. */
-export async function send(request, attempt = 1) {
-  setAsked(request, true);
-  try {
-    answered(request, await ask('POST', '/v1/reservations', { body: { lines: request.lines }, key: request.key }));
-  } catch (error) {
-    if (error instanceof Refusal && error.problem.status !== 500) {
-      await refused(error, request, attempt);
-    } else {
-      await sendLater(request, attempt);
-    }
-  } finally {
-    setAsked(request, false);
-    paintPoster();
-  }
-}
-
-function answered(request, reservation) {
-  const isWaiting = reservation.state === 'waiting';
-  // Store it as waiting before it is removed from `pending`: a reload must not lose it.
-  if (isWaiting) lineUp(request);
-  pending.remove(request.key);
-  unsay(request.key);
-  if (isWaiting) return announce(t.inLine(name(request.lines)));
-  settle(reservation);
-  announceHold(reservation);
-}
-
-function announceHold(reservation) {
-  if (reservation.state === 'held') announce(t.heldFor(name(reservation.lines), clock(reservation.expiresInSeconds)));
-}
-
-async function refused(refusal, request, attempt) {
-  const { status, code } = refusal.problem;
-  const isTransient = [429, 503].includes(status) || code === 'idempotency-in-progress';
-  request.isInDoubt ||= UNKNOWN.includes(code);
-  if (isTransient && attempt <= 3) {
-    await new Promise(done => setTimeout(done, Math.min(refusal.retryAfter ?? 1, 5) * 1000));
-    return send(request, attempt + 1);
-  }
-  // This refusal does not tell whether an earlier try was carried out.
-  if (isTransient && request.isInDoubt) return sendLater(request, attempt);
-  // The request had no effect. Only the buyer may send it again, who may have chosen something else by then.
-  pending.remove(request.key);
-  unsay(request.key);
-  explain(refusal, request);
-}
-
-/** Without an answer, the request may have been carried out: sends the same one again until there is an answer. */
-async function sendLater(request, attempt) {
-  request.isInDoubt = true;
-  await new Promise(done => {
-    setTimeout(done, Math.min(2 ** attempt, 15) * 1000);
-    notice(t.offline(name(request.lines)), { id: request.key, label: t.tryNow, action: done });
+/**
+ * Runs `work` when all that was asked for before is answered.
+ * @param {() => Promise<void>} work
+ */
+export function inTurn(work) {
+  turns += 1;
+  news.dispatchEvent(new Event('change'));
+  last = last.then(work).catch(reportError).then(() => {
+    turns -= 1;
+    news.dispatchEvent(new Event('change'));
   });
-  return send(request, attempt + 1);
 }
 
-/** Waits until it is decided. */
-export function lineUp(request) {
-  const label = name(request.lines);
-  wait(request, label, {
-    held(reservation) {
-      settle(reservation);
-      announceHold(reservation);
-    },
-    refused: refusal => explain(refusal, request),
-    left: () => notice(t.leftLine(label), { calm: true, label: t.lineUpAgain, action: () => hold(request.lines) }),
+/** @param {Line[]} lines */
+export function hold(lines) { begin({ kind: 'add', lines }); }
+
+/** @param {Line[]} lines */
+export function remove(lines) {
+  // They may be spread over several reservations.
+  for (const reservation of holds()) {
+    const rest = total(lines, reservation.lines);
+    if (units(rest) < units(lines)) begin({ kind: 'remove', lines: total(lines, rest) });
+    lines = rest;
+  }
+}
+
+/**
+ * @param {Line[]} lines
+ * @param {string} order
+ */
+export function giveBack(lines, order) { begin({ kind: 'return', lines, order }); }
+
+/** Goes on with what this browser asked for or waited for before the page was loaded. */
+export function resume() {
+  // The page of version 0.1.0 stored only the lines of a new reservation, and no quantity for a seat.
+  const counted = (/** @type {Line[]} */ lines) => lines.map(line => ({ ...line, quantity: line.quantity ?? 1 }));
+  inTurn(lookAgain);
+  for (const [id, wish] of Object.entries(pending.all())) {
+    begin(wish.kind ? wish : { kind: 'add', lines: counted(wish.lines), request: { ...post('', wish.lines), key: id } }, id);
+  }
+  for (const [key, { lines }] of Object.entries(waitingLines.all())) lineUp(key, counted(lines));
+}
+
+/**
+ * A wish is stored until it is answered, so that a reload neither loses it nor makes two of it.
+ * @param {Wish} wish
+ */
+function begin(wish, id = newKey()) {
+  wishes.add(wish);
+  pending.add(id, wish);
+  inTurn(async () => {
+    try {
+      await fulfil(wish, id);
+    } catch (/** @type {any} */ error) {
+      if (!(error instanceof Refusal)) throw error;
+      // Only the buyer may send it again, who may have chosen something else by then.
+      explain(error, wish.lines, lines => begin({ ...wish, lines, request: undefined }));
+    } finally {
+      wishes.delete(wish);
+      pending.remove(id);
+    }
+  });
+}
+
+/**
+ * @param {Wish} wish
+ * @param {string} id
+ * @returns {Promise<void>}
+ */
+async function fulfil(wish, id, attempt = 1) {
+  const request = wish.request ?? plan(wish);
+  if (!request) return;
+  pending.add(id, { ...wish, request });
+  try {
+    const answer = await send(request, name(wish.lines), Boolean(wish.request));
+    if (answer.state !== 'waiting') return await granted(wish, answer);
+    lineUp(request.key, wish.lines);
+    byId('line').scrollIntoView({ block: 'nearest' });
+    announce(t.inLine(name(wish.lines)));
+  } catch (/** @type {any} */ error) {
+    if (!OUTDATED.includes(error.problem?.code)) throw error;
+    await lookAgain();
+    // A return is not repeated on another reservation: another tab may have returned this very ticket.
+    if (wish.kind === 'return' || attempt === 3) throw error;
+    return fulfil({ ...wish, request: undefined }, id, attempt + 1);
+  }
+}
+
+/**
+ * @param {string} path
+ * @param {Line[]} lines
+ * @returns {Request}
+ */
+function post(path, lines) { return { method: 'POST', path: `/v1/reservations${path}`, key: newKey(), body: { lines } }; }
+
+/**
+ * The request for a wish, given the cart as it is now; `null` if nothing is left to do.
+ * @param {Wish} wish
+ * @returns {Request | null}
+ */
+function plan({ kind, lines, order }) {
+  if (kind === 'return') return post(`/${order}/partial-return`, lines);
+  if (kind === 'remove') {
+    const missing = (/** @type {{lines: Line[]}} */ cart) => units(total(lines, cart.lines));
+    const [cart] = holds().sort((a, b) => missing(a) - missing(b));
+    if (!cart || missing(cart) === units(lines)) return null;
+    const rest = total(cart.lines, lines);
+    return rest.length ? post(`/${cart.id}/change`, rest) : { method: 'DELETE', path: `/v1/reservations/${cart.id}`, key: newKey() };
+  }
+  // Another tab may have put the same seat into the cart.
+  const more = total(lines, holds().flatMap(cart => cart.lines).filter(line => line.seat));
+  if (!more.length) return null;
+  // A change is no way past a waiting line.
+  const cart = more.some(isQueued) ? undefined : holds().find(cart => !cart.lines.some(isQueued));
+  const all = total([...cart?.lines ?? [], ...more]);
+  if (all.length > shop.cartLines) throw new Refusal({ code: 'cart-full', detail: t.cartFull(shop.cartLines) });
+  return post(cart ? `/${cart.id}/change` : '', all);
+}
+
+/**
+ * @param {Wish} wish
+ * @param {import('./goods.js').Reservation} answer
+ */
+async function granted({ kind, lines }, answer) {
+  await settle(answer);
+  if (kind === 'remove') announce(t.released(name(lines)));
+  else if (kind === 'return') notice(t.gaveBack(name(lines), answer.state === 'confirmed'), { calm: true, id: 'return' });
+  else if (answer.state === 'held') announce(t.heldFor(name(lines), clock(answer.expiresInSeconds)));
+}
+
+/**
+ * @param {string} key
+ * @param {Line[]} lines
+ */
+function lineUp(key, lines) {
+  const label = name(lines);
+  wait({ key, lines }, label, {
+    held: (/** @type {import('./goods.js').Reservation} */ answer) => granted({ kind: 'add', lines }, answer),
+    refused: (/** @type {import('./explain.js').Refused} */ refusal) => explain(refusal, lines, hold),
+    left: () => notice(t.leftLine(label), { calm: true, label: t.lineUpAgain, action: () => hold(lines) }),
     unreachable: () => notice(t.noAnswer(label), { calm: true }),
   });
-}
-
-// Failing.
-
-/** What went wrong, in the service's words, and the one thing that helps. */
-function explain(refusal, request) {
-  const problem = refusal.problem;
-  const next = (label, action) => notice(refusal.message, { label, action });
-  switch (problem.code) {
-    case 'seat-unavailable': return otherSeat(problem, next);
-    case 'out-of-stock': return otherStock(problem, request, next);
-    case 'turn-missed':
-    case 'withdrawn':
-      return next(t.lineUpAgain, () => hold(request.lines));
-    case 'queue-limit': return next(t.toLine, () => document.getElementById('line').scrollIntoView({ block: 'nearest' }));
-    case 'hold-limit': return next(t.toHolds, () => document.getElementById('holds-title').focus());
-    case 'unauthenticated': return next(t.reload, () => location.reload());
-    default:
-      return problem.retryable
-        ? notice(refusal.message, { label: t.again, action: () => begin(request) })
-        : next(t.lookAgain, () => location.reload());
-  }
-}
-
-function otherSeat(problem, next) {
-  const seat = problem.alternatives?.[0]?.seat;
-  if (seat) return next(t.instead(seat), () => { focusSeat(seat); holdSeat(seat); });
-  return next(t.chooseAnother, returnToMap);
-}
-
-function otherStock(problem, request, next) {
-  if (problem.available > 0) return next(t.takeLeft(problem.available), () => hold([{ item: POSTER, quantity: problem.available }]));
-  if (problem.retryable && problem.nextReleaseInSeconds !== undefined) {
-    return next(t.waitFor(clock(problem.nextReleaseInSeconds)), () => waitFor(request, problem.nextReleaseInSeconds));
-  }
-  return next(t.chooseAnother, returnToMap);
-}
-
-/** What is waited for -> the timer that asks for it. */
-const waits = new Map();
-
-/** Waits for the first hold of somebody else to end, and then asks anew, unless the message was closed. */
-function waitFor(request, seconds) {
-  // The same wish takes the place of an earlier one; another wish has a message of its own.
-  const id = `wait ${JSON.stringify(request.lines)}`;
-  const stop = () => clearTimeout(waits.get(id));
-  stop();
-  waits.set(id, setTimeout(() => { unsay(id); hold(request.lines); }, (seconds + 1) * 1000));
-  notice(t.waiting(name(request.lines), clock(seconds)), { id, calm: true, label: t.stop, action: stop, onClose: stop });
 }

@@ -1,5 +1,4 @@
 // What the page says: to the eye in messages, to the ear through the announcer.
-import { returnToMap } from './map.js';
 import { t } from './words.js';
 
 const notices = document.getElementById('notices');
@@ -7,11 +6,9 @@ const find = id => notices.querySelector(`[data-id="${CSS.escape(id)}"]`);
 
 export function announce(text) { document.getElementById('announcer').textContent = text; }
 
-/** What was asked for, as a person would say it. */
-export function name(lines) {
-  const poster = document.getElementById('poster-title').textContent;
-  return lines.map(line => line.seat ? t.seat(line.seat) : `${poster} × ${line.quantity}`).join(', ');
-}
+/** Where the focus was before it went to a message. */
+let place = null;
+document.querySelector('main').addEventListener('focusin', event => { place = event.target; });
 
 /** Takes a message back, if it is still there. */
 export function unsay(id) { find(id)?.remove(); }
@@ -38,7 +35,7 @@ export function notice(text, { action, label, calm = false, id, onClose } = {}) 
       // Keyboard users must not lose their place when they close a message.
       const hadFocus = box.contains(document.activeElement);
       box.remove();
-      if (hadFocus) returnToMap();
+      if (hadFocus) (place?.isConnected ? place : document.getElementById('offer')).focus({ preventScroll: true });
       act?.();
     });
     buttons.append(element);

@@ -1,67 +1,43 @@
-// The buyers' page: seats and posters.
-import { ask, listen, pending, waitingLines } from './api.js';
-import { lookAgain, refresh, tick } from './holds.js';
-import { beginMap, onSeats, SEATS } from './map.js';
-import { beginPoster, onStock, POSTER } from './poster.js';
-import { hold, holdSeat, lineUp, send } from './reserve.js';
+// The buyers' page: starts its parts, and keeps them up to date.
+import { beginCart } from './cart.js';
+import { readShop } from './catalogue.js';
+import { byId } from './dom.js';
+import { lookAgain, lookIfIdle, news, reservations } from './holds.js';
+import { beginOrders } from './orders.js';
+import { resume } from './reserve.js';
+import { Shelf } from './shelf.js';
 import { t, translate } from './words.js';
 
-const $ = id => document.getElementById(id);
-let updatedAt = 0;
-let isConnected = false;
+/** Milliseconds between questions for what live events do not tell: new and closed items, and the shop's acts on reservations. */
+const PAUSE = { items: 3000, reservations: 20_000 };
+const shelf = new Shelf(onConnection);
+let wasLost = false;
+let hasBegun = false;
 
-function paintLive() {
-  $('live').classList.toggle('on', isConnected);
-  $('live-text').textContent = !updatedAt ? t.connecting : isConnected ? t.live : t.lost;
+/** @param {boolean} isConnected */
+function onConnection(isConnected) {
+  if (isConnected && wasLost) lookAgain();
+  wasLost = !isConnected;
+  byId('live').classList.toggle('on', isConnected);
+  byId('live-text').textContent = isConnected ? t.live : t.lost;
 }
 
-function onConnection(isOn) {
-  if (isOn && !isConnected) lookAgain();
-  isConnected = isOn;
-  paintLive();
+async function followShop() {
+  // Once the page has begun, the stream of events tells whether there is a connection.
+  const hasChanged = !(hasBegun && document.hidden) && await readShop().catch(() => { if (!hasBegun) onConnection(false); });
+  setTimeout(followShop, PAUSE.items);
+  if (!hasChanged) return;
+  // Before anything can be clicked, or a wish from before a reload could be made a second time.
+  if (!hasBegun) resume();
+  hasBegun = true;
+  shelf.show();
+  news.dispatchEvent(new Event('change'));
 }
 
-/** What the items are called, and by which strategy they are reserved. */
-async function nameItems() {
-  try {
-    const { items } = await ask('GET', '/v1/items');
-    for (const [id, part] of [[SEATS, 'seats'], [POSTER, 'poster']]) {
-      const item = items.find(item => item.id === id);
-      if (!item) continue;
-      $(`${part}-title`).textContent = item.title;
-      $(`${part}-strategy`).textContent = `${t.strategy}: ${item.strategy}`;
-    }
-  } catch { /* The names stay as they are; what is live says that there is no connection. */ }
-}
-
-/** What this browser asked for or waits for, from before the page was loaded. */
-function goOn() {
-  lookAgain();
-  // Sent before the page was reloaded, and not answered: the same request again.
-  for (const [key, request] of Object.entries(pending.all())) send({ ...request, key, isInDoubt: true });
-  for (const [key, request] of Object.entries(waitingLines.all())) lineUp({ ...request, key });
-}
-
-async function begin() {
-  translate();
-  document.title = t.eyebrow;
-  beginMap(holdSeat);
-  await nameItems();
-  goOn();
-  // Only now: a request from before the reload must be marked as sent, or a click would make a second one.
-  beginPoster(quantity => hold([{ item: POSTER, quantity }]));
-  listen([SEATS, POSTER], (event, isWhole) => {
-    if (event.item === POSTER) return onStock(event);
-    updatedAt = Date.now();
-    onSeats(event, isWhole);
-    paintLive();
-  }, onConnection);
-  setInterval(tick, 500);
-  document.addEventListener('visibilitychange', () => { if (!document.hidden) lookAgain(); });
-  addEventListener('storage', event => {
-    if (event.key === 'changed' && event.newValue) refresh(event.newValue.split(' ')[0]);
-    else if (event.key === 'reservations') lookAgain();
-  });
-}
-
-begin();
+translate();
+document.title = t.eyebrow;
+beginCart();
+beginOrders();
+followShop();
+document.addEventListener('visibilitychange', () => { if (!document.hidden) lookAgain(); });
+setInterval(() => { if (!document.hidden && reservations('held', 'confirmed').length) lookIfIdle(); }, PAUSE.reservations);

@@ -1,0 +1,139 @@
+// The cart: all that is held for the buyer, under one clock and one Confirm.
+import { ask, Refusal } from './api.js';
+import { describe, name, shop } from './catalogue.js';
+import { arrange, button, byId, enable, keepingFocus, make, setText } from './dom.js';
+import { entryElement } from './entry.js';
+import { entries, keyOf, units } from './goods.js';
+import { holds, lookAgain, lookIfIdle, news, settle } from './holds.js';
+import { hold, inTurn, isBusy, OUTDATED, remove } from './reserve.js';
+import { announce, notice, unsay } from './say.js';
+import { clock, t } from './words.js';
+
+/** @typedef {'confirm' | 'extend' | 'release'} Action */
+/** @typedef {import('./goods.js').Reservation} Reservation */
+
+/** Refusals that leave nothing to release. */
+const GONE = ['hold-expired', 'already-cancelled', 'not-found'];
+
+const list = make('ul', { class: 'entries' });
+const time = make('span', { class: 'clock', role: 'timer' });
+const progress = make('progress', { 'aria-label': t.timeLeft });
+const confirm = button(t.confirm, () => act('confirm'), { class: 'primary' });
+const actions = [confirm, button(t.extend, () => act('extend')), button(t.release, () => act('release'))];
+const checkout = make('p', { class: 'muted checkout' });
+const box = make(
+  'div', { class: 'hold' }, make('div', { class: 'hold-head' }, make('span', { class: 'muted' }, t.timeLeft), time), progress,
+  list, checkout, make('div', { class: 'row' }, ...actions));
+let isInSight = true;
+/** The end of which the buyer was warned. */
+let warned = '';
+
+/** @param {Reservation[]} cart */
+function linesOf(cart) { return cart.flatMap(({ lines }) => lines); }
+
+/**
+ * Acts on the reservations that the buyer saw. What another tab has made of them since is never confirmed unseen.
+ * @param {Action} how
+ * @param {Reservation[]} cart
+ */
+function act(how, cart = holds()) {
+  inTurn(async () => {
+    unsay('cart');
+    unsay('partly');
+    const [method, path] = how === 'release' ? ['DELETE', ''] : ['POST', `/${how}`];
+    for (const [place, { id }] of cart.entries()) {
+      try {
+        // Safe to send twice: the request names the state to reach.
+        await settle(await ask(method, `/v1/reservations/${id}${path}`, how === 'extend' ? { body: {} } : {}));
+      } catch (/** @type {any} */ error) {
+        if (how === 'release' && GONE.includes(error.problem?.code)) {
+          await lookAgain();
+          continue;
+        }
+        await failed(error, how, cart.slice(place));
+        if (how === 'confirm' && cart.length > 1) sayWhatIsBooked(cart.slice(0, place));
+        return;
+      }
+    }
+    const label = name(linesOf(cart));
+    if (how === 'extend') announce(t.extended(label, clock(holds()[0]?.expiresInSeconds ?? 0)));
+    else announce(how === 'confirm' ? t.confirmed(label) : t.released(label));
+  });
+}
+
+/**
+ * Only the buyer sends it again, who may have chosen something else by then.
+ * @param {any} error
+ * @param {Action} how
+ * @param {Reservation[]} rest
+ */
+async function failed(error, how, rest) {
+  const again = { id: 'cart', label: t.tryNow, action: () => act(how, rest) };
+  if (!(error instanceof Refusal)) return notice(t.noAnswer(name(linesOf(rest))), again);
+  const { code, retryable } = error.problem;
+  if (OUTDATED.includes(code)) await lookAgain();
+  // An expiry has a message of its own.
+  if (code !== 'hold-expired') notice(code === 'already-changed' ? t.cartChanged : error.message, retryable ? again : {});
+}
+
+/**
+ * Several reservations are confirmed one by one, so a failure may leave a part of the cart booked.
+ * @param {Reservation[]} booked
+ */
+function sayWhatIsBooked(booked) {
+  const parts = [booked.length && t.confirmed(name(linesOf(booked))), holds().length && t.stillInCart(name(linesOf(holds())))];
+  if (parts.some(Boolean)) notice(parts.filter(Boolean).join(' '), { id: 'partly', calm: true });
+}
+
+function paint() {
+  const cart = holds();
+  keepingFocus(byId('cart-title'), () => {
+    arrange(list, entries(linesOf(cart)), entry => keyOf(entry[0]) + describe(entry), entry => entryElement(entry, t.remove, remove));
+    if (!cart.length) box.remove();
+    else if (!box.isConnected) byId('cart').append(box);
+  });
+  // What had no answer was carried out, or is over.
+  if (!cart.length) unsay('cart');
+  byId('cart-empty').hidden = cart.length > 0;
+  confirm.hidden = !shop.buyersConfirm;
+  setText(checkout, shop.buyersConfirm ? '' : t.shopConfirms(cart.map(({ id }) => id).join(', ')));
+  for (const action of actions) enable(action, !isBusy());
+  paintTime();
+}
+
+function paintTime() {
+  const cart = holds();
+  byId('cart-bar').hidden = isInSight || !cart.length;
+  if (!cart.length) return;
+  const [{ endsAt, length, expiresAt }] = cart;
+  const left = Math.max(0, endsAt - Date.now()) / 1000;
+  setText(time, clock(left));
+  setText(byId('cart-bar'), t.cartBar(units(entries(linesOf(cart)).map(([line]) => line)), clock(left)));
+  progress.value = Math.min(1, left / (length || 1));
+  for (const seat of /** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll('.map .yours'))) {
+    seat.style.setProperty('--left', progress.value.toFixed(3));
+  }
+  const isLastMinute = left <= 60 && length > 60;
+  box.classList.toggle('soon', isLastMinute || left <= length / 4);
+  if (isLastMinute && left > 55 && warned !== expiresAt) {
+    warned = expiresAt;
+    announce(t.soon(name(linesOf(cart))));
+  }
+}
+
+export function beginCart() {
+  news.addEventListener('change', paint);
+  news.addEventListener('expired', event => {
+    const lines = /** @type {CustomEvent} */ (event).detail;
+    notice(t.expired(name(lines)), { label: t.holdAgain(name(lines)), action: () => hold(lines) });
+  });
+  new IntersectionObserver(changes => {
+    isInSight = changes[changes.length - 1].isIntersecting;
+    paintTime();
+  }).observe(byId('cart-title'));
+  setInterval(() => {
+    paintTime();
+    // A moment after its end, when the service has ended it too.
+    if (holds().some(({ endsAt }) => Date.now() > endsAt + 700)) lookIfIdle();
+  }, 500);
+}

@@ -1,0 +1,67 @@
+// What the shop offers, by which rules, and what buyers call it.
+import { ask } from './api.js';
+import { entries, later } from './goods.js';
+import { language, t } from './words.js';
+
+/** @typedef {import('./goods.js').Line} Line */
+
+/** @type {{demo: boolean, buyersConfirm: boolean, cartLines: number, items: import('./goods.js').Item[]}} */
+export let shop = { demo: false, buyersConfirm: false, cartLines: 0, items: [] };
+/** @type {Map<string, string>} By item. Only the demonstration speaks of them. */
+export const strategies = new Map();
+/** @type {Map<string, string>} Of closed items too: what was bought keeps its name. */
+const titles = new Map();
+const dates = new Intl.DateTimeFormat(language, { dateStyle: 'medium', timeZone: 'UTC' });
+
+/** Asks the service, and tells whether anything has changed. */
+export async function readShop() {
+  const answer = await ask('GET', '/v1/shop');
+  if (JSON.stringify(answer) === JSON.stringify(shop)) return false;
+  strategies.clear();
+  if (answer.demo) for (const item of (await ask('GET', '/v1/items')).items) strategies.set(item.id, item.strategy);
+  for (const item of answer.items) titles.set(item.id, item.title);
+  shop = answer;
+  return true;
+}
+
+/**
+ * Asks for the titles of items that were closed before the page was loaded. One that stays unknown is shown by its id.
+ * @param {Line[]} lines
+ */
+export async function learnTitles(lines) {
+  const unknown = [...new Set(lines.map(line => line.item))].filter(item => !titles.has(item));
+  await Promise.allSettled(unknown.map(async item => titles.set(item, (await ask('GET', `/v1/items/${encodeURIComponent(item)}`)).title)));
+}
+
+/** @param {Line} line */
+export function isQueued(line) { return shop.items.some(item => item.id === line.item && item.queued); }
+
+/** @param {string} item */
+export function titleOf(item) { return titles.get(item) ?? item; }
+
+/** @param {string} date like 2027-05-01 */
+export function day(date) { return dates.format(new Date(date)); }
+
+/**
+ * What one of `entries` is, and a detail.
+ * @param {Line[]} entry
+ * @returns {[string, string]}
+ */
+export function describe(entry) {
+  const [{ item, seat, night, quantity }] = entry;
+  if (seat) return [t.seat(seat), titleOf(item)];
+  return [`${titleOf(item)} × ${quantity}`, night ? t.stay(day(night), day(later(night, entry.length)), entry.length) : ''];
+}
+
+/**
+ * What was asked for, as a person would say it.
+ * @param {Line[]} lines
+ * @returns {string}
+ */
+export function name(lines) {
+  const names = entries(lines).map(entry => {
+    const [what, detail] = describe(entry);
+    return entry[0].night ? `${what} (${detail})` : what;
+  });
+  return names.length > 4 ? t.andMore(names.slice(0, 3).join(', '), names.length - 3) : names.join(', ');
+}

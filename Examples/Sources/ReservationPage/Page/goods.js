@@ -1,0 +1,74 @@
+// What the service speaks of, and sums of lines.
+import { naturally } from './labels.js';
+
+/** @typedef {{id: string, kind: 'seat' | 'night' | 'counted', title: string, queued: boolean, limit?: number}} Item */
+/** @typedef {{item: string, seat?: string, night?: string}} Bucket */
+/** @typedef {Bucket & {quantity: number}} Line */
+/** @typedef {{seat?: string, night?: string, capacity: number, held: number, sold: number}} Level */
+/** @typedef {{item: string, capacity: number, held: number, sold: number, available: number, buckets: Level[]}} Stock */
+/**
+ * @typedef {object} Reservation
+ * @property {string} id
+ * @property {string} state
+ * @property {Line[]} lines
+ * @property {string} createdAt
+ * @property {string} expiresAt
+ * @property {number} [expiresInSeconds]
+ * @property {string} [reference]
+ * @property {string} [replaces]
+ * @property {string} [replacedBy]
+ */
+
+const DAY = 86_400_000;
+
+/** @param {Bucket} bucket */
+export function keyOf({ item, seat, night }) { return JSON.stringify([item, seat ?? night]); }
+
+/** @param {Level | undefined} level */
+export function freeOf(level) { return level ? level.capacity - level.held - level.sold : 0; }
+
+/** @param {Line[]} lines */
+export function units(lines) { return lines.reduce((count, line) => count + line.quantity, 0); }
+
+/**
+ * One line for each bucket of which something is left.
+ * @param {Line[]} lines
+ * @param {Line[]} less
+ */
+export function total(lines, less = []) {
+  /** @type {Map<string, Line>} */
+  const sums = new Map();
+  for (const line of [...lines, ...less.map(line => ({ ...line, quantity: -line.quantity }))]) {
+    sums.set(keyOf(line), { ...line, quantity: line.quantity + (sums.get(keyOf(line))?.quantity ?? 0) });
+  }
+  return [...sums.values()].filter(line => line.quantity > 0);
+}
+
+/**
+ * @param {string} date like 2027-05-01
+ * @param {number} days
+ */
+export function later(date, days) { return new Date(Date.parse(date) + days * DAY).toISOString().slice(0, 10); }
+
+/**
+ * @param {string} from
+ * @param {string} to
+ */
+export function daysBetween(from, to) { return (Date.parse(to) - Date.parse(from)) / DAY; }
+
+/**
+ * Lines as a buyer counts them, in natural order: nights in a row are one stay, and any other line stands alone.
+ * @param {Line[]} lines
+ */
+export function entries(lines) {
+  /** @type {Line[][]} */
+  const found = [];
+  const sorted = total(lines).sort((a, b) => naturally(keyOf(a), keyOf(b)));
+  for (const [place, line] of sorted.entries()) {
+    const last = sorted[place - 1];
+    const goesOn = last?.night && last.item === line.item && last.quantity === line.quantity && later(last.night, 1) === line.night;
+    if (goesOn) found[found.length - 1].push(line);
+    else found.push([line]);
+  }
+  return found;
+}

@@ -1,0 +1,93 @@
+// An item with seats: what state each is in, and what a click on it means.
+import { button, enable, make } from './dom.js';
+import { freeOf } from './goods.js';
+import { owned } from './holds.js';
+import { SeatMap } from './map.js';
+import { asked, hold, remove } from './reserve.js';
+import { t } from './words.js';
+
+export class Hall {
+  /** @param {import('./goods.js').Item} item */
+  constructor(item) {
+    this.item = item;
+    this.stock = { capacity: 0, held: 0, available: 0 };
+    /** @type {Map<string, import('./goods.js').Level>} */
+    this.levels = new Map();
+    /** @type {Map<string | undefined, string>} The states of the seats that this buyer has, or has asked for. */
+    this.mine = new Map();
+    /** @type {Set<string>} Behind a waiting line a party picks its seats first, so that it waits only once. */
+    this.picked = new Set();
+    this.left = make('p', { class: 'muted left' });
+    this.map = new SeatMap(item.title, label => this.choose(label), () => this.paint());
+    this.lineUp = button('', () => {
+      const lines = this.lines(...this.picked);
+      this.picked.clear();
+      hold(lines);
+    }, { class: 'primary' });
+    const legend = ['free', 'held', 'yours', 'sold'].map(
+      state => make('li', {}, make('span', { class: `seat sample ${state}` }), t.seatStates[state]));
+    this.element = make(
+      'div', {}, this.left, this.map.element, make('ul', { class: 'legend', 'aria-hidden': 'true' }, ...legend),
+      item.queued ? make('div', { class: 'row' }, this.lineUp) : '');
+  }
+
+  /** @param {string[]} labels */
+  lines(...labels) { return labels.map(seat => ({ item: this.item.id, seat, quantity: 1 })); }
+
+  /**
+   * @param {import('./goods.js').Stock} stock
+   * @param {boolean} isWhole
+   */
+  onStock(stock, isWhole) {
+    const count = this.levels.size;
+    const hasNew = stock.buckets.some(level => level.capacity && !this.levels.has(level.seat ?? ''));
+    this.stock = stock;
+    if (isWhole) this.levels.clear();
+    for (const level of stock.buckets) {
+      const label = level.seat ?? '';
+      // A seat without capacity was taken out of the hall.
+      if (level.capacity) this.levels.set(label, level);
+      else this.levels.delete(label);
+      if (!freeOf(level)) this.picked.delete(label);
+    }
+    if (hasNew || this.levels.size !== count) this.map.setSeats(this.levels.keys());
+    this.map.countFree(label => freeOf(this.levels.get(label)) > 0);
+  }
+
+  /** @param {string} label */
+  stateOf(label) {
+    const level = this.levels.get(label);
+    return this.mine.get(label) ?? (level?.sold ? 'sold' : level?.held ? 'held' : this.picked.has(label) ? 'picked' : 'free');
+  }
+
+  /** @param {string} label */
+  choose(label) {
+    const state = this.stateOf(label);
+    if (state === 'yours') remove(this.lines(label));
+    else if (state === 'picked') this.picked.delete(label);
+    else if (state === 'free' && this.item.queued) this.picked.add(label);
+    else if (state === 'free') hold(this.lines(label));
+    this.paint();
+  }
+
+  paint() {
+    const { id } = this.item;
+    const yours = owned(id, 'held');
+    this.mine.clear();
+    for (const [state, lines] of Object.entries({ yours, booked: owned(id, 'confirmed'), pending: asked(id) })) {
+      for (const line of lines) this.mine.set(line.seat, state);
+    }
+    for (const [label, seat] of this.map.buttons) {
+      const state = this.stateOf(label);
+      const classes = state === 'booked' ? 'seat yours booked' : `seat ${state}`;
+      if (seat.className === classes) continue;
+      seat.className = classes;
+      seat.title = `${label}: ${t.seatStates[state]}`;
+      seat.setAttribute('aria-label', `${t.seat(label)}, ${t.seatStates[state]}`);
+      enable(seat, ['free', 'picked', 'yours'].includes(state));
+    }
+    this.left.textContent = t.seatsLeft(this.stock.available, this.stock.capacity, Math.max(0, this.stock.held - yours.length));
+    this.lineUp.textContent = t.lineUpFor(this.picked.size);
+    enable(this.lineUp, this.picked.size > 0);
+  }
+}

@@ -23,7 +23,7 @@ struct OrderAudit {
         case .link:
             if let next = new.replacedBy, new.isLive || book.reservations[next]?.replaces != new.id { return true }
             return new.replaces != nil && (old?.replacedBy != new.id || !new.belongs(to: old?.holder))
-        case .deadline: return new.hardDeadline > changed?.hardDeadline ?? .distantFuture
+        case .deadline: return changed.map { new.hardDeadline > $0.hardDeadline } ?? false
         case .partialReturn:
             return old?.state == .returned && new.lines.subtracting(old?.lines ?? []).contains { $0.quantity > 0 }
         case .buyerLimit:

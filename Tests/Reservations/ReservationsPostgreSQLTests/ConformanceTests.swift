@@ -11,6 +11,22 @@ struct ConformanceTests {
         }
     }
 
+    @Test("It keeps the contracts of orders and inventory", arguments: StoreConformance.shopChecks)
+    func shop(check: ConformanceCheck) async {
+        await #expect(throws: Never.self) {
+            try await withRig { try await check.run($0) }
+        }
+    }
+
+    @Test("Its audit finds orders that were broken by hand", arguments: Forgery.allCases)
+    func audit(forgery: Forgery) async throws {
+        try await withStore { store in
+            try await forgery.expectFound(Rig(PostgreSQLHarness(postgres: store))) { _ in
+                for sql in forgery.statements { _ = try await store.client.query(sql) }
+            }
+        }
+    }
+
     @Test("The failure catalogue, for each strategy", arguments: StoreConformance.catalogue, TestedStrategy.allCases)
     func catalogue(check: ConformanceCheck, strategy: TestedStrategy) async {
         await #expect(throws: Never.self) {

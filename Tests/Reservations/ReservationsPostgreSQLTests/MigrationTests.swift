@@ -68,7 +68,7 @@ struct MigrationTests {
     @Test("a schema that was a draft is refused with what to do, and not half used")
     func draft() async throws {
         try await withStore { store in
-            _ = try await store.client.query("UPDATE schema_version SET version = 1")
+            _ = try await store.client.query("UPDATE schema_version SET version = version - 5")
             let error = await #expect(throws: StoreError.self) { try await store.migrate() }
             #expect(error?.code == .misconfigured)
             #expect(error?.message.contains("DROP SCHEMA") == true)
@@ -84,7 +84,8 @@ struct MigrationTests {
             _ = try await store.client.query("GRANT USAGE ON SCHEMA \(schema) TO \(role)")
             _ = try await store.client.query("GRANT SELECT ON schema_version TO \(role)")
             _ = try await store.client.query(
-                "GRANT SELECT, INSERT, UPDATE ON bucket, reservation, reservation_line, request TO \(role)")
+                "GRANT SELECT, INSERT, UPDATE ON bucket, reservation, reservation_line, reservation_item, request TO \(role)"
+            )
             _ = try await store.client.query("GRANT DELETE ON request, reservation TO \(role)")
             _ = try await store.client.query("GRANT SELECT, INSERT ON ledger TO \(role)")
             let cluster = try await PostgreSQLTestCluster.shared.value

@@ -1,4 +1,5 @@
 import Foundation
+import ReservationStoreConformance
 import Reservations
 import ReservationsPostgreSQL
 import TestSupport
@@ -31,7 +32,9 @@ struct PlanTests {
                 try await Self.useEverything(store)
                 let plans = notebook.take()
                 #expect(plans.count > 100)
-                #expect(plans.contains { $0.contains("reservation_pkey") })
+                for index in ["reservation_pkey", "reservation_resolved_of", "reservation_by_reference"] {
+                    #expect(plans.count { $0.contains(index) } > 0, "\(index) is not used.")
+                }
                 let scans = try plans.filter { try !Self.wholeReads(in: $0).isEmpty }
                 #expect(scans.isEmpty, "\(scans.first ?? "")")
                 // The check itself would see them.
@@ -185,6 +188,20 @@ struct PlanTests {
         _ = try await store.ledger(ofItem: nil, after: 10, limit: 10)
         _ = try await store.ledger(ofItem: "a", after: 10, limit: 10)
         _ = try await store.forgetRequests(olderThan: .seconds(3600), limit: 10)
+        try await useOrders(ShopChecker(Rig(PostgreSQLHarness(postgres: store))))
+    }
+
+    private static func useOrders(_ shop: ShopChecker) async throws {
+        let limited = try await shop.stock("limited", 10, limit: 100)
+        let cart = try await shop.change(shop.hold(Line(limited)), to: Line(limited, quantity: 2))
+        let rest = try await shop.giveBack(Line(limited), of: shop.confirm(cart))
+        for query in [
+            ReservationQuery(holder: "ann"), ReservationQuery(holder: "ann", state: .held, item: "a"),
+            ReservationQuery(reference: "payment"), ReservationQuery(state: .confirmed, reference: "payment"),
+        ] {
+            for last in [nil, rest.id] { _ = try await shop.service.orders.find(query, after: last, limit: 2) }
+        }
+        _ = try await shop.service.feed.page(after: 10, limit: 2)
     }
 
     private static func expireOne(_ store: PostgreSQLReservationStore, _ bucket: Bucket) async throws {

@@ -15,9 +15,11 @@ struct UpgradeTests {
             for text in SchemaSource.steps + [functions] {
                 digests.append(try await client.query("SELECT md5(replace($1, chr(13), ''))", [text])[0, 0])
             }
-            #expect(digests.dropLast() == ["836f061b826695c209637605f615540f"], "Add a step, and its digest.")
             #expect(
-                (SchemaSource.revision, digests.last) == (2, "63039f45f00719ecde80f77937c56a9f"),
+                digests.dropLast() == ["836f061b826695c209637605f615540f", "86a3e8bd1ae140d1234f75cb2652ea02"],
+                "Add a step, and its digest.")
+            #expect(
+                (SchemaSource.revision, digests.last) == (3, "8146e48858be0ec1a46648aca1256ad3"),
                 "Raise the revision, and write both here.")
         }
     }

@@ -15,9 +15,10 @@ struct PlanTests {
             for isAnalyzed in [false, true] {
                 let scans = try await harness.sqlite.withDatabase { db in
                     if isAnalyzed { try db.execute(sql: "ANALYZE") }
-                    return try (SQL.hotPath + Self.triggers).flatMap { try Self.scans(in: $0, db) }
+                    return try (SQL.hotPath + Self.triggers + Self.searches).flatMap { try Self.scans(in: $0, db) }
                 }
                 #expect(scans == [])
+                #expect(try await harness.sqlite.withDatabase(Self.stepsOfALimitedLine) < 2_000)
             }
             let whole = try await harness.sqlite.withDatabase {
                 try Self.scans(in: "SELECT count(*) FROM reservation WHERE holder = ?", $0)
@@ -36,6 +37,19 @@ struct PlanTests {
                 #expect(details.count == 1 && details[0].contains("request_in_line_of"), "\(details)")
             }
         }
+    }
+
+    /// With those of the trigger that counts the buyer's units.
+    private static func stepsOfALimitedLine(_ db: Database) throws -> Int32 {
+        try db.execute(sql: "BEGIN IMMEDIATE; INSERT INTO reservation_item (item, buyer_limit) VALUES ('item 1', 9)")
+        let statement = try db.makeStatement(
+            sql: """
+                INSERT INTO reservation_line (reservation_id, bucket_id, quantity, exclusive)
+                VALUES (CAST('reservation00000' AS BLOB), 2, 1, 0)
+                """)
+        try statement.execute()
+        try db.execute(sql: "ROLLBACK")
+        return sqlite3_stmt_status(statement.sqliteStatement, SQLITE_STMTSTATUS_VM_STEP, 0)
     }
 
     private static func scans(in sql: String, _ db: Database) throws -> [String] {
@@ -108,6 +122,11 @@ struct PlanTests {
                 COMMIT;
                 """)
     }
+
+    /// First pages: on later ones, to read all smaller ids would not show as a scan.
+    private static let searches = ([nil] + Reservation.State.allCases.map(Optional.some)).flatMap { state in
+        [ReservationQuery(holder: "h", state: state, item: "i"), ReservationQuery(state: state, reference: "r")]
+    }.map { OrderQueries.search($0, isFirstPage: true) }
 
     /// What the schema's triggers look up, which no plan shows.
     private static let triggers = [

@@ -11,6 +11,35 @@ struct ConformanceTests {
         }
     }
 
+    @Test("It keeps the contracts of orders and inventory", arguments: StoreConformance.shopChecks)
+    func shop(check: ConformanceCheck) async {
+        await #expect(throws: Never.self) {
+            try await withRig { try await check.run($0) }
+        }
+    }
+
+    @Test("Its audit finds orders that were broken by hand", arguments: Forgery.allCases)
+    func audit(forgery: Forgery) async throws {
+        let harness = MemoryHarness()
+        try await forgery.expectFound(Rig(harness)) { ids in
+            let (old, new) = (try #require(ids[.cancelled]), try #require(ids[.held]))
+            let (sale, returned) = (try #require(ids[.confirmed]), try #require(ids[.returned]))
+            switch forgery {
+            case .noSuccessor: try harness.memory.withBook { book, _ in book.reservations[old]?.replacedBy = nil }
+            case .noPredecessor: try harness.memory.withBook { book, _ in book.reservations[new]?.replaces = nil }
+            case .laterDeadline: try await harness.age(old, by: .seconds(1))
+            case .greaterRest:
+                try harness.memory.withBook { book, _ in
+                    book.reservations[sale]?.replaces = returned
+                    book.reservations[returned]?.replacedBy = sale
+                }
+            case .ignoredLimit:
+                try await ShopChecker(Rig(harness)).limit("a", to: 2)
+                try harness.memory.withBook { book, _ in book.items[.counted("a")]?.limitedAt = .distantPast }
+            }
+        }
+    }
+
     @Test("The failure catalogue, for each strategy", arguments: StoreConformance.catalogue, TestedStrategy.allCases)
     func catalogue(check: ConformanceCheck, strategy: TestedStrategy) async {
         await #expect(throws: Never.self) {

@@ -69,6 +69,12 @@ struct SentenceTests {
             "7 of \"shirt\" are held or sold, so there cannot be fewer.",
             "'shirt' 수량 중 7개가 예약 또는 판매되어 그보다 줄일 수 없습니다."
         ),
+        (
+            ReservationError(.buyerLimit(item: "shirt", limit: 4, current: 3), ""),
+            "Each buyer can have 4 of \"shirt\" at most. You have 3 already.",
+            "'shirt' 상품은 1인당 4개까지 예약할 수 있습니다. 이미 3개를 예약하셨습니다."
+        ),
+        (ReservationError(.itemClosed("shirt"), ""), "\"shirt\" is no longer on sale.", "'shirt' 상품은 판매가 종료되었습니다."),
     ]
 
     @Test("The numbers stand in the sentence, in both languages", arguments: errors)
@@ -108,7 +114,8 @@ struct SentenceTests {
             .alreadyCancelled(at: now), .alreadyReturned(at: now), .notConfirmed, .extensionLimit(hardDeadline: now),
             .notFound, .idempotencyKeyReused, .idempotencyInProgress, .holdLimit(limit: 1, current: 1),
             .queueFull(waiting: 9), .lineClosed, .queueLimit(limit: 2, current: 2), .withdrawn, .turnMissed,
-            .capacityBelowCommitments(bucket, committed: 1),
+            .capacityBelowCommitments(bucket, committed: 1), .alreadyChanged(to: .make()), .itemClosed("shirt"),
+            .buyerLimit(item: "shirt", limit: 1, current: 0),
             .invalidRequest([
                 .init(
                     pointer: "/lines", detail: "A reservation needs at least one line.", korean: "상품을 선택해 주세요.")

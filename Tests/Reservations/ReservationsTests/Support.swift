@@ -22,7 +22,8 @@ struct MemoryHarness: StoreHarness {
                 id: old.id, holder: old.holder, lines: old.lines, state: old.state,
                 expiresAt: old.expiresAt.addingTimeInterval(seconds),
                 hardDeadline: old.hardDeadline.addingTimeInterval(seconds),
-                createdAt: old.createdAt.addingTimeInterval(seconds), resolvedAt: old.resolvedAt)
+                createdAt: old.createdAt.addingTimeInterval(seconds), resolvedAt: old.resolvedAt
+            ).linked(reference: old.reference, replaces: old.replaces, replacedBy: old.replacedBy)
         }
     }
 

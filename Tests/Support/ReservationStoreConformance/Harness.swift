@@ -157,7 +157,8 @@ package struct Rig: Sendable {
 
     package func expectCleanAudit() async throws {
         let report = try await store.audit(grace: .seconds(86_400))
-        try check(report.isClean, "The audit found: " + report.findings.map(\.detail).joined(separator: " "))
+        let details = report.findings.map(\.detail) + report.orderFindings.map(\.detail)
+        try check(report.isClean, "The audit found: " + details.joined(separator: " "))
     }
 }
 

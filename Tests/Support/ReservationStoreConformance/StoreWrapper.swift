@@ -110,7 +110,7 @@ package struct FlakyStore: StoreWrapper {
     /// None: a call whose answer is lost has come to its end before.
     package var settlingTime: Duration { .zero }
 
-    private func through<Answer>(_ body: () async throws(StoreError) -> Answer) async throws(StoreError) -> Answer {
+    func through<Answer>(_ body: () async throws(StoreError) -> Answer) async throws(StoreError) -> Answer {
         switch next() {
         case .busy: throw StoreError(.busy, "Injected: busy.")
         case .unavailable: throw StoreError(.unavailable, "Injected: the line is down.")

@@ -1,0 +1,106 @@
+import Reservations
+
+extension StoreConformance {
+    /// The contracts of ``OrderStore`` and ``InventoryStore``, for stores that keep them.
+    package static var shopChecks: [ConformanceCheck] {
+        ChangeChecks.all + ReturnChecks.all + OrderRaceChecks.all + SearchChecks.all + BuyerLimitChecks.all
+            + InventoryChecks.all + FeedChecks.all
+    }
+}
+
+func shopCheck(_ name: String, _ body: @escaping @Sendable (ShopChecker) async throws -> Void) -> ConformanceCheck {
+    ConformanceCheck(name) { try await body(ShopChecker($0)) }
+}
+
+/// A service on the store under test, with short ways to what checks of orders and inventory ask of it.
+package struct ShopChecker: Sendable {
+    package let rig: Rig
+    package let service: ReservationService
+
+    package init(_ rig: Rig, over store: (any ReservationStore)? = nil) throws {
+        self.rig = rig
+        service = try rig.service(over: store) { $0.lateConfirmation = .rehold }
+    }
+
+    package func stock(_ item: String, _ capacity: Int, limit: Int? = nil) async throws -> Bucket {
+        let bucket = try await rig.stock(.counted(item), capacity)
+        if let limit { try await self.limit(item, to: limit) }
+        return bucket
+    }
+
+    /// Of the item `hall`, in the order of buckets.
+    package func seats(_ count: Int, limit: Int? = nil) async throws -> [Bucket] {
+        let seats = (0..<count).map { Bucket.seat("hall", "\(10_000 + $0)") }
+        _ = try await service.inventory.set(seats.map { StockLevel($0, capacity: 1) }, actor: "stock")
+        if let limit { try await self.limit("hall", to: limit) }
+        return seats
+    }
+
+    package func limit(_ item: String, to limit: Int?) async throws {
+        _ = try await service.inventory.set([], terms: [ItemTerms(item, limitPerBuyer: limit)], actor: "stock")
+    }
+
+    @discardableResult
+    package func hold(_ lines: Line..., by holder: String = "ann") async throws -> Reservation {
+        try await service.reserve(lines, for: holder)
+    }
+
+    @discardableResult
+    package func buy(_ lines: Line..., by holder: String = "ann", key: String = "payment") async throws -> Reservation {
+        try await confirm(service.reserve(lines, for: holder), key: key)
+    }
+
+    @discardableResult
+    package func confirm(_ hold: Reservation, key: String = "payment") async throws -> Reservation {
+        try await service.confirm(hold.id, for: hold.holder, key: key)
+    }
+
+    @discardableResult
+    package func change(_ hold: Reservation, to lines: Line..., key: String = "change") async throws -> Reservation {
+        try await service.orders.change(hold.id, to: lines, for: hold.holder, key: key)
+    }
+
+    @discardableResult
+    package func giveBack(_ lines: Line..., of sale: Reservation, key: String = "return") async throws -> Reservation {
+        try await service.orders.giveBack(lines, of: sale.id, for: sale.holder, key: key)
+    }
+
+    /// As the store has it now.
+    package func stored(_ reservation: Reservation) async throws -> Reservation? {
+        try await rig.store.reservation(reservation.id, holder: nil)
+    }
+
+    /// Its time is up, and nobody has swept it.
+    package func outlive(_ hold: Reservation) async throws {
+        try await rig.harness.age(hold.id, by: .seconds(700))
+    }
+
+    package func forgetKeys() async throws {
+        try await rig.harness.ageRequests(by: .seconds(7_200))
+        let forgotten = try await rig.store.forgetRequests(olderThan: .seconds(3_600), limit: 1_000)
+        try check(forgotten > 0, "No key was forgotten.")
+    }
+}
+
+/// What a call was refused with; `nil` when it was not.
+package func refusalCode<Answer>(_ body: () async throws -> Answer) async throws -> ReservationError.Code? {
+    do {
+        _ = try await body()
+        return nil
+    } catch let error as ReservationError {
+        return error.code
+    }
+}
+
+func refused<Answer>(
+    _ code: ReservationError.Code, line: Int = #line, file: String = #fileID, _ body: () async throws -> Answer
+) async throws {
+    try same(try await refusalCode(body), code, "The refusal", line: line, file: file)
+}
+
+/// By the name of the code, where its values do not matter.
+func refused<Answer>(
+    as name: String, line: Int = #line, file: String = #fileID, _ body: () async throws -> Answer
+) async throws {
+    try same(try await refusalCode(body)?.name, name, "The refusal", line: line, file: file)
+}

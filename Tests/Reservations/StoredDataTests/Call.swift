@@ -14,6 +14,11 @@ enum Call: Codable {
     case availability(item: String)
     case ledger
     case stream(partition: Int)
+    case change(id: ReservationID, lines: [Line], holder: String, key: String)
+    case giveBackPart(id: ReservationID, lines: [Line], holder: String, key: String)
+    case links
+    case items
+    case events
 
     /// Field by field and not by `Codable` or reflection, so that types may gain fields.
     func answer(in shop: Shop) async throws -> [String] {
@@ -50,6 +55,19 @@ enum Call: Codable {
             try await shop.queue.read(partition, after: .start, limit: 100, wait: .zero).map {
                 "\($0.position.major)-\($0.position.minor) \($0.request.caller) \($0.request.key) number \($0.number)"
             }
+        case .change(let id, let lines, let holder, let key):
+            text(try await service.orders.change(id, to: lines, for: holder, key: key))
+        case .giveBackPart(let id, let lines, let holder, let key):
+            text(try await service.orders.giveBack(lines, of: id, for: holder, key: key))
+        case .links:
+            try await service.orders.find().reservations.map {
+                "\($0.id) reference \($0.reference ?? "-") replaces \(text($0.replaces)) replaced by \(text($0.replacedBy))"
+            }
+        case .items: try await service.inventory.items().flatMap(text)
+        case .events:
+            try await service.feed.page().events.map {
+                "\($0.kind.rawValue) \($0.reservation.id) cursor \($0.cursor) by \($0.actor) at \(text($0.at))"
+            }
         }
     }
 }
@@ -60,6 +78,13 @@ private func text(_ date: Date?) -> String {
 
 private func text(_ bucket: Bucket) -> String {
     "\(bucket.kind.rawValue)/\(bucket.item)/\(bucket.label)/\(bucket.night)"
+}
+
+private func text(_ id: ReservationID?) -> String { id?.description ?? "-" }
+
+private func text(_ item: ItemState) -> [String] {
+    ["\(item.terms.item) limit \(item.terms.limitPerBuyer ?? 0) closed \(item.isClosed)"]
+        + item.terms.attributes.map { "\($0): \($1)" }.sorted()
 }
 
 private func text(_ ticket: Ticket) -> String { "waiting at \(ticket.standing.position)" }
@@ -91,6 +116,7 @@ private func text(_ error: ReservationError) -> String {
                 + "own \($0.heldByHolder) next \(text($0.nextReleaseAt))"
         }.joined(separator: "; ")
     case .holdLimit(_, let current): "too many holds: \(current)"
+    case .buyerLimit(let item, let limit, let current): "refused: has \(current) of \(limit) of \(item)"
     default: "refused: \(error.code.name)"
     }
 }

@@ -109,15 +109,15 @@ private final class SQLiteFile: Database {
     }
 }
 
-private struct PostgreSQLDatabase: Database {
+struct PostgreSQLDatabase: Database {
     let versionTable = "reservations.schema_version"
+    let name = "stored_\(UInt64.random(in: 0...UInt64.max))"
     private let folder: String
     private let programs: String
     private let url: String
 
     init(folder: String) async throws {
         let cluster = try await PostgreSQLTestCluster.shared.value
-        let name = "stored_\(UInt64.random(in: 0...UInt64.max))"
         (self.folder, programs, url) = (folder, cluster.programs, cluster.url(user: "postgres", database: name))
         try await run("createdb", "--maintenance-db=\(cluster.url)", name)
         // The store has no hook for its clock. Each database has its own catalog, which is not dumped.

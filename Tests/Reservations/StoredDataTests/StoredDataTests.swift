@@ -37,7 +37,8 @@ struct StoredDataTests {
             let fixture = Fixture(kind: kind, folder: written)
             try await Writer.write(fixture)
             let answers = try fixture.answers().flatMap(\.answer)
-            for word in Reservation.State.allCases.map(\.rawValue) + Bucket.Kind.allCases.map(\.rawValue) {
+            let kinds = Bucket.Kind.allCases.map(\.rawValue) + ReservationEvent.Kind.allCases.map(\.rawValue)
+            for word in Reservation.State.allCases.map(\.rawValue) + kinds {
                 #expect(answers.contains { $0.hasPrefix(word) }, "The writer stores nothing that is \(word).")
             }
             try await expectWhole(fixture)
@@ -73,6 +74,7 @@ struct StoredDataTests {
                     try await expectServed(shop)
                     try await expectSoldOut(shop)
                     try await expectAging(shop, database)
+                    try await expectPaymentsKnown(shop.service)
                 }
             }
         }
@@ -119,6 +121,10 @@ struct StoredDataTests {
         #expect(outcome == .staleFence(fenced, seen: Writer.fence))
 
         try await service.restock(.counted("new"), by: 1, actor: "test", key: "new")
+        for item in try await service.inventory.items().map(\.terms.item) {
+            try await service.inventory.set(terms: [ItemTerms(item)], actor: "test")
+            try await service.inventory.reopen(item, actor: "test")
+        }
         let buckets = Set(try await service.ledger().map(\.bucket))
         for (index, state) in try await shop.store.states(of: Array(buckets)).enumerated() {
             if state.available > 0 {
@@ -140,6 +146,18 @@ struct StoredDataTests {
         _ = try await shop.store.forgetRequests(olderThan: .seconds(3_600), limit: 1_000)
         #expect(try await database.select("SELECT caller FROM request") == [])
         #expect(try await shop.service.audit().findings == [])
+    }
+
+    /// Their keys are forgotten by now. The first release kept no references: the migration takes them from the keys.
+    private func expectPaymentsKnown(_ service: ReservationService) async throws {
+        let sales = try await service.orders.find(ReservationQuery(reference: "결제")).reservations
+        #expect(sales.map(\.holder).sorted() == ["confirmed", "late", "returned"])
+        let events = try await service.feed.page(limit: 1_000).events
+        for sale in sales {
+            #expect(try await service.confirm(sale.id, for: sale.holder, key: "결제") == sale)
+            #expect(events.count { $0.kind == .confirmed && $0.reservation == sale } == 1)
+        }
+        #expect(try await service.audit().orderFindings == [])
     }
 
     private func expectShortage(

@@ -22,6 +22,9 @@ struct Writer {
         (holder: "대기", lines: [Line(Shop.concert, quantity: 2)], ttl: 90.5, total: 7_200.0),
     ]
 
+    private static let limited = Bucket.counted("한정판")
+    private static let closed = Bucket.seat("Closed hall", "Row 10")
+
     private let shop: Shop
     private let database: any Database
     /// Calls whose repetition has no effect.
@@ -51,13 +54,14 @@ struct Writer {
     private mutating func fill() async throws -> [Call] {
         try await stock()
         try await sell()
+        try await order()
         try await queue()
         let ledger = try await shop.service.ledger()
         reads += ledger.filter { $0.kind == .hold }.reduce(into: [(ReservationID?, String)]()) { found, entry in
             if found.last?.0 != entry.reservation { found.append((entry.reservation, entry.actor)) }
         }.compactMap { id, holder in id.map { .status(id: $0, holder: holder) } }
         let items = ([Self.shirt, Self.seats[0], Self.stay[0].bucket, Shop.concert] + Self.cafes).map(\.item)
-        return reads + items.map { .availability(item: $0) } + [.ledger] + repeatable
+        return reads + items.map { .availability(item: $0) } + [.ledger, .links, .items, .events] + repeatable
     }
 
     private mutating func stock() async throws {
@@ -99,6 +103,28 @@ struct Writer {
         repeatable.append(.confirm(id: confirmed, holder: "confirmed", key: "또 결제"))
     }
 
+    private mutating func order() async throws {
+        let (service, one, holder) = (shop.service, [Line(Self.limited)], "collector")
+        try await service.inventory.set(
+            [StockLevel(Self.limited, capacity: 9), StockLevel(Self.closed, capacity: 1)],
+            terms: [ItemTerms(Self.limited.item, limitPerBuyer: 3, attributes: ["name": Self.holder, "종류": ""])],
+            actor: "창고")
+        let unwanted = try await hold([Line(Self.closed)], "unwanted", milliseconds: nil)
+        try await service.inventory.close(Self.closed.item, actor: "창고")
+        try await service.acting(as: "창고", reason: "공연 취소").cancel(unwanted)
+        let first = try await hold(one, holder, milliseconds: nil)
+        let three = [Line(Self.limited, quantity: 3)]
+        let cart = try await service.orders.change(first, to: three, for: holder, key: "변경").id
+        try await make(.change(id: first, lines: three, holder: holder, key: "변경"))
+        try await make(.confirm(id: cart, holder: holder, key: "주문"))
+        try await make(.giveBackPart(id: cart, lines: one, holder: holder, key: "반품"))
+        // Refused because of what is stored: the limit, the closing, and the change.
+        repeatable += [three, [Line(Self.closed)]].map {
+            .reserve(lines: $0, holder: holder, milliseconds: nil, key: "더")
+        }
+        repeatable.append(.cancel(id: first, holder: holder, key: "취소"))
+    }
+
     /// Plays the line's owner, so that every request comes to the end that it is named for.
     private mutating func queue() async throws {
         let (store, queue) = (shop.store, shop.queue)
@@ -113,11 +139,14 @@ struct Writer {
         try await shop.service.withdraw("줄", for: "withdrawn")
         let partition = try await shop.request("줄", of: "served").partition
         let limits = IntakeLimits(waiting: 100, perCaller: 10)
-        let limited = try claim([Line(Shop.concert)], Self.holder)
-        _ = try await store.enqueue([limited], in: partition, limits: limits)
+        let refused = [
+            try claim([Line(Shop.concert)], Self.holder), try claim([Line(Self.limited, quantity: 2)], "collector"),
+            try claim([Line(Self.closed)], "unwanted"),
+        ]
+        _ = try await store.enqueue(refused, in: partition, limits: limits)
 
         let entries = try await queue.read(partition, after: .start, limit: 100, wait: .zero)
-        let names = entries.map(\.request) + [RequestName(caller: Self.holder, key: "줄")]
+        let names = entries.map(\.request) + refused.map { RequestName(caller: $0.holder, key: "줄") }
         let through = entries.last?.position ?? .start
         let turns = names.map { QueueBatch.Turn($0, ["skipped": .skip, "failed": .fail][$0.caller] ?? .decide) }
         _ = try await store.takePartition(partition, token: 7)

@@ -1,0 +1,71 @@
+import Reservations
+import ReservationsPostgreSQL
+import TestSupport
+import Testing
+
+@Suite("A role with the rights that the first release asked for", .timeLimit(.minutes(5)))
+struct RoleTests {
+    @Test("it sells before the owner has migrated, and can do all afterwards on the same connections")
+    func upgrade() async throws {
+        try await withTemporaryDirectory { folder in
+            let database = try await PostgreSQLDatabase(folder: folder)
+            try await database.restore(from: "\(Fixture.home)/postgresql-6")
+            // Its name needs quotes.
+            let role = "Clerk-\(database.name)"
+            for sql in [
+                "CREATE ROLE shop LOGIN", "GRANT SELECT ON public.clock TO shop",
+                "GRANT USAGE ON SCHEMA reservations TO shop",
+                "GRANT SELECT, INSERT, UPDATE ON ALL TABLES IN SCHEMA reservations TO shop",
+                "REVOKE UPDATE ON ledger FROM shop", "GRANT DELETE ON reservation, request TO shop",
+            ] {
+                _ = try await database.select(sql.replacing("shop", with: "\"\(role)\""))
+            }
+            let url = try await PostgreSQLTestCluster.shared.value.url(user: role, database: database.name)
+            let store = try PostgreSQLReservationStore(url: url)
+            await #expect(throws: Never.self) {
+                try await store.migrate()
+                let service = try ReservationService(store: store)
+                let sale = try await expectSelling(service)
+                try await database.migrate()
+                try await expectEverything(service, sale)
+            }
+            await store.close()
+            let mayDelete = "SELECT has_table_privilege('\(role)', 'reservation_item', 'DELETE')"
+            #expect(try await database.select(mayDelete) == ["f"])
+        }
+    }
+
+    private let shirt = [Line(Writer.shirt)]
+
+    private func expectSelling(_ service: ReservationService) async throws -> Reservation {
+        let hold = try await service.reserve(shirt + shirt, for: "ann", key: "1")
+        let calls: [() async throws -> Any] = [
+            { try await service.orders.change(hold.id, to: shirt, for: "ann", key: "k") },
+            { try await service.orders.find() }, { try await service.feed.page() },
+            { try await service.inventory.items() },
+        ]
+        for call in calls {
+            let error = await #expect(throws: ReservationError.self) { _ = try await call() }
+            #expect(error?.code == .misconfigured && error?.message.contains("migrate") == true, "\(error as Any)")
+        }
+        #expect(try await service.audit().isClean)
+        return try await service.confirm(hold.id, for: "ann", key: "paid")
+    }
+
+    private func expectEverything(_ service: ReservationService, _ sale: Reservation) async throws {
+        let item = Writer.shirt.item
+        try await service.inventory.set(
+            [StockLevel(.counted("new"), capacity: 1)], terms: [ItemTerms(item, limitPerBuyer: 2)], actor: "clerk")
+        let error = await #expect(throws: ReservationError.self) {
+            try await service.reserve(shirt, for: "ann", key: "2")
+        }
+        #expect(error?.code == .buyerLimit(item: item, limit: 2, current: 2))
+        #expect(try await service.orders.giveBack(shirt, of: sale.id, for: "ann", key: "k").reference == "paid")
+        let hold = try await service.reserve(shirt, for: "ann", key: "2")
+        try await service.inventory.close(item, actor: "clerk")
+        _ = try await service.confirm(hold.id, for: "ann")
+        let kinds = try await service.feed.page().events.filter { $0.actor == "ann" }.map(\.kind)
+        #expect(kinds == [.held, .confirmed, .changed, .held, .confirmed])
+        #expect(try await service.audit().isClean)
+    }
+}

@@ -26,6 +26,8 @@ case "line-owner":
     try await LineOwner.run(arguments.dropFirst())
 case "line-steps":
     exit(try await LineSteps.run(arguments.dropFirst()) ? 0 : 1)
+case "mixed-shop" where arguments.count == 2:
+    try await MixedShop.run(till: arguments[1])
 case "torture":
     exit(try await Torture.run(arguments.dropFirst()) ? 0 : 1)
 default:
@@ -34,7 +36,7 @@ default:
         usage: reservation-worker torture [--store postgresql|sqlite] [--line yes] [--seconds N] [--workers N]
                    [--mutant fence|failing|forgetful|twice]
                reservation-worker line-steps [--store postgresql|sqlite]
-               (and what tests start: line-owner, open, hang, buy, hostile-environment, torture-buyer)
+               (and what tests start: line-owner, open, hang, buy, hostile-environment, torture-buyer, mixed-shop)
         """)
     exit(64)
 }

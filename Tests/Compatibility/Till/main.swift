@@ -1,0 +1,43 @@
+import Foundation
+import Reservations
+import ReservationsPostgreSQL
+import ReservationsSQLite
+
+// Built with the released library by ../mixed-fleet. It does on one store what each line of its input says, and answers with a line.
+
+func answer(_ words: [String], _ store: any QueueingReservationStore) async throws -> String {
+    switch words[0] {
+    case "migrate":
+        try await store.migrate()
+        _ = try await store.preparePartitions(1)
+        return "migrated"
+    case "stock":
+        let service = try ReservationService(store: store)
+        return "\(try await service.restock(.counted("shirt"), by: 99, actor: "till", key: "k").capacity)"
+    case "buy":
+        var configuration = ReservationService.Configuration()
+        configuration.strategy = ["optimistic": .optimistic(), "pessimistic": .pessimistic()][words[2]] ?? .atomic
+        let (service, holder) = (try ReservationService(store: store, configuration: configuration), words[1])
+        let hold = try await service.reserve([Line(.counted("shirt"))], for: holder, key: "\(UUID())")
+        return try await service.confirm(hold.id, for: holder, key: "payment of \(holder)").state.rawValue
+    case "ticket":
+        let request = try await store.requests([RequestName(caller: words[1], key: "k")])[0]
+        guard case .decided(.short(let shortages))? = request?.state else { return "\(request as Any)" }
+        return "\(shortages.compactMap(\.state?.available)) available"
+    default: return "\(try await store.audit(grace: .seconds(60)).findings)"
+    }
+}
+
+let place = CommandLine.arguments[1]
+let store: any QueueingReservationStore =
+    place.hasPrefix("/") ? try await SQLiteReservationStore.open(place) : try PostgreSQLReservationStore(url: place)
+while let line = readLine() {
+    let said: String
+    do {
+        said = try await answer(line.components(separatedBy: " "), store)
+    } catch {
+        said = (error as? ReservationError)?.code.name ?? "\(error)"
+    }
+    FileHandle.standardOutput.write(Data("\(said)\n".utf8))
+}
+await store.close()

@@ -1,0 +1,89 @@
+import Foundation
+import ReservationStoreConformance
+import Reservations
+import ReservationsPostgreSQL
+import ReservationsSQLite
+import TestSupport
+
+/// A process of the released commit (Tests/Compatibility/Till) goes on selling while this one migrates their store, and sets terms.
+struct MixedShop {
+    private let store: any QueueingReservationStore
+    private let service: ReservationService
+    private let commands = Pipe()
+    private let answers = Pipe()
+    private let shirt = [Line(.counted("shirt"))]
+
+    static func run(till: String) async throws {
+        try await withTemporaryDirectory { folder in
+            let path = "\(folder)/shop.sqlite"
+            // Only a trigger can refuse there, and the released library takes that for a bug.
+            try await MixedShop(SQLiteReservationStore.open(path)).run(till, at: path, refusal: "failed")
+        }
+        try await PostgreSQLTestCluster.with { cluster in
+            try await MixedShop(PostgreSQLReservationStore(url: cluster.url))
+                .run(till, at: cluster.url, refusal: "out-of-stock")
+        }
+        say("2 passed, 0 failed")
+    }
+
+    private init(_ store: any QueueingReservationStore) throws {
+        (self.store, service) = (store, try ReservationService(store: store))
+    }
+
+    private func run(_ till: String, at place: String, refusal: String) async throws {
+        // It ends with its input, so with this process at the latest.
+        let process = Process()
+        (process.executableURL, process.arguments) = (URL(filePath: till), [place])
+        (process.standardInput, process.standardOutput) = (commands, answers)
+        try process.run()
+        defer { try? commands.fileHandleForWriting.close() }
+        try expect("migrate", "migrated")
+        try expect("stock", "99")
+        try expect("buy ann atomic", "confirmed")
+        try await store.migrate()
+        try await service.inventory.set(terms: [ItemTerms("shirt", limitPerBuyer: 2)], actor: "test")
+        // As at its next start: it must not bring its own functions back.
+        try expect("migrate", "migrated")
+        try expect("buy ann atomic", "confirmed")
+        let strategies = ["atomic", "optimistic", "pessimistic"]
+        for strategy in strategies { try expect("buy ann \(strategy)", refusal) }
+        try await serveInLine("ann")
+        try expect("ticket ann", "[0] available")
+
+        try await service.inventory.close("shirt", actor: "test")
+        for strategy in strategies { try expect("buy bob \(strategy)", refusal) }
+        try await service.inventory.reopen("shirt", actor: "test")
+        try expect("buy bob atomic", "confirmed")
+
+        let heard = try await service.feed.page().events.map { "\($0.kind) \($0.reservation.reference ?? "")" }
+        try same(
+            heard, ["ann", "ann", "bob"].flatMap { ["held payment of \($0)", "confirmed payment of \($0)"] }, "The feed"
+        )
+        let hold = try await service.reserve(shirt, for: "cid")
+        let cart = try await service.orders.change(hold.id, to: shirt + shirt, for: "cid", key: "k")
+        try expect("buy cid atomic", refusal)
+        _ = try await service.orders.giveBack(shirt, of: service.confirm(cart.id, for: "cid").id, for: "cid", key: "k")
+        try expect("buy cid atomic", "confirmed")
+        try expect("audit", "[]")
+        try check(try await store.audit(grace: .zero).isClean, "The audit has findings.")
+        await store.close()
+    }
+
+    private func serveInLine(_ holder: String) async throws {
+        let key = RequestKey(caller: holder, key: "k", operation: "reserve", fingerprint: "f")
+        let claim = Claim(
+            id: .make(), holder: holder, cart: Cart(trusted: shirt), ttl: .seconds(600), totalHold: .seconds(600),
+            maximumLiveHolds: nil, request: key)
+        _ = try await store.enqueue([claim], in: 0, limits: IntakeLimits(waiting: 1, perCaller: 1))
+        _ = try await store.takePartition(0, token: 1)
+        _ = try await store.decide(
+            QueueBatch(partition: 0, token: 1, from: .start, through: QueuePosition(1), turns: [.init(key.name)]))
+    }
+
+    /// An answer is one short write, which a pipe does not split.
+    private func expect(_ command: String, _ answer: String, line: Int = #line) throws {
+        try commands.fileHandleForWriting.write(contentsOf: Data("\(command)\n".utf8))
+        let said = String(decoding: answers.fileHandleForReading.availableData, as: UTF8.self)
+        try same(said, "\(answer)\n", "On \(type(of: store)), '\(command)'", line: line)
+    }
+}

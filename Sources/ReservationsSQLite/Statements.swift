@@ -4,7 +4,9 @@ package enum SQL {
 
     static let bucketColumns = "item, kind, label, night, capacity, held, sold, version, fence"
     static let bucketByName = """
-        SELECT \(bucketColumns), id FROM bucket WHERE item = ? AND label = ? AND night = ? AND kind = ?
+        SELECT \(bucketColumns), id,
+            EXISTS (SELECT 1 FROM reservation_item i WHERE i.item = bucket.item AND (i.closed OR i.buyer_limit > 0)) AS restricted
+        FROM bucket WHERE item = ? AND label = ? AND night = ? AND kind = ?
         """
     static let insertBucket = "INSERT INTO bucket (item, kind, label, night, capacity) VALUES (?, ?, ?, ?, 0)"
     static let moveBucket = """

@@ -13,6 +13,8 @@ final class Tables: StoreTransaction {
     let milliseconds: Int64
     /// Of the buckets that were read.
     private var ids: [Bucket: Int64] = [:]
+    /// The item of the bucket that was read last, if it is open and has no limit: that spares most holds a query.
+    private var unrestricted: String?
 
     init(db: Database, now: Date) {
         (self.db, milliseconds) = (db, now.milliseconds)
@@ -55,6 +57,7 @@ final class Tables: StoreTransaction {
     func state(of bucket: Bucket) throws -> BucketState? {
         try first(SQL.bucketByName, [bucket.item, bucket.label, bucket.night, bucket.kind.rawValue]) { row in
             ids[bucket] = try row.decode(Int64.self, atIndex: 9)
+            unrestricted = try row.decode(Bool.self, atIndex: 10) ? nil : bucket.item
             return try BucketState(row)
         }
     }
@@ -90,7 +93,8 @@ final class Tables: StoreTransaction {
     // MARK: Items
 
     func restrictions(of item: String) throws -> (isClosed: Bool, limit: Int?) {
-        try first(SQL.restrictions, [item]) {
+        if unrestricted?.hasSameBytes(as: item) == true { return (false, nil) }
+        return try first(SQL.restrictions, [item]) {
             (try $0.decode(Bool.self, atIndex: 0), try $0.decode(Int?.self, atIndex: 1))
         } ?? (false, nil)
     }

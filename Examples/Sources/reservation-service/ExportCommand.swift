@@ -70,7 +70,11 @@ extension StoreOption {
             return value
         } catch {
             await store.close()
-            throw error
+            // The library's advice is for programmers.
+            guard (error as? ReservationError)?.message.contains("`migrate()`") == true else { throw error }
+            throw Failure(
+                .configuration, "the store's schema is missing or of another version: run `reservation-service migrate`"
+            )
         }
     }
 }

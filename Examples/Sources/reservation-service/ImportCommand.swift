@@ -83,7 +83,10 @@ struct ImportCommand: AsyncParsableCommand {
     /// Whether it has no file or no tables, neither of which a dry run may make.
     private func isStoreNew() async throws -> Bool {
         let path = String(store.value.trimmingPrefix("sqlite:"))
-        if path != store.value, !FileManager.default.fileExists(atPath: path) { return true }
+        if path != store.value, !FileManager.default.fileExists(atPath: path) {
+            // An import makes no folder.
+            return FileManager.default.fileExists(atPath: URL(fileURLWithPath: path).deletingLastPathComponent().path)
+        }
         do {
             _ = try await store.with(createsFile: false) { try await $0.items(after: nil, limit: 1) }
             return false

@@ -14,7 +14,9 @@ struct DateReader {
     init(column: Set<String>, order given: DateOrder?) {
         let written = column.sorted().map { WrittenDate($0, allowsShortYear: given != nil) }
         let evident = Set(written.compactMap(\.evidentOrder))
-        let order = given ?? (evident.count == 1 ? evident.first : nil)
+        // 25.04.2031 says nothing of 03/04/2031, which somebody else has written.
+        let styles = Set(written.filter(\.endsWithYear).map { $0.cell.first(where: \.isPunctuation) })
+        let order = given ?? (evident.count == 1 && styles.count == 1 ? evident.first : nil)
         var dates: [String: Result<String, CellFlaw>] = [:]
         for date in written {
             dates[date.cell] = Result { () throws(CellFlaw) in try date.iso(order: order ?? date.evidentOrder) }
@@ -101,6 +103,8 @@ private struct WrittenDate {
         if let month { return .certain(year: year, month: month, day: numbers[0]) }
         return .yearLast(numbers[0], numbers[1], year: year)
     }
+
+    var endsWithYear: Bool { if case .yearLast = form { true } else { false } }
 
     var evidentOrder: DateOrder? {
         guard case .yearLast(let first, let second, _) = form, (first > 12) != (second > 12) else { return nil }

@@ -26,6 +26,14 @@ struct ItemUpdate {
 
     var changesTerms: Bool { terms.limitPerBuyer != oldTerms.limitPerBuyer || terms.attributes != oldTerms.attributes }
 
+    /// Takes off sale what the demonstration has stocked under the same id, and the file does not list.
+    var withdrawals: [StockLevel] {
+        guard oldTerms.attributes["kind"] == nil, let demo = Catalogue.demo.item(item.id) else { return [] }
+        let listed = Set(item.rows.map(\.bucket))
+        return demo.stock.compactMap { listed.contains($0.bucket) ? nil : stored[$0.bucket] }
+            .filter { $0.available > 0 }.map { StockLevel($0.bucket, capacity: $0.held + $0.sold) }
+    }
+
     func check(refusal: inout ImportRefusal) {
         if let other = stored.keys.first(where: { $0.kind != item.kind }) {
             return refusal.add(
@@ -51,7 +59,8 @@ struct ItemUpdate {
         if !added.isEmpty {
             let units = added.reduce(0) { $0 + $1.after }
             let nights = added.map(\.bucket.night).sorted()
-            let span = item.kind == .night ? " from \(nights[0]) to \(nights[nights.count - 1])" : ""
+            let dates = nights.count == 1 ? " on \(nights[0])" : " from \(nights[0]) to \(nights[nights.count - 1])"
+            let span = item.kind == .night ? dates : ""
             lines.append((item.kind == .counted ? "" : "adds \(places(added.count))\(span), ") + "capacity \(units)")
         }
         let changed = changes.filter { $0.before != nil }
@@ -72,7 +81,7 @@ struct ItemUpdate {
     private var remarks: [String] {
         var lines: [String] = []
         if !stored.isEmpty, oldTerms.attributes["kind"] == nil { lines.append("was in the store before any import") }
-        let listed = Set(item.rows.map(\.bucket))
+        let listed = Set(item.rows.map(\.bucket) + withdrawals.filter { $0.capacity == 0 }.map(\.bucket))
         let unlisted = stored.values.count { $0.capacity > 0 && !listed.contains($0.bucket) }
         if unlisted > 0 { lines.append("keeps \(places(unlisted)) that the file does not list") }
         if isClosed { lines.append("stays closed: reopen it on the operator's page") }

@@ -2,21 +2,21 @@
 struct NumberReader {
     /// Those of point and comma that mean thousands in `1.000` and `1,000`, which might also be 1.
     private let thousandsMarks: [Character]
-    /// Tells how a cell was read that only the others explain.
+    /// Tells how a cell was read that might mean two numbers.
     private(set) var note: String?
 
     init(column: Set<String>, separator: Character) {
         // Spreadsheets separate by semicolons where the comma is the decimal mark.
         let usual: Character? = separator == "," ? "," : separator == ";" ? "." : nil
         let readings = column.map(Self.readings)
-        // A column that is formatted with three decimals has them in every cell.
-        let hasPlainNumber = column.contains { CellText.isDigits($0) }
+        // A column that is formatted with three decimals has them in every cell, except perhaps a zero.
+        let hasPlainNumber = column.contains { CellText.isDigits($0) && $0 != "0" }
         thousandsMarks = Self.marks.filter { mark in
             let needsMark = readings.contains { $0.count == 1 && $0[mark] != nil }
             let needsOther = readings.contains { $0.count == 1 && $0[mark] == nil }
             return !needsOther && (mark == usual || needsMark || hasPlainNumber)
         }
-        let explained = column.filter { Self.doubtfulMark(in: $0).map { $0 != usual } ?? false }.min()
+        let explained = column.filter { Self.doubtfulMark(in: $0) != nil }.min()
         note = explained.map { "Read \(CellText.quoted($0)) as \($0.filter(\.isNumber))." }
     }
 

@@ -14,10 +14,11 @@ package struct StockImport {
 
     /// Answers the lines of a report. Throws ``ImportRefusal`` where the file does not fit the store.
     package func run(dryRun: Bool = false, progress: (String) -> Void = { _ in }) async throws -> [String] {
-        let levels = file.levels
+        var levels = file.levels
         let isLarge = levels.count >= StockFile.progressStep
         if isLarge { progress("Comparing \(levels.count) rows with the store") }
         let updates = try await compare()
+        levels += updates.flatMap(\.withdrawals)
         let newTerms = updates.filter(\.changesTerms)
         if isLarge, !dryRun { progress("Writing, in one transaction") }
         let changes: [CapacityChange]

@@ -97,6 +97,9 @@ struct StockRowReader {
             if Self.placeholders.contains(cell.lowercased()) {
                 throw CellFlaw(cell, "is no seat: leave the cell empty")
             }
+            if CellText.isDigits(cell), table.header.positions[.capacity] ?? 0 >= row.cells.count {
+                throw CellFlaw(cell, "may be a capacity, for the row is shorter than the header: add the missing cells")
+            }
             return try identifier(cell, of: .seat("any", cell))
         case .night:
             if isSeat { throw CellFlaw("a row has a seat or a night, not both: make each show an item of its own") }

@@ -26,8 +26,8 @@ struct StockTable {
         header = try StockHeader(start.titles, row: start.row)
         if lines >= StockFile.progressStep { progress("Reading \(lines) lines") }
         let all = try Self.parse(text[start.index...], separator: start.separator, firstRow: start.row)
-        // Files that were joined repeat their header.
-        rows = all.filter { $0.cells != start.titles }
+        // Files that were joined repeat their header, and a pasted one may end with its code fence.
+        rows = all.filter { $0.cells != start.titles && $0.cells != ["```"] }
         guard rows.count <= Inventory.maximumLevels else { throw tooLong }
         guard !rows.isEmpty else { throw ImportRefusal(row: start.row, "there are no rows below this header") }
     }

@@ -48,9 +48,12 @@ struct ShopWalkTests {
             """
             printf 'item,capacity\\ncap,5' | reservation-service import - --dry-run; echo "dry $?"
             printf 'item,capacity\\ncap,x' | reservation-service import -; echo "refused $?"
+            printf 'item,seat\\na,1' | reservation-service import - --dry-run --store sqlite:no/r; echo "folder $?"
             reservation-service import typo.csv; echo "missing $?"
             reservation-service export; echo "export $? [$(ls)]"
             """, store: kind == .sqlite ? "" : try await TestService.makeDatabase())
+        #expect(output.contains("run `reservation-service migrate`") == (kind == .postgreSQL), "\(output)")
+        #expect(output.contains("folder 78"), "\(output)")
         for expected in ["cap (new)", "dry 0", "row 2, column capacity", "refused 65", "missing 66", "export 78 []"] {
             #expect(output.contains(expected), "\(output)")
         }

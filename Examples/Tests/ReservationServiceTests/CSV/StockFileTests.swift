@@ -15,6 +15,7 @@ struct StockFileTests {
         clean.replacing(",", with: "\t"), "sep=;\n\(clean.replacing(",", with: ";"))",
         clean.replacing(",", with: "\u{A0}, "), clean.replacing("\n", with: ",\n,,,\n\n"),
         "Our \"spring\" stock; final\nName,Kim\n\n\(clean)", clean.decomposedStringWithCanonicalMapping,
+        "```csv\n\(clean)```",
         "Capacity,NIGHT,Price,Seat,\"Item\"\n1,,9,1A,공연\n\"1,500\",,9,,shirt\n8.0,2031/3/4,9,,room",
     ]
 
@@ -91,8 +92,11 @@ struct StockFileTests {
         ("item,capacity\na,1\n12\" record,1", "row 3: a quote (\") is out of place"),
         ("item,capacity\na,1,000", "row 2: it has more cells"),
         ("item,capacity,limit\na,1,500,", "row 2: it has more cells"),
+        ("item,seat,capacity\na,100", "row 2, column seat: \"100\" may be a capacity"),
         ("item,capacity\na,1.000", "row 2, column capacity: \"1.000\" is ambiguous"),
         ("item;capacity\na;1.000\nb;5.0", "row 2, column capacity: \"1.000\" is ambiguous"),
+        ("item;capacity\na;5,000\nb;0", "row 2, column capacity: \"5,000\" is ambiguous"),
+        ("item,night,capacity\na,03/04/2031,1\nb,25.04.2031,1", "row 2, column night: \"03/04/2031\" is ambiguous"),
         ("item,capacity\na,2.5", "row 2, column capacity: \"2.5\" is no whole number"),
         ("item,capacity\na,1e99", "row 2, column capacity: \"1e99\" is no whole number"),
         ("item,capacity\na,", "row 2, column capacity: \"a\" has no seat"),

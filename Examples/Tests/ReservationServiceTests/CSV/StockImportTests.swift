@@ -51,6 +51,14 @@ struct StockImportTests {
         #expect(try await service.inventory.items().first == ItemState(terms: terms, isClosed: true))
     }
 
+    @Test("The demonstration's seats do not become seats of an import with its id")
+    func overDemo() async throws {
+        try await service.inventory.set(
+            ["A1", "A2", "Own"].map { StockLevel(.seat("concert", $0), capacity: 1) }, actor: "test")
+        #expect(try await load("item,seat\nconcert,A1").contains("  seat A2: 1 -> 0"))
+        #expect(try await service.allBuckets(of: "concert").map(\.capacity) == [1, 0, 1])
+    }
+
     @Test("Another kind or spelling than the store's is refused")
     func conflicts() async throws {
         #expect(

@@ -9,6 +9,7 @@ from service import ADMIN, Service
 
 HERE = Path(__file__).resolve().parent
 DOCUMENT = HERE.parents[1] / "Sources/ReservationPage/Page/openapi.json"
+BACKEND = "backend-of-openapi-tests"
 
 
 def passes(tool, *arguments, **variables):
@@ -17,11 +18,12 @@ def passes(tool, *arguments, **variables):
 
 
 results = [passes("openapi-spec-validator", DOCUMENT)]
+os.environ["RESERVATION_BACKEND_TOKEN"] = BACKEND
 service = Service("--rate", "100000")
 try:
     results.append(passes(
         "schemathesis", "--config-file", HERE / "schemathesis.toml", "run", DOCUMENT, "--url", service.url,
-        BUYER=service.ask("POST", "/v1/sessions")[1]["token"], OPERATOR=ADMIN))
+        BUYER=service.ask("POST", "/v1/sessions")[1]["token"], OPERATOR=ADMIN, BACKEND=BACKEND))
 finally:
     service.close()
 print(f"{results.count(True)} passed, {results.count(False)} failed")

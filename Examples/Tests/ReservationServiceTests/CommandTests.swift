@@ -17,6 +17,7 @@ struct CommandTests {
     /// Without the servers that happen to be exported: they are no place for tests.
     private static let environment = Environment.inherit.updating([
         "REDISLOCK_NODES": nil, "RESERVATION_STORE": nil, "RESERVATION_ADMIN_TOKEN": nil,
+        "RESERVATION_BACKEND_TOKEN": nil,
     ])
 
     /// Where the environment names a proxy, too, which knows nothing of this machine.
@@ -256,6 +257,11 @@ struct CommandTests {
             (["serve", "--port", "0", "--store", "postgres://u@127.0.0.1:1/x"], 69, "connect"),
             // With the address given, what libpq takes for the host is never looked up.
             (["audit", "--store", "postgres://u:p@ss@127.0.0.1:1/x?hostaddr=127.0.0.1"], 78, "write it as %40"),
+            (["serve", "--port", "0", "--maximum-hold", "31d"], 64, "--maximum-hold is from"),
+            (["serve", "--port", "0", "--maximum-hold", "1m", "--hold", "2m"], 64, "--hold is from"),
+            (["serve", "--port", "0", "--cart-lines", "129"], 64, "--cart-lines is from"),
+            (["serve", "--port", "0", "--backend-confirms"], 64, "RESERVATION_BACKEND_TOKEN"),
+            (["audit", "--schema", "shop"], 64, "--schema is for PostgreSQL"),
             (["serve", "--port", "0", "--rate", "1e-300"], 64, "--rate"),
         ])
     func mistakes(arguments: [String], status: Int32, word: String) async throws {

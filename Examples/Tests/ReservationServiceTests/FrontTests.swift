@@ -105,15 +105,16 @@ struct FrontTests {
 
     @Test("Each limit of a reservation in openapi.json is accepted, and one beyond it is refused")
     func documentedLimits() async throws {
-        try await TestService.with { service in
+        try await TestService.with {
+            // The document has the most that the settings allow.
+            ($0.limits.cartLines, $0.limits.longestHold) = (128, .seconds(30 * 86_400))
+        } _: { service in
             let document = try JSONSerialization.jsonObject(with: Data(PageFile.openAPI.bytes))
             func limit(_ path: String) throws -> Int {
                 let steps = ("components/schemas/" + path).split(separator: "/").map(String.init)
                 return try #require(steps.reduce(document as Any?) { ($0 as? [String: Any])?[$1] } as? Int)
             }
-            let (request, line) = (
-                "ReservationRequest/properties", "ReservationRequest/properties/lines/items/properties"
-            )
+            let (request, line) = ("ReservationRequest/properties", "Line/properties")
             let text = { String(repeating: "x", count: $0) }
             let cases: [(String, (Int, Buyer) async throws -> TestService.Answer)] = [
                 ("IdempotencyKey/maxLength", { try await service.hold(Self.poster, as: $1, key: text($0)) }),

@@ -46,6 +46,7 @@ struct OpenAPITests {
             try await walk.buy()
             try await walk.look()
             try await walk.operate()
+            try await walk.order()
             // A walk that leaves something out proves less than it seems to.
             let left = walk.unseen.filter { !$0.hasSuffix("/events") }
             #expect(left == [])
@@ -190,6 +191,8 @@ private final class Walk {
     func look() async throws {
         try await ask(.GET, "/", expect: 200)
         try await ask(.GET, "/operator", expect: 200)
+        try await ask(.GET, "/v1/shop", expect: 200)
+        try await ask(.GET, "/v1/stock/events", expect: 422)
         try await ask(.GET, "/v1/items", expect: 200)
         for (item, more) in [("concert", "/seats"), ("harbour-room", "/nights")] {
             let answer = try await ask(.GET, "/v1/items/{id}", ["id": item], expect: 200)
@@ -201,6 +204,34 @@ private final class Walk {
         for path in ["/healthz", "/readyz", "/metrics", "/openapi.json"] { try await ask(.GET, path, expect: 200) }
         try await ask(.GET, "/problems/{code}", ["code": "out-of-stock"], expect: 200)
         try await ask(.GET, "/problems/{code}", ["code": "none"], expect: 404)
+    }
+
+    func order() async throws {
+        let (buyer, token, reason) = (Buyer(), TestService.adminToken, #"{"reason":"asked"}"#)
+        let (own, anyones) = ("/v1/reservations/{id}", "/v1/admin/reservations/{id}")
+        let (one, two) = (TestService.posters(1), TestService.posters(2))
+        let held = try await ask(.POST, "/v1/reservations", as: buyer, key: "1", body: one, expect: 201)
+        var id = ["id": try #require(held.id)]
+        try await ask(.POST, own + "/change", id, as: buyer, body: two, expect: 400)
+        let changed = try await ask(.POST, own + "/change", id, as: buyer, key: "2", body: two, expect: 200)
+        try await ask(.POST, anyones + "/cancel", id, token: token, body: reason, expect: 409)
+        try await ask(.GET, anyones, id, token: token, expect: 200)
+        try await ask(.GET, "/v1/backend/reservations/{id}", id, token: TestService.backendToken, expect: 200)
+        id["id"] = changed.id
+        try await ask(
+            .POST, anyones + "/confirm", id, token: token, body: #"{"reason":"r","reference":"1"}"#, expect: 200)
+        id["id"] = try await ask(.POST, own + "/partial-return", id, as: buyer, key: "3", body: one, expect: 200).id
+        try await ask(.POST, anyones + "/return", id, token: token, body: reason, expect: 200)
+        try await ask(.GET, "/v1/reservations", query: "?limit=2", as: buyer, expect: 200)
+        for path in ["/v1/admin/reservations", "/v1/admin/export"] {
+            try await ask(.GET, path, token: token, expect: 200)
+        }
+        for path in ["/v1/backend/reservations", "/v1/backend/events"] {
+            try await ask(.GET, path, token: TestService.backendToken, expect: 200)
+        }
+        try await ask(.POST, "/v1/admin/items/{id}/close", ["id": "poster"], token: token, body: reason, expect: 200)
+        try await ask(.POST, "/v1/reservations", as: buyer, key: "4", body: one, expect: 409)
+        try await ask(.POST, "/v1/admin/items/{id}/reopen", ["id": "poster"], token: token, body: reason, expect: 200)
     }
 
     func operate() async throws {

@@ -49,7 +49,7 @@ struct RequestRulesTests {
             let extended = try await service.send(
                 .POST, "/v1/reservations/\(try #require(held.id))/extend", as: buyer, body: "{\"tll\":5}")
             #expect(extended.status == 422 && extended.text.contains("/tll"), "\(extended.text)")
-            let many = (1...17).map { "{\"item\":\"concert\",\"seat\":\"A\($0)\"}" }.joined(separator: ",")
+            let many = (1...51).map { "{\"item\":\"concert\",\"seat\":\"A\($0)\"}" }.joined(separator: ",")
             let tooMany = try await service.hold(many, as: buyer)
             #expect(tooMany.status == 422)
             let wrongMethod = try await service.send(.PATCH, "/v1/items/poster")

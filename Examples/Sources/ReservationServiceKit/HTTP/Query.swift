@@ -28,6 +28,14 @@ struct Query {
         return all(name).first { !$0.isEmpty }
     }
 
+    /// Refuses an empty one: with a variable that was not set, a search would find everybody's reservations.
+    func identifier(_ name: String) throws(Problem) -> String? {
+        guard !all(name).contains("") else {
+            throw .invalid("?\(name)", "\(name) is empty: fill it in, or leave it out.")
+        }
+        return try text(name)
+    }
+
     func value<Value>(_ name: String, mustBe form: String, _ parse: (String) -> Value?) throws(Problem) -> Value? {
         guard let text = try text(name) else { return nil }
         guard let value = parse(text) else { throw .invalid("?\(name)", "\(name) must be \(form).") }

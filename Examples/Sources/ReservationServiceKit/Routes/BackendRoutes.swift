@@ -1,3 +1,4 @@
+import HTTPTypes
 import Hummingbird
 import Reservations
 import ServiceLifecycle
@@ -7,7 +8,13 @@ struct BackendRoutes {
     let shop: Shop
 
     func add(to router: RouterGroup<ShopContext>) {
-        router.get("/v1/backend/reservations") { request, _ in try await ReservationSearch(shop: shop).page(request) }
+        router.get("/v1/backend/reservations") { request, context in
+            let user = request.headers.contains(.onBehalfOf) ? try context.requireCaller() : nil
+            return try await ReservationSearch(shop: shop).page(request, of: user)
+        }
+        router.get("/v1/backend/reservations/{id}") { _, context in
+            Response.json(shop.json(try await shop.service.orders.reservation(context.reservationID), for: nil))
+        }
         router.get("/v1/backend/events") { request, _ in try await events(request) }
     }
 
@@ -31,7 +38,8 @@ struct BackendRoutes {
         let events = events.map { event in
             JSON.object([
                 ("cursor", .int(event.cursor)), ("kind", .string(event.kind.rawValue)),
-                ("actor", .string(event.actor)), ("at", .time(event.at)),
+                ("partialReturn", .bool(event.isPartialReturn)), ("actor", .string(event.actor)),
+                ("at", .time(event.at)),
                 ("reservation", shop.json(event.reservation, for: nil)),
             ])
         }

@@ -25,6 +25,8 @@ struct ReservationRoutes {
             try requireRightToConfirm(context)
             try await request.refuseParts(upTo: shop.settings.limits.bodyBytes)
             return try await one(request, context) { id, holder, key in
+                // Without it, a second payment would look like a success.
+                if key == nil, try context.requireCaller().isBackend { throw Problem(.idempotencyKeyMissing) }
                 let key = try await key?.text(for: .confirm(id, holder: holder), in: shop)
                 return try await shop.service.confirm(id, for: holder, key: key)
             }

@@ -43,7 +43,7 @@ struct ReservationSearch {
             Reservation.State(rawValue: $0)
         }
         return try ReservationQuery(
-            holder: holder ?? query.text("holder"), state: state, item: query.text("item"),
-            reference: query.text("reference"))
+            holder: holder ?? query.identifier("holder"), state: state, item: query.text("item"),
+            reference: query.identifier("reference"))
     }
 }

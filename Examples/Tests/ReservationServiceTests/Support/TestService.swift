@@ -57,6 +57,7 @@ struct TestService: Sendable {
         var settings = ServiceSettings(store: argument, nodes: NodeSet(nodes))
         settings.port = 0
         settings.adminToken = adminToken
+        settings.backendToken = backendToken
         settings.limits.requestsPerSecond = 10_000
         settings.limits.burst = 10_000
         adjust(&settings)

@@ -1,0 +1,136 @@
+import Foundation
+import ReservationServiceKit
+import Reservations
+import TestSupport
+import Testing
+
+@Suite("A shop's backend", .timeLimit(.minutes(5)))
+struct BackendTests {
+    @Test(
+        "It holds, changes, confirms and returns for a user, unthrottled, and hears of it",
+        arguments: StoreKind.allCases)
+    func order(kind: StoreKind) async throws {
+        try await TestService.with(kind) {
+            ($0.limits.requestsPerSecond, $0.limits.burst, $0.buyersConfirm) = (0.001, 1, false)
+        } _: { service in
+            let user = "%EA%B9%80%207"
+            func post(_ path: String, _ key: String, _ posters: Int? = nil) async throws -> TestService.Answer {
+                try await service.backend(.POST, path, for: user, key: key, body: posters.map(TestService.posters))
+            }
+            let held = try await post("/v1/reservations", "1", 1)
+            #expect(held.json["holder"] as? String == "김 7")
+            #expect(try await service.backend(.GET, held.path(), for: "other").status == 404)
+            #expect(try await post(held.path() + "/change", "2", 25).code == "out-of-stock")
+            let changed = try await post(held.path() + "/change", "2", 3)
+            #expect(changed.json["replaces"] as? String == held.id)
+            let again = try await post(held.path() + "/change", "2", 3)
+            #expect(again.id == changed.id && again.header("Idempotent-Replayed") == "true")
+            let stale = try await post(held.path() + "/confirm", "pay-1")
+            #expect(stale.code == "already-changed" && stale.json["replacedBy"] as? String == changed.id)
+            #expect(try await post(changed.path() + "/confirm", "pay-1").state == "confirmed")
+            let rest = try await post(changed.path() + "/partial-return", "3", 1)
+            #expect(rest.text.contains(#""quantity":2"#))
+            let found = try await service.backend(
+                .GET, "/v1/backend/reservations?holder=\(user)&state=confirmed&item=poster&reference=pay-1")
+            #expect(found.each("id", of: "reservations") == [rest.id ?? ""])
+
+            var (kinds, cursor) = ([String](), 0)
+            while kinds.count < 4 {
+                let page = try await service.backend(.GET, "/v1/backend/events?after=\(cursor)&limit=3&wait=5")
+                kinds += page.each("kind", of: "events")
+                cursor = try #require(page.json["cursor"] as? Int)
+            }
+            #expect(kinds == ["held", "changed", "confirmed", "changed"])
+            let all = try await service.backend(.GET, "/v1/backend/events?wait=5")
+            #expect(all.text.ranges(of: #""partialReturn":true"#).count == 1)
+        }
+    }
+
+    @Test("A buyer acts for nobody else, sees only their own, and may have to leave confirming to the backend")
+    func rights() async throws {
+        try await TestService.with {
+            $0.buyersConfirm = false
+        } _: { service in
+            let buyer = Buyer()
+            let held = try await service.seat("A1", as: buyer)
+            #expect(try await service.seat("A2", as: Buyer()).status == 201)
+            let own = try await service.send(.GET, "/v1/reservations", as: buyer)
+            #expect(own.each("id", of: "reservations") == [held.id ?? ""] && !own.text.contains("holder"))
+            #expect(try await service.send(.GET, "/v1/reservations?holder=x", as: buyer).status == 422)
+            let holder = try #require(Caller(secret: buyer.token)).holder
+            for (token, status) in [(Buyer().token, 403), (TestService.adminToken, 401), ("", 401)] {
+                let answer = try await service.send(
+                    .GET, held.path(), token: token, headers: [("On-Behalf-Of", holder)])
+                #expect(answer.status == status)
+            }
+            #expect(try await service.send(.GET, "/v1/backend/events", as: buyer).status == 403)
+            #expect(try await service.backend(.GET, "/v1/admin/reservations").status == 403)
+            for user in [nil, "%FF", "a%00", String(repeating: "u", count: 257)] {
+                let answer = try await service.backend(.GET, "/v1/reservations", for: user)
+                #expect(answer.status == 422 && answer.text.contains("On-Behalf-Of"))
+            }
+            for action in ["/confirm", "/return", "/partial-return"] {
+                #expect(try await service.send(.POST, held.path() + action, as: buyer, key: "k").status == 403)
+            }
+            #expect(try await service.backend(.POST, held.path() + "/confirm", for: holder).status == 400)
+            #expect(
+                try await service.backend(.POST, held.path() + "/confirm", for: holder, key: "pay").state == "confirmed"
+            )
+            let search = "/v1/backend/reservations"
+            #expect(try await service.backend(.GET, search + "?holder=").status == 422)
+            #expect(
+                try await service.backend(.GET, search, for: holder).each("id", of: "reservations") == [held.id ?? ""])
+        }
+    }
+
+    @Test("An empty token opens nothing")
+    func off() async throws {
+        try await TestService.with {
+            $0.backendToken = ""
+        } _: { service in
+            let events = try await service.send(.GET, "/v1/backend/events", token: "")
+            #expect(events.status == 404)
+            #expect(try await service.backend(.GET, "/v1/reservations", for: "u").status == 401)
+        }
+    }
+
+    @Test("A long poll takes no buyer's place, and ends with an event or with the service")
+    func longPoll() async throws {
+        let (answers, teller) = AsyncStream<TestService.Answer?>.makeStream()
+        // It outlives the service.
+        let http = WebClient()
+        defer { http.close() }
+        try await TestService.with {
+            ($0.limits.requests, $0.limits.requestTime) = (1, .seconds(600))
+        } _: { service in
+            let listener = TestService(running: service.running, http: http)
+            async let first = listener.backend(.GET, "/v1/backend/events?wait=600")
+            try await waitUntil("it waits") { service.shop.admission.backend.count == 1 }
+            #expect(try await service.seat("A1", as: Buyer(), ttl: 3_600).status == 201)
+            let page = try await first
+            #expect(page.each("kind", of: "events") == ["held"])
+            let cursor = try #require(page.json["cursor"] as? Int)
+            Task { teller.yield(try? await listener.backend(.GET, "/v1/backend/events?wait=600&after=\(cursor)")) }
+            try await waitUntil("it waits again") { service.shop.admission.backend.count == 1 }
+        }
+        for await last in answers.prefix(1) { #expect(last?.text.hasPrefix(#"{"events":[],"#) == true) }
+    }
+
+    @Test("A hold is no longer than the longest, and a late payment may take the units again")
+    func late() async throws {
+        try await TestService.with {
+            ($0.hold, $0.limits.longestHold, $0.lateConfirmation) = (.seconds(1), .seconds(30 * 86_400), .rehold)
+        } _: { service in
+            let buyer = Buyer()
+            let short = try await service.seat("A1", as: buyer)
+            #expect(try await service.seat("A2", as: buyer, ttl: 30 * 86_400 + 1).status == 422)
+            let long = try await service.seat("A2", as: buyer, ttl: 30 * 86_400)
+            #expect(long.status == 201 && long.json["expiresAt"] as? String == long.json["hardDeadline"] as? String)
+            try await waitUntil("it is over") {
+                try await service.send(.GET, short.path(), as: buyer).state == "expired"
+            }
+            let paid = try await service.send(.POST, short.path() + "/confirm", as: buyer, key: "pay")
+            #expect(paid.state == "confirmed" && paid.json["replaces"] as? String == short.id)
+        }
+    }
+}

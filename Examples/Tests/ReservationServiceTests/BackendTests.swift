@@ -78,6 +78,7 @@ struct BackendTests {
             )
             let search = "/v1/backend/reservations"
             #expect(try await service.backend(.GET, search + "?holder=").status == 422)
+            #expect(try await service.backend(.GET, "\(search)/\(held.id ?? "")", for: "other").status == 404)
             #expect(
                 try await service.backend(.GET, search, for: holder).each("id", of: "reservations") == [held.id ?? ""])
         }

@@ -9,13 +9,21 @@ struct BackendRoutes {
 
     func add(to router: RouterGroup<ShopContext>) {
         router.get("/v1/backend/reservations") { request, context in
-            let user = request.headers.contains(.onBehalfOf) ? try context.requireCaller() : nil
-            return try await ReservationSearch(shop: shop).page(request, of: user)
+            try await ReservationSearch(shop: shop).page(request, of: user(request, context))
         }
-        router.get("/v1/backend/reservations/{id}") { _, context in
-            Response.json(shop.json(try await shop.service.orders.reservation(context.reservationID), for: nil))
+        router.get("/v1/backend/reservations/{id}") { request, context -> Response in
+            let id = try context.reservationID
+            guard let user = try user(request, context) else {
+                return .json(shop.json(try await shop.service.orders.reservation(id), for: nil))
+            }
+            return .json(shop.json(try await shop.service.status(id, for: user.holder), for: user))
         }
         router.get("/v1/backend/events") { request, _ in try await events(request) }
+    }
+
+    /// A backend that names a user must not be shown a stranger's orders.
+    private func user(_ request: Request, _ context: ShopContext) throws -> Caller? {
+        request.headers.contains(.onBehalfOf) ? try context.requireCaller() : nil
     }
 
     private func events(_ request: Request) async throws -> Response {

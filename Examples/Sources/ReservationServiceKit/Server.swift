@@ -42,7 +42,12 @@ package struct Server: Sendable {
         // Embedded: a server and a folder of our own, gone with this process.
         try await PrivateServers.with(needsNode ? 1 : 0) { servers in
             var settings = settings
-            if needsNode { settings.nodes = NodeSet(await servers.servers.map(\.url)) }
+            if needsNode {
+                settings.nodes = NodeSet(await servers.servers.map(\.url))
+                // The other options describe the user's own servers.
+                settings.nodes.nodeTimeout = self.settings.nodes.nodeTimeout
+                settings.nodes.connectTimeout = self.settings.nodes.connectTimeout
+            }
             if keepsNothing { settings.store = "sqlite:\(servers.folder)/reservations.sqlite" }
             try await serve(settings, onReady, body, isNew: needsNode)
         }

@@ -106,8 +106,20 @@ struct OperatingTests {
         }
     }
 
+    @Test("The timeouts that it is given also apply to its private lock server")
+    func timeoutsOfPrivateServer() async throws {
+        try await TestService.with {
+            $0.nodes.nodeTimeout = .milliseconds(1_500)
+            $0.nodes.connectTimeout = .seconds(30)
+        } _: { service async throws in
+            let nodes = service.shop.settings.nodes
+            #expect(nodes.urls.count == 1)
+            #expect(nodes.nodeTimeout == .milliseconds(1_500) && nodes.connectTimeout == .seconds(30))
+        }
+    }
+
     @Test("It sells in a fleet whose longest ttl is shorter than its own")
-    func shortTTL() async throws {
+    func shortTTLInRealTime() async throws {
         try await RedisTestServer.with { redis in
             try await TestService.with(nodes: [redis.url]) {
                 ($0.strategy, $0.nodes.maximumTTL, $0.nodes.nodeTimeout) = (.locked, .seconds(4), .seconds(1))

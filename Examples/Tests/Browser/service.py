@@ -46,7 +46,8 @@ class Service:
         self.process = subprocess.Popen(
             [
                 program, "serve", "--store", self.store, "--port", str(self.port),
-                "--admin-token", ADMIN, "--log-level", "error", *self.arguments,
+                "--admin-token", ADMIN, "--log-level", "error",
+                "--node-timeout", "1600ms", "--connect-timeout", "20s", *self.arguments,
             ],
             stdout=subprocess.PIPE,
             text=True,

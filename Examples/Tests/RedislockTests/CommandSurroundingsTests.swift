@@ -18,7 +18,8 @@
                     #expect(bits & 0x7FFF_FFFF == 0, "\(line)")
                 }
                 // SIGPIPE ends a writer whose reader has gone.
-                let script = #""$0" run --node "$1" --key job -- sh -c 'yes; echo "$?" >&2' | head -n 1"#
+                let script =
+                    #""$0" run --node "$1" --key job \#(Tool.patience) -- sh -c 'yes; echo "$?" >&2' | head -n 1"#
                 let piped = try await Tool.run(.name("sh"), ["-c", script, "\(Tool.path)", server.url])
                 #expect(piped.output == "y\n")
                 #expect(piped.errors == "141\n")
@@ -29,7 +30,7 @@
         func ignored() async throws {
             try await RedisTestServer.with { server in
                 let script = """
-                    trap '' HUP; exec "$0" run --node "$1" --key job -- grep SigIgn: /proc/self/status
+                    trap '' HUP; exec "$0" run --node "$1" --key job \(Tool.patience) -- grep SigIgn: /proc/self/status
                     """
                 let result = try await Tool.run(.name("sh"), ["-c", script, "\(Tool.path)", server.url])
                 let bits = try #require(
@@ -41,7 +42,7 @@
         @Test("has its status reported also when redislock was started with SIGCHLD ignored")
         func childSignalIgnored() async throws {
             try await RedisTestServer.with { server in
-                let script = #"trap '' CHLD; exec "$0" run --node "$1" --key job -- sh -c 'exit 3'"#
+                let script = #"trap '' CHLD; exec "$0" run --node "$1" --key job \#(Tool.patience) -- sh -c 'exit 3'"#
                 let result = try await Tool.run(.name("bash"), ["-c", script, "\(Tool.path)", server.url])
                 #expect(result.status == 3, "\(result.errors)")
             }
@@ -51,7 +52,7 @@
         func descriptors() async throws {
             try await RedisTestServer.with { server in
                 let script = """
-                    exec 7</dev/null; exec "$0" run --node "$1" --key job -- sh -c 'ls /proc/$$/fd'
+                    exec 7</dev/null; exec "$0" run --node "$1" --key job \(Tool.patience) -- sh -c 'ls /proc/$$/fd'
                     """
                 let result = try await Tool.run(.name("sh"), ["-c", script, "\(Tool.path)", server.url])
                 #expect(Set(result.output.split(separator: "\n")) == ["0", "1", "2", "7"])
@@ -68,7 +69,8 @@
                         trap 'echo got; exit 5' INT; echo ready > '\(folder)/ready'; while :; do sleep 0.05; done
                         """
                     try writeText(inner, to: "\(folder)/inner")
-                    let line = "exec \(Tool.path) run -v --node \(server.url) --key job -- \(wrapper)sh \(folder)/inner"
+                    let line =
+                        "exec \(Tool.path) run -v --node \(server.url) --key job \(Tool.patience) -- \(wrapper)sh \(folder)/inner"
                     // Not in the background: shells start such processes with SIGINT ignored.
                     let outer = """
                         cd '\(folder)' || exit 1
@@ -89,7 +91,7 @@
                 let folder = server.folder
                 if !isFree { try server.command("SET", "job", "somebody") }
                 let steps = """
-                    \(Tool.path) run -v --node \(server.url) --key job -- sh -c 'echo running; exec sleep 600'
+                    \(Tool.path) run -v --node \(server.url) --key job \(Tool.patience) -- sh -c 'echo running; exec sleep 600'
                     echo next step
                     """
                 try writeText(steps, to: "\(folder)/steps")
@@ -117,7 +119,7 @@
                 // With -m, what bash starts has the terminal for itself.
                 let command = "stty -echo; redis-cli -p \(server.port) del job > /dev/null; sleep 600"
                 let steps = """
-                    \(Tool.path) run --node \(server.url) --key job --ttl 1s -- bash -mc '\(command)'
+                    \(Tool.path) run --node \(server.url) --key job \(Tool.renewing) -- bash -mc '\(command)'
                     echo "status $?"
                     read -r _ _ _ _ group _ _ front _ < /proc/$$/stat
                     [ "$group" = "$front" ] && echo in front
@@ -140,7 +142,7 @@
                     trap 'echo told > \(folder)/told; exit 0' HUP; echo ready > \(folder)/ready; while :; do sleep 0.05; done
                     """
                 try writeText(inner, to: "\(folder)/inner")
-                let line = "exec \(Tool.path) run --node \(server.url) --key job -- sh \(folder)/inner"
+                let line = "exec \(Tool.path) run --node \(server.url) --key job \(Tool.patience) -- sh \(folder)/inner"
                 let outer = """
                     \(Tool.inTerminal(line)) >/dev/null </dev/null &
                     while [ ! -s '\(folder)/ready' ]; do sleep 0.02; done
@@ -155,7 +157,8 @@
         @Test("can read from the terminal")
         func readsTerminal() async throws {
             try await RedisTestServer.with { server in
-                let line = "exec \(Tool.path) run --node \(server.url) --key job -- sh -c \"read x; echo read=\\$x\""
+                let line =
+                    "exec \(Tool.path) run --node \(server.url) --key job \(Tool.patience) -- sh -c \"read x; echo read=\\$x\""
                 let outer = "echo typed | \(Tool.inTerminal(line))"
                 let result = try await Tool.run(.name("bash"), ["-c", outer])
                 #expect(result.output.contains("read=typed"), "\(result)")

@@ -9,7 +9,7 @@ struct LeaseLossTests {
         try await RedisTestServer.with { server in
             let script = "trap 'echo told; exit 0' TERM; echo ready; while :; do sleep 0.05; done"
             let result = try await Tool.run(
-                "run", "--node", server.url, "--key", "job", "--ttl", "3s", "--grace", "1m", "--", "sh", "-c", script
+                "run", "--node", server.url, "--key", "job", "--ttl", "15s", "--grace", "1m", "--", "sh", "-c", script
             ) { _, lines in
                 #expect(try await lines.next() == "ready")
                 let broken = try await Tool.run("break", "--node", server.url, "--key", "job", "--yes")
@@ -28,8 +28,9 @@ struct LeaseLossTests {
             // `wait` returns at a signal. The second one is the time in which another signal would count.
             let script = "trap 'echo told' TERM; echo ready; sleep 600 & wait $!; sleep 1 & wait $!"
             let result = try await Tool.run(
-                "run", "--node", server.url, "--key", "outer", "--ttl", "3s", "--grace", "1m", "--",
-                "\(Tool.path)", "run", "--node", server.url, "--key", "inner", "--", "sh", "-c", script
+                "run", "--node", server.url, "--key", "outer", "--ttl", "15s", "--grace", "1m", "--",
+                "\(Tool.path)", "run", "--node", server.url, "--key", "inner", "--ttl", "60s", "--node-timeout", "15s",
+                "--", "sh", "-c", script
             ) { _, lines in
                 #expect(try await lines.next() == "ready")
                 try server.command("DEL", "outer")
@@ -44,7 +45,7 @@ struct LeaseLossTests {
         try await RedisTestServer.with { server in
             let script = "trap '' TERM; echo ready; exec sleep 600"
             let result = try await Tool.run(
-                "run", "--node", server.url, "--key", "job", "--ttl", "3s", "--grace", "200ms", "--", "sh", "-c",
+                "run", "--node", server.url, "--key", "job", "--ttl", "15s", "--grace", "200ms", "--", "sh", "-c",
                 script
             ) { _, lines in
                 #expect(try await lines.next() == "ready")
@@ -59,7 +60,7 @@ struct LeaseLossTests {
     func stopped() async throws {
         try await RedisTestServer.with { server in
             let result = try await Tool.run(
-                "run", "--node", server.url, "--key", "job", "--ttl", "3s", "--grace", "1m", "--",
+                "run", "--node", server.url, "--key", "job", "--ttl", "15s", "--grace", "1m", "--",
                 "sh", "-c", "echo ready; kill -STOP $$"
             ) { _, lines in
                 #expect(try await lines.next() == "ready")
@@ -70,7 +71,7 @@ struct LeaseLossTests {
     }
 
     @Test("is noticed without the server: by the deadline when Redis hangs")
-    func serverHangs() async throws {
+    func serverHangsInRealTime() async throws {
         try await RedisTestServer.with { server in
             let result = try await Tool.run(
                 "run", "--node", server.url, "--key", "job", "--ttl", "3s", "--", "sh", "-c",
@@ -93,13 +94,13 @@ struct LeaseLossTests {
                 trap 'echo told; echo > "$GO_ON"; exit' TERM
                 timeout 0.5 yes >&2
                 redis-cli -p "$PORT" del job > /dev/null
-                for _ in $(seq 200); do sleep 0.1; done
+                for _ in $(seq 600); do sleep 0.1; done
                 echo late; echo > "$GO_ON"
                 """#
             // Who reads the log begins when the command has ended.
             let script = #"""
                 mkfifo "$GO_ON"
-                "$0" run -v --node "$1" --key job --ttl 3s --grace 1m -- sh -c "$2" \
+                "$0" run -v --node "$1" --key job \#(Tool.renewing) --grace 1m -- sh -c "$2" \
                     2> >(read -r _ < "$GO_ON"; exec cat > /dev/null)
                 """#
             let result = try await Tool.run(
@@ -119,7 +120,7 @@ struct LeaseLossTests {
             // Who reads them begins when redislock has ended.
             let script = #"""
                 mkfifo "$GO_ON"
-                timeout --foreground -s KILL 60 "$0" run --node "$1" --key job --ttl 3s -- sh -c "$2" \
+                timeout --foreground -s KILL 60 "$0" run --node "$1" --key job \#(Tool.renewing) -- sh -c "$2" \
                     2> >(read -r _ < "$GO_ON"; exec cat > /dev/null)
                 echo "$?"; echo > "$GO_ON"
                 """#
@@ -131,7 +132,7 @@ struct LeaseLossTests {
     }
 
     @Test("is what --maximum-hold ends in")
-    func maximumHold() async throws {
+    func maximumHoldInRealTime() async throws {
         try await RedisTestServer.with { server in
             let result = try await Tool.run(
                 "run", "--node", server.url, "--key", "job", "--ttl", "3s", "--maximum-hold", "4s", "--", "sleep",

@@ -24,7 +24,7 @@
             try await RedisTestServer.with { server in
                 var started: pid_t = 0
                 let result = try await Tool.run(
-                    "run", "--node", server.url, "--key", "job", "--ttl", "3s", "--grace", "1m", "--", "sh", "-c",
+                    "run", "--node", server.url, "--key", "job", "--ttl", "15s", "--grace", "1m", "--", "sh", "-c",
                     "sleep 600 & echo $!; wait"
                 ) { _, lines in
                     started = try process(await lines.next())
@@ -60,7 +60,7 @@
                 // The first `wait` returns at the signal.
                 let script = "sleep 600 & trap : TERM; echo ready; wait; wait; echo waited"
                 let result = try await Tool.run(
-                    "run", "--node", server.url, "--key", "job", "--ttl", "3s", "--grace", "8s", "--", "sh", "-c",
+                    "run", "--node", server.url, "--key", "job", "--ttl", "15s", "--grace", "8s", "--", "sh", "-c",
                     script
                 ) { _, lines in
                     #expect(try await lines.next() == "ready")
@@ -86,7 +86,8 @@
                 ]
                 // Whether redislock has fetched its signal when the command has ended is a matter of luck.
                 for _ in 0..<10 {
-                    let result = try await Tool.run(.name("setsid"), ["--wait", "\(Tool.path)"] + arguments)
+                    let result = try await Tool.run(
+                        .name("setsid"), ["--wait", "\(Tool.path)"] + Tool.patient(arguments))
                     let started = try process(result.output.split(separator: "\n").first.map(String.init))
                     #expect(kill(started, SIGKILL) == -1)
                     #expect(result.status == status)
@@ -161,7 +162,7 @@
                     """
                 try writeText(inner, to: "\(folder)/inner")
                 // Half of the grace is more than these tests may take.
-                let options = "-v --node \(server.url) --key job --ttl 3s --grace 2m"
+                let options = "-v --node \(server.url) --key job \(Tool.renewing) --grace 2m"
                 let line = "exec \(Tool.path) run \(options) -- sh \(folder)/inner 2> \(folder)/log"
                 let outer = """
                     { while [ ! -s '\(folder)/ready' ]; do sleep 0.02; done; printf '\\003'; } |
@@ -191,7 +192,8 @@
                     "other": "trap 'echo > asked; exit' TERM; echo > ready; while :; do sleep 0.05; done",
                 ]
                 for (name, script) in scripts { try writeText(script, to: "\(folder)/\(name)") }
-                let line = "exec \(Tool.path) run -v --node \(server.url) --key job --grace 2m -- sh command 2> log"
+                let line =
+                    "exec \(Tool.path) run -v --node \(server.url) --key job \(Tool.patience) --grace 2m -- sh command 2> log"
                 let outer = """
                     cd '\(folder)' || exit 1
                     { while [ ! -s ready ]; do sleep 0.02; done; printf '\\003'; } | \(Tool.inTerminal(line))
@@ -257,7 +259,7 @@
             try await RedisTestServer.with { server in
                 let script = """
                     sleep 600 >/dev/null 2>&1 & echo $!
-                    exec "$0" run --node "$1" --key job -- sh -c 'kill -TERM $PPID; exec sleep 600'
+                    exec "$0" run --node "$1" --key job \(Tool.patience) -- sh -c 'kill -TERM $PPID; exec sleep 600'
                     """
                 let result = try await Tool.run(.name("sh"), ["-c", script, "\(Tool.path)", server.url])
                 let stranger = try process(result.output.split(separator: "\n").first.map(String.init))

@@ -51,8 +51,10 @@ struct OperatorTests {
             #expect(free.nodes.first?.fence == nil)
             #expect(try server.command("DBSIZE") == "0")
 
+            // With the default ttl, which `Tool` leaves alone where the maximum is given.
             try await Tool.run(
-                "run", "--node", server.url, "--key", "job", "--", "sh", "-c",
+                "run", "--node", server.url, "--key", "job", "--maximum-ttl", "60s", "--node-timeout", "3s", "--", "sh",
+                "-c",
                 "echo $REDISLOCK_FENCING_TOKEN; exec sleep 600"
             ) { running, lines in
                 let token = try #require(Int64(try await lines.next() ?? ""))

@@ -61,7 +61,7 @@ struct PeriodicRunTests {
                 trap 'trap "" TERM; \(redis) EXISTS job; exit' TERM
                 { \(redis) ACL SETUSER default -pexpire; \(redis) PERSIST job; } >/dev/null; sleep 600 & wait
                 """
-            let lost = try await job.run("--occurrence 1000 --ttl 6s --node-timeout 1800ms", script)
+            let lost = try await job.run("--occurrence 1000 --ttl 15s", script)
             #expect(lost.status == 74 && lost.output == "1\n", "\(lost)")
         }
     }
@@ -71,7 +71,7 @@ struct PeriodicRunTests {
         let options = "--occurrence 1000 --until-done"
         let script = "trap 'exit 0' TERM; '\(Tool.path)' break --key job --yes; sleep 600 & wait"
         try await JobLock.with { job in
-            let lost = try await job.run("\(options) --ttl 6s --node-timeout 1800ms", script)
+            let lost = try await job.run("\(options) --ttl 15s", script)
             #expect(lost.status == 74, "\(lost)")
             #expect(try await job.run(options, "echo ran").output == "ran\n")
         }

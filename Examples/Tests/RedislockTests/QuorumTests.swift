@@ -44,7 +44,7 @@ struct QuorumTests {
     }
 
     @Test("keeps the lock for longer than its ttl although one of three nodes dies")
-    func oneDies() async throws {
+    func oneDiesInRealTime() async throws {
         try await Quorum.with { quorum in
             let result = try await Tool.run(
                 "run", "-v", "--key", "job", "--ttl", "4s", "--", "sh", "-c", "echo ready; sleep 6; echo done",
@@ -75,7 +75,7 @@ struct QuorumTests {
     }
 
     @Test("loses the lock in time when a majority dies")
-    func majorityDies() async throws {
+    func majorityDiesInRealTime() async throws {
         try await Quorum.with { quorum in
             let result = try await Tool.run(
                 "run", "--key", "job", "--ttl", "3s", "--", "sh", "-c", "echo ready; exec sleep 600",
@@ -103,7 +103,7 @@ struct QuorumTests {
     }
 
     @Test("waits until new nodes vote, for a time that --maximum-ttl sizes")
-    func waitsForQuarantine() async throws {
+    func waitsForQuarantineInRealTime() async throws {
         try await Quorum.withNew { quorum in
             let options = ["--maximum-ttl", "2s", "--ttl", "2s", "--wait", "50s"]
             let result = try await run(quorum, options, ["echo", "at last"])
@@ -192,9 +192,11 @@ struct QuorumTests {
                 try await tell(command, wrong)
             }
             for server in quorum.servers.dropFirst() { try server.kill() }
-            try await tell(["run", "-v", "--key", "job", "--wait", "0s", "--", "true"], urls)
-            try await tell(["status", "-v", "--key", "job", "--json"], urls)
-            try await tell(["init", "-v"], urls)
+            let brief = ["--connect-timeout", "4s"]
+            try await tell(
+                ["run", "-v", "--key", "job", "--wait", "0s", "--ttl", "15s"] + brief + ["--", "true"], urls)
+            try await tell(["status", "-v", "--key", "job", "--json"] + brief, urls)
+            try await tell(["init", "-v"] + brief, urls)
             #expect(results.map(\.status) == [0, 0, 0, 64, 78, 78, 78, 69, 69, 78])
             for result in results {
                 #expect(!(result.output + result.errors).contains("s3cret"))

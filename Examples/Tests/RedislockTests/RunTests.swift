@@ -76,7 +76,7 @@ struct RunTests {
     }
 
     @Test("keeps the lock for longer than its ttl")
-    func renews() async throws {
+    func renewsInRealTime() async throws {
         try await RedisTestServer.with { server in
             let script = "sleep 5; exec redis-cli -p \(server.port) get job"
             let result = try await run(server, ["--ttl", "3s"], command: ["sh", "-c", script])
@@ -91,7 +91,7 @@ struct RunTests {
             let result = try await run(server, command: ["printf", "%s|", "a b", "", "--", "-x", "é"])
             #expect(result.output == "a b||--|-x|é|")
             let script = """
-                exec "$0" run --node "$1" --key bytes -- printf %s "$(printf '\\377\\001')" | od -An -tx1
+                exec "$0" run --node "$1" --key bytes \(Tool.patience) -- printf %s "$(printf '\\377\\001')" | od -An -tx1
                 """
             let raw = try await Tool.run(.name("sh"), ["-c", script, "\(Tool.path)", server.url])
             #expect(raw.output.split(separator: " ").map { $0.filter { !$0.isNewline } } == ["ff", "01"])
@@ -194,7 +194,7 @@ struct RunTests {
     }
 
     @Test("has the command's status when the lock is lost after it, for the least time is the longest, too")
-    func minimumIsMaximumHold() async throws {
+    func minimumIsMaximumHoldInRealTime() async throws {
         try await RedisTestServer.with { server in
             let result = try await run(
                 server, ["--ttl", "1s", "--minimum-hold", "2s", "--maximum-hold", "2s"], command: ["true"])
@@ -262,7 +262,7 @@ struct RunTests {
     }
 
     @Test("logs with -v what happened, to stderr")
-    func verbose() async throws {
+    func verboseInRealTime() async throws {
         try await RedisTestServer.with { server in
             let result = try await run(server, ["-v", "--ttl", "3s"], command: ["sh", "-c", "sleep 2; echo out"])
             #expect(result.status == 0)

@@ -63,7 +63,8 @@ struct SignalTests {
     @Test("do not come from a log that nobody reads any more")
     func brokenLog() async throws {
         try await RedisTestServer.with { server in
-            let script = #""$0" run -v --node "$1" --key job -- sh -c 'sleep 0.3; exit 3' 2> >(:); echo "$?""#
+            let script =
+                #""$0" run -v --node "$1" --key job \#(Tool.patience) -- sh -c 'sleep 0.3; exit 3' 2> >(:); echo "$?""#
             let result = try await Tool.run(.name("bash"), ["-c", script, "\(Tool.path)", server.url])
             #expect(result.output == "3\n")
             #expect(try server.command("EXISTS", "job") == "0")

@@ -8,7 +8,7 @@ struct TopologyTests {
     private func run(_ line: String, on url: String) async throws -> Tool.Finished {
         let words = line.split(separator: " ").map(String.init)
         return try await Tool.run(
-            .path(Tool.path), [words[0], "--connect-timeout", "20s"] + words.dropFirst(),
+            .path(Tool.path), words,
             environment: ["REDISLOCK_NODES": url])
     }
 
@@ -54,7 +54,6 @@ struct TopologyTests {
     func sentinel() async throws {
         var options = RedisTestGroup.Options(sentinels: 3)
         (options.server.password, options.sentinel.password) = ("secret1", "secret2")
-        options.downAfter = .seconds(4)
         try await RedisTestGroup.with(options) { group in
             for line in ["run --key k -n --ttl 60s -- true", "status --key k"] {
                 let early = try await run(line, on: group.url)

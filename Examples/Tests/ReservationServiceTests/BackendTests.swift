@@ -118,7 +118,7 @@ struct BackendTests {
     }
 
     @Test("A hold is no longer than the longest, and a late payment may take the units again")
-    func late() async throws {
+    func lateInRealTime() async throws {
         try await TestService.with {
             ($0.hold, $0.limits.longestHold, $0.lateConfirmation) = (.seconds(1), .seconds(30 * 86_400), .rehold)
         } _: { service in

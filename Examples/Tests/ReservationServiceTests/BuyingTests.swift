@@ -111,7 +111,7 @@ struct BuyingTests {
     }
 
     @Test("A hold that is over cannot be confirmed, and can be had by others", arguments: StoreKind.allCases)
-    func expiry(kind: StoreKind) async throws {
+    func expiryInRealTime(kind: StoreKind) async throws {
         try await TestService.with(kind) { settings in
             settings.limits.shortestHold = .seconds(1)
         } _: { service in

@@ -209,7 +209,7 @@ struct CommandTests {
         defer { removeRecursively(folder) }
         var platform = PlatformOptions()
         platform.teardownSequence = [.send(signal: .kill, allowedDurationToNextStep: .seconds(1))]
-        let serve = [Program.path, "serve", "--store", "sqlite:\(folder)/r.sqlite", "--port", "0"]
+        let serve = [Program.path, "serve", "--store", "sqlite:\(folder)/r.sqlite", "--port", "0"] + Program.patience
         let result = try await Subprocess.run(
             .name("bash"), arguments: Arguments(["-c", #"\#(prelude) exec "$0" "$@""#] + serve + options),
             environment: Self.environment, platformOptions: platform, input: .none, output: .sequence, error: .sequence

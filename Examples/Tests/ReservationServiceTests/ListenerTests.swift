@@ -103,7 +103,7 @@ struct ListenerTests {
     }
 
     @Test("There are as many connections as there may be: the next one waits until one is closed")
-    func connections() async throws {
+    func connectionsInRealTime() async throws {
         try await TestService.with { settings in
             settings.limits.connections = 1
             // So that the service notices soon that nobody listens any more.

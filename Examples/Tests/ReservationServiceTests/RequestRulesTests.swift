@@ -113,7 +113,7 @@ struct RequestRulesTests {
     }
 
     @Test("A request that takes too long is given up without effect, and may be sent again")
-    func timeLimit() async throws {
+    func timeLimitInRealTime() async throws {
         try await TestService.with { settings in
             settings.limits.requestTime = .milliseconds(300)
         } _: { service in

@@ -28,7 +28,7 @@ struct RushTests {
     @Test(
         "Whatever the strategy, every hold ends once: confirmed, cancelled or expired", arguments: StoreKind.allCases,
         StrategyName.allCases)
-    func lifecycle(kind: StoreKind, strategy: StrategyName) async throws {
+    func lifecycleInRealTime(kind: StoreKind, strategy: StrategyName) async throws {
         try await TestService.with(kind) { service in
             var plan = RushPlan(url: service.running.url, item: "drop-\(strategy.rawValue)")
             (plan.units, plan.buyers, plan.seconds, plan.duplicatePercent) = (30, 40, 0.5, 30)

@@ -6,10 +6,12 @@ import Testing
 @Suite("The service with Sentinels and in a Cluster", .serialized, .timeLimit(.minutes(5)))
 struct TopologyTests {
     private func serve(on url: String, _ body: @escaping @Sendable (TestService) async throws -> Void) async throws {
-        let outcome = try await RedisLocks.with(.node(url)) { try await $0.initializeNodes()[0].outcome }
+        let outcome = try await RedisLocks.with(.node(url), configuration: .patient) {
+            try await $0.initializeNodes()[0].outcome
+        }
         try #require(outcome == .initialized)
         try await TestService.with(nodes: [url]) {
-            ($0.nodes.maximumTTL, $0.nodes.nodeTimeout) = (.seconds(5), .milliseconds(1500))
+            $0.nodes.maximumTTL = .seconds(5)
         } _: { service in
             try await service.waitForReadiness(200)
             try await body(service)
@@ -36,9 +38,7 @@ struct TopologyTests {
 
     @Test("It sells on after a failover, and is not ready when no replica is left to confirm")
     func failover() async throws {
-        var options = RedisTestGroup.Options(sentinels: 3)
-        options.downAfter = .seconds(4)
-        try await RedisTestGroup.with(options) { group in
+        try await RedisTestGroup.with(.init(sentinels: 3)) { group in
             try await serve(on: group.url) { service in
                 #expect(try await service.verdict(onSeats: ["A1", "A2"]) == 201)
                 try group.master.kill()

@@ -12,14 +12,16 @@ enum ChaosRedis: Sendable {
 
     static func with<Result>(_ topology: Topology, _ body: (Self) async throws -> Result) async throws -> Result {
         switch topology {
-        case .node: try await RedisTestServer.with { try await body(.node($0)) }
+        case .node: return try await RedisTestServer.with { try await body(.node($0)) }
         case .sentinel:
-            try await RedisTestGroup.with(.init(sentinels: 3)) { group in
+            var options = RedisTestGroup.Options(sentinels: 3)
+            options.downAfter = .seconds(2)
+            return try await RedisTestGroup.with(options) { group in
                 try await initialize(group.url)
                 return try await body(.sentinel(group))
             }
         case .cluster:
-            try await RedisTestCluster.with(.init(replicas: 2, nodeTimeout: .seconds(3))) { cluster in
+            return try await RedisTestCluster.with(.init(replicas: 2, nodeTimeout: .seconds(3))) { cluster in
                 try await initialize(cluster.url)
                 return try await body(.cluster(cluster))
             }

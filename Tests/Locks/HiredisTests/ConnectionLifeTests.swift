@@ -83,7 +83,7 @@ struct ConnectionLifeTests {
     }
 
     @Test("nobody listening: commands wait, and are told the reason at their deadline")
-    func nobodyListens() async throws {
+    func nobodyListensInRealTime() async throws {
         try await withClient("redis://127.0.0.1:\(try unusedPort())") { client in
             let error = await client.failure(of: "GET", "x", timeout: .milliseconds(100))
             #expect(error?.code == .timedOut)
@@ -94,7 +94,7 @@ struct ConnectionLifeTests {
     }
 
     @Test("a handshake that is not answered ends with the connect timeout")
-    func connectTimeout() async throws {
+    func connectTimeoutInRealTime() async throws {
         try await FakePeer.with {
             try $0.hang()
         } _: { peer in

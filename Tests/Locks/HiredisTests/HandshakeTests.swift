@@ -33,7 +33,7 @@ struct HandshakeTests {
             "ERR unknown command `AUTH`, with args beginning with: `hunter2`, ", "ERR invalid password hunter2",
             "WRONGPASS hunter2", "hunter2 is wrong", "NOAUTH hunter2", "ERR max number of clients hunter2",
         ])
-    func secret(reply: String) async throws {
+    func secretInRealTime(reply: String) async throws {
         try await FakePeer.with { peer in
             _ = try peer.readCommand()
             try peer.send("-\(reply)\r\n")

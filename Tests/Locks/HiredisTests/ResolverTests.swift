@@ -34,7 +34,7 @@ struct ResolverTests {
     }
 
     @Test("an address that never answers takes only its share of the connect timeout")
-    func silentAddress() async throws {
+    func silentAddressInRealTime() async throws {
         try await FakePeer.with { peer in
             if peer.index == 1 { try peer.hang() }
             try peer.answerOnce("+fine\r\n")
@@ -79,7 +79,7 @@ struct ResolverTests {
     }
 
     @Test("a command whose time ends while the name service hangs is told so")
-    func commandDuringLookup() async throws {
+    func commandDuringLookupInRealTime() async throws {
         let release = Gate()
         defer { release.open() }
         let lookup: Resolver.Lookup = { _ in
@@ -94,7 +94,7 @@ struct ResolverTests {
     }
 
     @Test("a name service that hangs is not blamed for a server that has refused the connection before")
-    func commandDuringLaterLookup() async throws {
+    func commandDuringLaterLookupInRealTime() async throws {
         let release = Gate()
         defer { release.open() }
         let lookups = Record<String>()

@@ -225,7 +225,7 @@ struct SubscriberTests {
     }
 
     @Test("a silent connection is probed, and replaced when the probe is not answered")
-    func silence() async throws {
+    func silenceInRealTime() async throws {
         let answered = Record<Int>()
         try await FakePeer.with { peer in
             try peer.shakeHands()

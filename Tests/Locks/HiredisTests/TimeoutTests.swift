@@ -7,7 +7,7 @@ import Testing
 @Suite("Timeouts", .timeLimit(.minutes(5)))
 struct TimeoutTests {
     @Test("a command that times out keeps its slot: its late reply is dropped, its neighbours get theirs")
-    func lateReply() async throws {
+    func lateReplyInRealTime() async throws {
         let release = Gate()
         try await FakePeer.with { peer in
             try peer.shakeHands()
@@ -35,7 +35,7 @@ struct TimeoutTests {
     }
 
     @Test("each command has its own deadline, whatever the order they were given in")
-    func ownDeadlines() async throws {
+    func ownDeadlinesInRealTime() async throws {
         try await FakePeer.with {
             try $0.shakeHands()
             try $0.hang()
@@ -59,7 +59,7 @@ struct TimeoutTests {
     @Test(
         "a connection that leaves an abandoned command unanswered is replaced, and its other commands are told",
         arguments: [.milliseconds(50), .seconds(100)] as [Duration])
-    func stall(bound: Duration) async throws {
+    func stallInRealTime(bound: Duration) async throws {
         try await FakePeer.with { peer in
             try peer.shakeHands()
             if peer.index == 1 { try peer.hang() }
@@ -88,7 +88,7 @@ struct TimeoutTests {
     }
 
     @Test("what a connection that is given up has not delivered never reaches the server")
-    func forgottenCommands() async throws {
+    func forgottenCommandsInRealTime() async throws {
         let isReplaced = Gate()
         let ending = Record<String>()
         try await FakePeer.with { peer in
@@ -119,7 +119,7 @@ struct TimeoutTests {
     }
 
     @Test("a cancelled command behind a long one that is still waited for is no stall")
-    func noStall() async throws {
+    func noStallInRealTime() async throws {
         let release = Gate()
         try await FakePeer.with { peer in
             try peer.shakeHands()
@@ -146,7 +146,7 @@ struct TimeoutTests {
     }
 
     @Test("a paused server: the command times out, and after the pause replies find their owners")
-    func pausedServer() async throws {
+    func pausedServerInRealTime() async throws {
         try await RedisTestServer.with { server in
             try await withClient(server.url) { client in
                 #expect(try await client.command("SET", "x", "1") == .status("OK"))
@@ -162,7 +162,7 @@ struct TimeoutTests {
     }
 
     @Test("answers that have arrived count, however late this process reads them")
-    func unreadAnswers() async throws {
+    func unreadAnswersInRealTime() async throws {
         let count = 1_000
         let areSent = Gate()
         try await FakePeer.with { peer in

@@ -10,7 +10,7 @@ struct BadPathTests {
     }
 
     @Test("A server that answers later than a twentieth of the ttl grants, renews and releases", arguments: [1, 3])
-    func distant(count: Int) async throws {
+    func distantInRealTime(count: Int) async throws {
         // 500 ms for a request, and at most 3 s.
         let configuration = RedisLocks.Configuration.patient.with { ($0.ttl, $0.nodeTimeout) = (.seconds(10), nil) }
         try await withNodes(.init(count: count, isProxied: true)) { quorum, _ in
@@ -24,7 +24,7 @@ struct BadPathTests {
     }
 
     @Test("So does one that was near at first")
-    func movedAway() async throws {
+    func movedAwayInRealTime() async throws {
         try await withNodes(.init(count: 1, isProxied: true), configuration: Self.twoSeconds) { quorum, locks in
             try await locks.acquire("before", wait: .patient).release()
             quorum.proxies[0].set(.replies, .delay(.milliseconds(150)))
@@ -35,7 +35,7 @@ struct BadPathTests {
     @Test(
         "One that is too far for any valid lease is not asked for it, and the error names what to raise",
         arguments: [(nil, "longer ttl"), (Duration.milliseconds(100), "`nodeTimeout`")])
-    func tooFar(nodeTimeout: Duration?, advice: String) async throws {
+    func tooFarInRealTime(nodeTimeout: Duration?, advice: String) async throws {
         try await RedisTestServer.with { server in
             try await FaultProxy.with(to: server.port) { proxy in
                 proxy.set(.replies, .delay(.milliseconds(700)))
@@ -51,7 +51,7 @@ struct BadPathTests {
     }
 
     @Test("A majority that needs a node which is too far, because another is dead, is not asked either")
-    func farAndDead() async throws {
+    func farAndDeadInRealTime() async throws {
         try await withNodes(.init(count: 3, isProxied: true)) { quorum, _ in
             try await quorum.kill(2..<3)
             quorum.proxies[1].set(.replies, .delay(.milliseconds(700)))
@@ -66,7 +66,7 @@ struct BadPathTests {
     @Test(
         "A waiter whose connections go silent makes new ones, and gets a lock that became free",
         arguments: [false, true])
-    func silent(isBehindAnother: Bool) async throws {
+    func silentInRealTime(isBehindAnother: Bool) async throws {
         // So short that the last try and its repetition do not outlast a silent connection.
         let configuration = RedisLocks.Configuration.patient.with { $0.nodeTimeout = .milliseconds(900) }
         try await withNodes(.init(count: 1, isProxied: true), configuration: configuration) { quorum, locks in

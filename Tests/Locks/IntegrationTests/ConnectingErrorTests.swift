@@ -81,9 +81,10 @@ struct ConnectingErrorTests {
     }
 
     @Test("An unknown host and a server that never answers are unreachable, and the message says which")
-    func unreachable() async throws {
-        var configuration = RedisLocks.Configuration()
+    func unreachableInRealTime() async throws {
+        var configuration = RedisLocks.Configuration.patient
         configuration.connectTimeout = .milliseconds(300)
+        configuration.nodeTimeout = .milliseconds(500)
         let peer = try FakePeer { try $0.hang() }
         let clients = [
             ("localhost:1", try withoutNameService("redis://localhost:1", configuration)),

@@ -19,14 +19,13 @@ struct CredentialsTests {
     func rotation() async throws {
         let password = Mutex("first")
         try await withServer { server, nodes in
-            var configuration = RedisLocks.Configuration.patient
-            configuration.nodeTimeout = .seconds(2)
+            var configuration = RedisLocks.Configuration.renewing
             configuration.credentials = { location in
                 #expect(location == "127.0.0.1:\(server.port)")
                 return .init(password: password.withLock { $0 })
             }
             try await RedisLocks.with(nodes, configuration: configuration) { locks in
-                let lease = try await locks.acquire("held", ttl: .seconds(9))
+                let lease = try await locks.acquire("held")
                 try server.command("ACL", "SETUSER", "locks", "resetpass", ">second")
                 password.withLock { $0 = "second" }
                 try server.command("CLIENT", "KILL", "USER", "locks")
@@ -42,10 +41,10 @@ struct CredentialsTests {
     }
 
     @Test("A provider that fails or hangs is asked again, and its error is not shown", arguments: [false, true])
-    func outage(hangs: Bool) async throws {
+    func outageInRealTime(hangs: Bool) async throws {
         let isDown = Atomic(true)
         try await withServer { _, nodes in
-            var configuration = RedisLocks.Configuration()
+            var configuration = RedisLocks.Configuration.brisk
             configuration.connectTimeout = .seconds(1)
             configuration.credentials = { _ in
                 guard isDown.load(ordering: .relaxed) else { return .init(user: "locks", password: "first") }
@@ -65,7 +64,7 @@ struct CredentialsTests {
 
     @Test("A provided password does not cross a network in the clear either, and a user needs one")
     func refused() {
-        var configuration = RedisLocks.Configuration()
+        var configuration = RedisLocks.Configuration.patient
         let lone = #expect(throws: LockError.self) { try RedisLocks(.node("redis://geheim@127.0.0.1:1")) }
         #expect(lone?.message.contains("no password") == true && lone?.message.contains("geheim") == false)
         configuration.credentials = { _ in .init(password: "geheim") }

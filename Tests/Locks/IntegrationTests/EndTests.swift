@@ -33,13 +33,13 @@ struct EndTests {
     }
 
     @Test("What a server reads when it goes on, long after everybody gave up, is taken back at once")
-    func stoodStill() async throws {
-        try await withLocks { server, locks in
+    func stoodStillInRealTime() async throws {
+        try await withLocks(configuration: .short(.seconds(3))) { server, locks in
             try await locks.connect()
             try server.pause()
             // Longer than the connection is kept on which the request went out: its RELEASE has to wait for another one.
             await #expect(throws: LockError.self) {
-                _ = try await locks.acquire("x", ttl: .seconds(3), wait: .upTo(.seconds(1)))
+                _ = try await locks.acquire("x", wait: .upTo(.seconds(1)))
             }
             try await Task.sleep(for: .seconds(7))  // sleep: the server stands still for more than twice the ttl
             try server.resume()
@@ -54,15 +54,15 @@ struct EndTests {
         try await RedisTestServer.with { server in
             let weak = WeakParts()
             do {
-                let locks = try RedisLocks(.node(server.url))
+                let locks = try RedisLocks(.node(server.url), configuration: .patient)
                 weak.client = locks.client
                 weak.engine = locks.engine
                 weak.reactor = locks.engine.runtime.reactor
                 if state != "unused" {
-                    weak.state = try await locks.withLock("x", ttl: .seconds(30)) { $0.state }
+                    weak.state = try await locks.withLock("x") { $0.state }
                 }
                 if state == "holding" {
-                    let lease = try await locks.acquire("y", ttl: .seconds(30))
+                    let lease = try await locks.acquire("y")
                     weak.handle = lease.handle
                 }
             }
@@ -74,11 +74,11 @@ struct EndTests {
 
     @Test("A request whose time is up is let go of, although the server is away")
     func lateRequest() async throws {
-        try await withLocks { server, locks in
+        try await withLocks(configuration: .fourSecondsPerRequest) { server, locks in
             try await locks.connect()
             try server.kill()
             let request = try locks.client.request(
-                ["x"], ttl: .seconds(3), wait: .upTo(.milliseconds(200)), hasBody: false)
+                ["x"], ttl: nil, wait: .upTo(.milliseconds(200)), hasBody: false)
             let weak = WeakParts()
             let result = await withCheckedContinuation { answered in
                 let witness = LeaseState(names: [], token: 0, deadline: .now)
@@ -100,7 +100,7 @@ struct EndTests {
         try await RedisTestServer.with { server in
             for _ in 0..<20 {
                 handler.clear()
-                do { _ = try await RedisLocks(.node(server.url), logger: logger).acquire("x") }
+                do { _ = try await RedisLocks(.node(server.url), configuration: .patient, logger: logger).acquire("x") }
                 try await waitUntil("it is reported") {
                     handler.entries.contains { "\($0.message)".hasPrefix("Lease thrown away") }
                 }

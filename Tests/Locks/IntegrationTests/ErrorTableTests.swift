@@ -150,7 +150,7 @@ struct Ambiguity: Sendable, CustomTestStringConvertible {
         Ambiguity(testDescription: "a reset", answer: .reset),
         Ambiguity(
             testDescription: "a timeout after the write", answer: .late(FakeLockNode.Answer.acquired(1, 77)),
-            configuration: .oneSecondPerRequest),
+            configuration: .fourSecondsPerRequest),
         Ambiguity(testDescription: "no protocol", answer: .bytes("HTTP/1.1 400 Bad Request\r\n\r\n")),
         Ambiguity(testDescription: "an oversized reply", answer: .bytes("*500000000\r\n")),
         Ambiguity(
@@ -161,14 +161,7 @@ struct Ambiguity: Sendable, CustomTestStringConvertible {
 }
 
 extension RedisLocks.Configuration {
-    /// A lost answer costs a second, and a machine that stands still for longer costs a repetition.
-    static var oneSecondPerRequest: RedisLocks.Configuration {
-        var configuration = RedisLocks.Configuration.patient
-        configuration.nodeTimeout = .seconds(1)
-        return configuration
-    }
-
-    /// For leases of 15 s.
+    /// For tests in which a request must time out.
     static var fourSecondsPerRequest: RedisLocks.Configuration {
         var configuration = RedisLocks.Configuration.patient
         configuration.nodeTimeout = .seconds(4)

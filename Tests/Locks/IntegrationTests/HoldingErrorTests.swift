@@ -163,8 +163,8 @@ struct HoldingErrorTests {
     }
 
     @Test("What cleans up behind a cancelled task does not keep a connection that has gone silent")
-    func silentAfterCleanUp() async throws {
-        _ = try await withFakeNode(RedisLocks.Configuration()) { request, earlier in
+    func silentAfterCleanUpInRealTime() async throws {
+        _ = try await withFakeNode(.brisk) { request, earlier in
             if request.connection > 1 { return .healthy(request.script) }
             let isFirst = request.script == .acquire && earlier == 0
             return isFirst ? .late(FakeLockNode.Answer.acquired(1, 5)) : .bytes("")
@@ -179,9 +179,9 @@ struct HoldingErrorTests {
     }
 
     @Test("A master that becomes a replica while a lease is held: it ends by its deadline, and the next says why")
-    func demotedWhileHolding() async throws {
-        try await withLocks { server, locks in
-            let lease = try await locks.acquire("x", ttl: .seconds(3))
+    func demotedWhileHoldingInRealTime() async throws {
+        try await withLocks(configuration: .short(.seconds(3))) { server, locks in
+            let lease = try await locks.acquire("x")
             // Nobody listens there: the replica keeps its data, and says READONLY.
             #expect(try server.command("REPLICAOF", "127.0.0.1", "1") == "OK")
             #expect(await lease.lost() == .expired)

@@ -7,7 +7,7 @@ import Testing
 struct LoadTests {
     @Test("A thousand tasks on one name: one at a time, in the order in which they asked, without polling")
     func thousandWaiters() async throws {
-        try await withLocks(configuration: .patient) { server, locks in
+        try await withLocks { server, locks in
             try await locks.connect()
             let before = try server.commandCounts()["evalsha", default: 0]
             let log = VisitLog()
@@ -35,7 +35,7 @@ struct LoadTests {
 
     @Test("A thousand leases are renewed by one process")
     func thousandLeases() async throws {
-        var configuration = RedisLocks.Configuration()
+        var configuration = RedisLocks.Configuration.patient
         // Renewed after a third of it: what is left is for a machine that needs long for a thousand of them.
         configuration.ttl = .seconds(30)
         // All thousand are sent at once, and a slow machine has to read all of their answers in that time.
@@ -79,7 +79,7 @@ struct LoadTests {
                 for _ in 0..<8 {
                     group.addTask {
                         // A client of its own stands for a process: nothing is shared but the server.
-                        try await RedisLocks.with(.node(server.url)) { locks in
+                        try await RedisLocks.with(.node(server.url), configuration: .patient) { locks in
                             for _ in 0..<25 {
                                 try await locks.withLock("hot", wait: .upTo(.seconds(120))) { lease in
                                     log.enter(lease.fencingToken)

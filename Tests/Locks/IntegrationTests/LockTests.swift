@@ -28,7 +28,7 @@ struct LockTests {
 
     @Test("Acquire and release are one round trip each, and a free name takes the short path of the script")
     func roundTrips() async throws {
-        try await withLocks(configuration: .patient) { server, locks in
+        try await withLocks { server, locks in
             // The first lock begins the sequence of tokens.
             try await locks.withLock("first") { _ in }
             let before = try server.commandCounts()
@@ -51,7 +51,7 @@ struct LockTests {
     @Test("Tokens of one name rise with every grant, across clients and after a release")
     func tokens() async throws {
         try await withLocks { server, locks in
-            try await RedisLocks.with(.node(server.url)) { other in
+            try await RedisLocks.with(.node(server.url), configuration: .patient) { other in
                 var tokens: [Int64] = []
                 for round in 0..<20 {
                     let client = round.isMultiple(of: 2) ? locks : other
@@ -65,7 +65,7 @@ struct LockTests {
 
     @Test("What somebody else holds is nil at once, and an error after the budget")
     func contention() async throws {
-        try await withLocks(configuration: .patient) { server, locks in
+        try await withLocks { server, locks in
             #expect(try server.command("SET", "taken", "foreign", "PX", "60000") == "OK")
             #expect(try await locks.withLockIfAvailable("taken") { _ in 1 } == nil)
             #expect(try await locks.acquireIfAvailable("taken") == nil)
@@ -100,7 +100,7 @@ struct LockTests {
 
     @Test("Several names are taken together or not at all, under one token")
     func severalNames() async throws {
-        try await withLocks(configuration: .patient) { server, locks in
+        try await withLocks { server, locks in
             let single = try await locks.withLock("b") { $0.fencingToken }
             let lease = try await locks.acquire(["a", "b", "c"])
             #expect(lease.names == ["a", "b", "c"])
@@ -121,7 +121,7 @@ struct LockTests {
 
     @Test("Several names are taken if all are free; whether a body without a result has run may be ignored")
     func severalIfAvailable() async throws {
-        try await withLocks(configuration: .patient) { server, locks in
+        try await withLocks { server, locks in
             let (first, second) = (Flag(), Flag())
             try await locks.withLockIfAvailable("a") { _ in first.set() }
             try await locks.withLockIfAvailable(["a", "b"]) { _ in second.set() }
@@ -161,11 +161,11 @@ struct LockTests {
     func cluster() async throws {
         var options = RedisTestServer.Options()
         options.configuration = ["cluster-enabled yes", "cluster-port \(try LoopbackPort.findFree())"]
-        try await withLocks(options) { server, locks in
+        try await withLocks(options, configuration: .renewing) { server, locks in
             try server.command("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
             try await locks.connect()
             // The server takes a moment to serve its slots.
-            let lease = try await locks.acquire("x", ttl: .seconds(9), wait: .upTo(.seconds(60)))
+            let lease = try await locks.acquire("x", wait: .upTo(.seconds(60)))
             #expect(await isRenewed(lease.events))
             try await RedisLocks.with(.node(server.url), configuration: .patient) { other in
                 let status = try await other.status(of: "x")
@@ -213,7 +213,7 @@ struct LockTests {
 
     @Test("status reads and changes nothing; breakLock takes the lock away and keeps the fence")
     func operators() async throws {
-        try await withLocks(configuration: .patient) { server, locks in
+        try await withLocks { server, locks in
             #expect(try await locks.status(of: "x").isHeld == false)
             let lease = try await locks.acquire("x", ttl: .seconds(60))
             let status = try await locks.status(of: "x")
@@ -261,7 +261,7 @@ struct LockTests {
 
     @Test("breakLock does not keep a silent connection for as long as a new one may take")
     func silentBreak() async throws {
-        var configuration = RedisLocks.Configuration()
+        var configuration = RedisLocks.Configuration.fourSecondsPerRequest
         configuration.connectTimeout = .seconds(40)
         try await RedisTestServer.with { server in
             try await FaultProxy.with(to: server.port) { proxy in
@@ -340,21 +340,10 @@ private struct BodyFailure: Error {
     let number: Int
 }
 
-extension RedisLocks.Configuration {
-    /// For tests that count requests, or ask once: a machine that stands still for seconds must not cause a repetition.
-    static var patient: RedisLocks.Configuration {
-        var configuration = RedisLocks.Configuration()
-        configuration.ttl = .seconds(60)
-        configuration.nodeTimeout = .seconds(15)
-        configuration.connectTimeout = .seconds(20)
-        return configuration
-    }
-}
-
 /// A private server and a client of it.
 func withLocks(
     _ options: RedisTestServer.Options = .init(),
-    configuration: RedisLocks.Configuration = .init(),
+    configuration: RedisLocks.Configuration = .patient,
     logger: Logger = Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() }),
     _ body: (RedisTestServer, RedisLocks) async throws -> Void
 ) async throws {

@@ -11,9 +11,9 @@ import Testing
 @Suite("Losing a lease on one Redis server", .timeLimit(.minutes(5)))
 struct LossTests {
     @Test("A server that stands still past the ttl: the lease is lost by the local deadline, the next token is greater")
-    func paused() async throws {
-        try await withLocks { server, locks in
-            let lease = try await locks.acquire("x", ttl: .seconds(1))
+    func pausedInRealTime() async throws {
+        try await withLocks(configuration: .short(.seconds(2))) { server, locks in
+            let lease = try await locks.acquire("x")
             try server.pause()
             #expect(await lease.lost() == .expired)
             #expect(!lease.isValid)
@@ -26,17 +26,18 @@ struct LossTests {
         }
     }
 
-    @Test("A killed server loses the lease in time; after its restart, empty, tokens go on rising")
+    @Test("A killed server is unreachable; after its restart, empty, the lease is lost and tokens go on rising")
     func killed() async throws {
-        try await withLocks { server, locks in
-            let lease = try await locks.acquire("x", ttl: .seconds(1))
+        try await withLocks(configuration: .renewing) { server, locks in
+            let lease = try await locks.acquire("x")
             try server.kill()
-            #expect(await lease.lost() == .expired)
             let unreachable = try await #require(throws: LockError.self) {
-                _ = try await locks.acquire("x", wait: .upTo(.milliseconds(100)))
+                _ = try await locks.acquire("y", wait: .upTo(.milliseconds(100)))
             }
             #expect(unreachable.code == .quorumUnreachable)
             try server.restart()
+            // By the first renewal that reaches the new server, or by the deadline on a slow machine.
+            #expect([.taken, .expired].contains(await lease.lost()))
             let next = try await locks.acquire("x", wait: .upTo(.seconds(30)))
             #expect(next.fencingToken > lease.fencingToken)
             try await next.release()
@@ -45,8 +46,8 @@ struct LossTests {
 
     @Test("A closed connection costs nothing: the lease is renewed over a new one")
     func connectionKilled() async throws {
-        try await withLocks { server, locks in
-            let lease = try await locks.acquire("x", ttl: .seconds(9))
+        try await withLocks(configuration: .renewing) { server, locks in
+            let lease = try await locks.acquire("x")
             let events = lease.events
             _ = try server.command("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes")
             #expect(await isRenewed(events))
@@ -71,10 +72,10 @@ struct LossTests {
 
     @Test("Losing the lease cancels the body, waits for it, and says so, whatever the body does")
     func bodyCancelled() async throws {
-        try await withLocks { server, locks in
+        try await withLocks(configuration: .renewing) { server, locks in
             let ended = Flag()
             let error = try await #require(throws: LockError.self) {
-                try await locks.withLock("x", ttl: .seconds(9)) { _ in
+                try await locks.withLock("x") { _ in
                     _ = try server.command("DEL", "x")
                     await untilCancelled()
                     ended.set()
@@ -88,32 +89,37 @@ struct LossTests {
     }
 
     @Test("Bodies that compute on all threads there are, and look whether they are cancelled, are told of the loss")
-    func computing() async throws {
-        try await withLocks { server, locks in
-            await withTaskGroup { group in
-                for number in 0..<sysconf(CInt(_SC_NPROCESSORS_ONLN)) {
-                    group.addTask {
-                        let error = await #expect(throws: LockError.self) {
-                            try await locks.withLock("x\(number)", ttl: .seconds(1)) { _ in
-                                _ = try server.command("DEL", "x\(number)")
-                                let patience = ContinuousClock.now + .seconds(20)
-                                while !Task.isCancelled, ContinuousClock.now < patience { keepThread() }
-                                #expect(Task.isCancelled)
-                            }
-                        }
-                        #expect(error.map { $0.code == .leaseLost(.taken) || $0.code == .leaseLost(.expired) } == true)
+    func computing() async {
+        // In a process of its own, because no other test could run meanwhile.
+        await #expect(processExitsWith: .success) {
+            try await withLocks(configuration: .renewing) { server, locks in
+                await withTaskGroup { group in
+                    for number in 0..<sysconf(CInt(_SC_NPROCESSORS_ONLN)) {
+                        group.addTask { await Self.computeUntilLost("x\(number)", server, locks) }
                     }
                 }
             }
         }
     }
 
+    private static func computeUntilLost(_ name: String, _ server: RedisTestServer, _ locks: RedisLocks) async {
+        let error = await #expect(throws: LockError.self) {
+            try await locks.withLock(name) { _ in
+                _ = try server.command("DEL", name)
+                let patience = ContinuousClock.now + .seconds(60)
+                while !Task.isCancelled, ContinuousClock.now < patience { keepThread() }
+                #expect(Task.isCancelled)
+            }
+        }
+        #expect(error.map { $0.code == .leaseLost(.taken) || $0.code == .leaseLost(.expired) } == true)
+    }
+
     @Test("A body that only notices the loss has no error of its own", arguments: ["checks", "waits for another lock"])
     func lossNoticed(how: String) async throws {
-        try await withLocks { server, locks in
+        try await withLocks(configuration: .renewing) { server, locks in
             _ = try server.command("SET", "other", "somebody", "PX", "300000")
             let error = try await #require(throws: LockError.self) {
-                try await locks.withLock("x", ttl: .seconds(9)) { lease in
+                try await locks.withLock("x") { lease in
                     _ = try server.command("DEL", "x")
                     if how == "checks" {
                         await untilCancelled()
@@ -131,9 +137,9 @@ struct LossTests {
     @Test("The body's own error is kept beside the loss")
     func bodyErrorKept() async throws {
         struct Failure: Error {}
-        try await withLocks { server, locks in
+        try await withLocks(configuration: .renewing) { server, locks in
             let error = try await #require(throws: LockError.self) {
-                try await locks.withLock("x", ttl: .seconds(9)) { _ in
+                try await locks.withLock("x") { _ in
                     _ = try server.command("FLUSHALL")
                     await untilCancelled()
                     throw Failure()
@@ -159,8 +165,8 @@ struct LossTests {
 
     @Test("A body that works for as long as the ttl keeps its lock by renewal")
     func renewed() async throws {
-        try await withLocks { server, locks in
-            try await locks.withLock("x", ttl: .seconds(9)) { lease in
+        try await withLocks(configuration: .renewing) { server, locks in
+            try await locks.withLock("x") { lease in
                 let first = lease.deadline
                 var renewals = 0
                 for await event in lease.events {
@@ -178,9 +184,7 @@ struct LossTests {
 
     @Test("Nothing is held for longer than the maximum hold")
     func maximumHold() async throws {
-        var configuration = RedisLocks.Configuration()
-        configuration.ttl = .seconds(9)
-        configuration.maximumHold = .seconds(9)
+        let configuration = RedisLocks.Configuration.renewing.with { $0.maximumHold = $0.ttl }
         try await withLocks(configuration: configuration) { _, locks in
             let error = try await #require(throws: LockError.self) {
                 try await locks.withLock("x") { _ in await untilCancelled() }
@@ -192,7 +196,7 @@ struct LossTests {
     @Test("Shutting down cancels bodies and releases what was held")
     func shutdown() async throws {
         try await RedisTestServer.with { server in
-            let locks = try RedisLocks(.node(server.url))
+            let locks = try RedisLocks(.node(server.url), configuration: .patient)
             let (started, start) = AsyncStream.makeStream(of: Void.self)
             let holder = Task {
                 try await locks.withLock("body") { _ in
@@ -219,7 +223,7 @@ struct LossTests {
     func thrownAway() async throws {
         try await RedisTestServer.with { server in
             do {
-                let locks = try RedisLocks(.node(server.url))
+                let locks = try RedisLocks(.node(server.url), configuration: .patient)
                 do { _ = try await locks.acquire("dropped") }
                 try await waitUntil("the dropped lease is released") {
                     try server.command("EXISTS", "dropped") == "0"

@@ -42,9 +42,9 @@ struct ObservabilityTests {
         let metrics = Self.metrics
         // Other suites share the process: compare what this one adds, at least.
         let acquired = Self.count(metrics, "redis_locks_acquired_total")
-        try await withLocks { server, locks in
+        try await withLocks(configuration: .renewing) { server, locks in
             try await locks.withLock("observed") { _ in }
-            let lease = try await locks.acquire("observed", ttl: .seconds(9))
+            let lease = try await locks.acquire("observed")
             #expect(try await locks.acquireIfAvailable("observed") == nil)
             _ = try server.command("DEL", "observed")
             #expect(await lease.lost() == .taken)
@@ -53,7 +53,7 @@ struct ObservabilityTests {
         #expect(Self.count(metrics, "redis_locks_failed_total", [("code", "waitTimedOut")]) >= 1)
         #expect(try !metrics.expectTimer("redis_locks_acquire_seconds").values.isEmpty)
         let handOffs = Self.count(metrics, "redis_locks_hand_offs_total")
-        var configuration = RedisLocks.Configuration()
+        var configuration = RedisLocks.Configuration.patient
         configuration.handOff.maximumTime = .seconds(60)
         try await withLocks(configuration: configuration) { _, locks in
             // A task may come so late that nobody waits any more.
@@ -90,15 +90,17 @@ struct ObservabilityTests {
     }
 
     @Test("Logs tell of losses, failures and connections, with constant messages and without secrets")
-    func logs() async throws {
+    func logsInRealTime() async throws {
         let handler = InMemoryLogHandler()
         var logger = Logger(label: "test", factory: { _ in handler })
         logger.logLevel = .trace
         var options = RedisTestServer.Options()
         options.password = "open-sesame"
         try await RedisTestServer.with(options) { server in
-            try await RedisLocks.with(.node(server.url(password: "open-sesame")), logger: logger) { locks in
-                let lease = try await locks.acquire("logged", ttl: .seconds(3))
+            try await RedisLocks.with(
+                .node(server.url(password: "open-sesame")), configuration: .short(.seconds(3)), logger: logger
+            ) { locks in
+                let lease = try await locks.acquire("logged")
                 let owner = try server.command("GET", "logged")
                 try server.pause()
                 #expect(await lease.lost() == .expired)
@@ -122,9 +124,9 @@ struct ObservabilityTests {
         var logger = Logger(label: "test", factory: { _ in handler })
         logger.logLevel = .trace
         try await RedisTestServer.with { server in
-            try await RedisLocks.with(.node(server.url), logger: logger) { locks in
+            try await RedisLocks.with(.node(server.url), configuration: .renewing, logger: logger) { locks in
                 try await locks.withLock("quick", release: .pipelined) { _ in }
-                let lease = try await locks.acquire("kept", ttl: .seconds(9))
+                let lease = try await locks.acquire("kept")
                 for message in ["Lock released", "Lease renewed"] {
                     try await waitUntil("it is logged, by a task of its own") {
                         handler.entries.contains { $0.message.description == message }
@@ -142,15 +144,13 @@ struct ObservabilityTests {
     func refusals() async throws {
         let handler = InMemoryLogHandler()
         let logger = Logger(label: "test", factory: { _ in handler })
-        try await RedisTestServer.with { server in
-            try await RedisLocks.with(.node(server.url), logger: logger) { locks in
-                let lease = try await locks.acquire("x", ttl: .seconds(6))
-                // Nobody is there, so that it keeps its data.
-                _ = try server.command("REPLICAOF", "127.0.0.1", "1")
-                #expect(await lease.lost() != nil)
-                try await waitUntil("the log is written, by a task of its own") {
-                    handler.entries.contains { $0.message == "Lease lost" }
-                }
+        try await withLocks(configuration: .renewing, logger: logger) { server, locks in
+            let lease = try await locks.acquire("x")
+            // Nobody is there, so that it keeps its data.
+            _ = try server.command("REPLICAOF", "127.0.0.1", "1")
+            #expect(await lease.lost() != nil)
+            try await waitUntil("the log is written, by a task of its own") {
+                handler.entries.contains { $0.message == "Lease lost" }
             }
         }
         let told = handler.entries.map { "\($0.message)" }
@@ -165,7 +165,7 @@ struct ObservabilityTests {
             let logger = Logger(label: "test", factory: { _ in handler })
             try await RedisTestServer.with { server in
                 _ = try server.command("CONFIG", "SET", "appendonly", keepsLog ? "yes" : "no")
-                try await RedisLocks.with(.node(server.url), logger: logger) { locks in
+                try await RedisLocks.with(.node(server.url), configuration: .patient, logger: logger) { locks in
                     for _ in 0..<2 {
                         try await locks.withLock("x", ttl: .seconds(60)) { _ in }
                         _ = try server.command("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes")
@@ -207,7 +207,7 @@ struct ObservabilityTests {
     @Test("As a service it connects, serves, and shuts down with its group")
     func service() async throws {
         try await RedisTestServer.with { server in
-            let locks = try RedisLocks(.node(server.url))
+            let locks = try RedisLocks(.node(server.url), configuration: .patient)
             let group = ServiceGroup(
                 services: [locks], logger: Logger(label: "test", factory: { _ in InMemoryLogHandler() }))
             async let running: Void = group.run()

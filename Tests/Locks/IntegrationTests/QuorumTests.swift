@@ -34,7 +34,7 @@ struct QuorumTests {
     }
 
     @Test("New servers do not vote until they are told that they are new, or the quarantine is over")
-    func newServers() async throws {
+    func newServersInRealTime() async throws {
         try await withServers(3) { servers in
             var configuration = RedisLocks.Configuration.patient
             // Long enough for a machine that stands still for a moment.
@@ -111,7 +111,7 @@ func withServers<Value: Sendable>(
 
 /// A client over new servers that have been told so.
 func withQuorum<Value: Sendable>(
-    _ count: Int, configuration: RedisLocks.Configuration = RedisLocks.Configuration(),
+    _ count: Int, configuration: RedisLocks.Configuration = .patient,
     _ body: ([RedisTestServer], RedisLocks) async throws -> Value
 ) async throws -> Value {
     try await withServers(count) { servers in

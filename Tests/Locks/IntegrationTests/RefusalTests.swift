@@ -31,7 +31,7 @@ struct RefusalTests {
             #expect(missing.code == .misconfigured)
             #expect("\(missing)".contains("NOAUTH"))
             #expect("\(missing)".contains("127.0.0.1:\(server.port)"))
-            try await RedisLocks.with(.node(server.url(password: "correct-horse"))) { locks in
+            try await RedisLocks.with(.node(server.url(password: "correct-horse")), configuration: .patient) { locks in
                 let token = try await locks.withLock("x") { $0.fencingToken }
                 #expect(token > 0)
             }
@@ -59,9 +59,10 @@ struct RefusalTests {
         let rule = line.dropFirst("ACL SETUSER ".count).replacing("PASSWORD", with: "secret")
         try await RedisTestServer.with { server in
             _ = try server.send(["ACL", "SETUSER"] + rule.split(separator: " ").map(String.init))
-            try await RedisLocks.with(.node(server.url(user: "locks", password: "secret"))) { locks in
+            try await RedisLocks.with(.node(server.url(user: "locks", password: "secret")), configuration: .patient) {
+                locks in
                 try await locks.connect()
-                let lease = try await locks.acquire(["seat:1", "seat:2"], ttl: .seconds(9))
+                let lease = try await locks.acquire(["seat:1", "seat:2"])
                 #expect(await isRenewed(lease.events))
                 #expect(try await locks.status(of: "seat:1").isHeld == true)
                 try await lease.release()
@@ -83,7 +84,7 @@ struct RefusalTests {
             var options = RedisTestServer.Options()
             options.replicaOf = master
             try await RedisTestServer.with(options) { replica in
-                try await RedisLocks.with(.node(replica.url)) { locks in
+                try await RedisLocks.with(.node(replica.url), configuration: .fourSecondsPerRequest) { locks in
                     let refused = try await #require(throws: LockError.self) {
                         _ = try await locks.acquire("x", wait: .upTo(.milliseconds(50)))
                     }
@@ -92,7 +93,7 @@ struct RefusalTests {
                 }
             }
             try await RedisTestServer.with { demoted in
-                try await RedisLocks.with(.node(demoted.url)) { locks in
+                try await RedisLocks.with(.node(demoted.url), configuration: .fourSecondsPerRequest) { locks in
                     try await locks.withLock("x") { _ in }
                     _ = try demoted.command("REPLICAOF", "127.0.0.1", "\(master.port)")
                     let refused = try await #require(throws: LockError.self) {
@@ -170,7 +171,7 @@ struct RefusalTests {
             let refused = try await error(server.url)
             #expect(refused.code == .misconfigured)
             #expect("\(refused)".contains(policy))
-            var unsafe = RedisLocks.Configuration()
+            var unsafe = RedisLocks.Configuration.patient
             unsafe.unsafeAllowEviction = true
             try await RedisLocks.with(.node(server.url), configuration: unsafe) { locks in
                 let token = try await locks.withLock("x") { $0.fencingToken }
@@ -181,8 +182,8 @@ struct RefusalTests {
 
     @Test("Out of memory: no new locks, while those that are held are renewed and released")
     func outOfMemory() async throws {
-        try await withLocks { server, locks in
-            let lease = try await locks.acquire("held", ttl: .seconds(9))
+        try await withLocks(configuration: .renewing) { server, locks in
+            let lease = try await locks.acquire("held")
             #expect(try server.command("CONFIG", "SET", "maxmemory-policy", "noeviction", "maxmemory", "1") == "OK")
             let refused = try await #require(throws: LockError.self) {
                 _ = try await locks.acquire("new", wait: .upTo(.milliseconds(100)))
@@ -222,9 +223,9 @@ struct RefusalTests {
 
     @Test("A flushed script cache is refilled without anybody noticing")
     func scriptFlush() async throws {
-        try await withLocks { server, locks in
+        try await withLocks(configuration: .renewing) { server, locks in
             for _ in 0..<3 {
-                let lease = try await locks.acquire("x", ttl: .seconds(9))
+                let lease = try await locks.acquire("x")
                 #expect(try server.command("SCRIPT", "FLUSH") == "OK")
                 #expect(await isRenewed(lease.events))
                 #expect(try server.command("SCRIPT", "FLUSH") == "OK")
@@ -237,7 +238,7 @@ struct RefusalTests {
     @Test("A server that is not there is unreachable, and the message says where and why")
     func unreachable() async throws {
         let port = try await RedisTestServer.with { $0.port }
-        try await RedisLocks.with(.node("redis://127.0.0.1:\(port)")) { locks in
+        try await RedisLocks.with(.node("redis://127.0.0.1:\(port)"), configuration: .fourSecondsPerRequest) { locks in
             let error = try await #require(throws: LockError.self) {
                 _ = try await locks.acquire("x", wait: .upTo(.milliseconds(200)))
             }
@@ -283,7 +284,7 @@ struct RefusalTests {
         let error = #expect(throws: LockError.self) { try RedisLocks(.node("redis://:hush@[0::1]:1")) }
         #expect(error?.code == .misconfigured)
         #expect(error?.message.contains("hush") == false)
-        var configuration = RedisLocks.Configuration()
+        var configuration = RedisLocks.Configuration.patient
         configuration.unsafeAllowPlaintextPasswords = true
         _ = try RedisLocks(.node("redis://:hush@[0::1]:1"), configuration: configuration)
     }

@@ -14,7 +14,7 @@ struct SequenceTests {
 
     @Test("They rise, also when the server forgets everything again and again", arguments: [["x"], ["x", "y"]])
     func forgotten(names: [String]) async throws {
-        try await withLocks(configuration: .patient) { server, locks in
+        try await withLocks { server, locks in
             var tokens: [Int64] = []
             for round in 0..<300 {
                 tokens.append(try await Self.token(locks, names))
@@ -27,7 +27,7 @@ struct SequenceTests {
 
     @Test("The stream is kept empty, which does not set it back")
     func trimmed() async throws {
-        try await withLocks(configuration: .patient) { server, locks in
+        try await withLocks { server, locks in
             var (tokens, lengths): ([Int64], [Int]) = ([], [])
             for _ in 0..<100 {
                 tokens.append(try await Self.token(locks))
@@ -42,7 +42,7 @@ struct SequenceTests {
     /// Many rows of tokens in one millisecond bring the sequence ahead of the clock, from which a new one would begin.
     @Test("They rise when a server forgets that was ahead of its clock by some milliseconds")
     func aheadOfClock() async throws {
-        try await withLocks(configuration: .patient) { server, locks in
+        try await withLocks { server, locks in
             guard case .array(let parts) = try server.send(["TIME"]) else { throw TestSupportError("no time") }
             let clock = parts.compactMap { Int64($0.description) }
             let ahead = clock[0] * 1000 + clock[1] / 1000 + 4
@@ -57,7 +57,7 @@ struct SequenceTests {
     /// As when the clock was set back: all ids are of one millisecond, which has only a thousand tokens.
     @Test("They rise where the clock is behind them")
     func clockBehind() async throws {
-        try await withLocks(configuration: .patient) { server, locks in
+        try await withLocks { server, locks in
             let ahead = try await Self.token(locks) / 1000 + 3_600_000
             try server.command("XADD", Keyspace.sequenceKey, "MAXLEN", "0", "\(ahead)-5", "", "")
             var tokens: [Int64] = []
@@ -70,7 +70,7 @@ struct SequenceTests {
 
     @Test("Those of one name are in order with those of sets, and of rows that are passed on")
     func mixed() async throws {
-        try await withLocks(configuration: .patient) { server, locks in
+        try await withLocks { server, locks in
             try await RedisLocks.with(.node(server.url), configuration: .patient) { other in
                 let visits = VisitLog()
                 try await withThrowingTaskGroup(of: Void.self) { group in
@@ -94,7 +94,7 @@ struct SequenceTests {
 
     @Test("They are in order between clients with and without the restart guard")
     func guarded() async throws {
-        try await withLocks(configuration: .patient) { server, locks in
+        try await withLocks { server, locks in
             let configuration = RedisLocks.Configuration.patient.with { $0.restartGuard = .on }
             try await RedisLocks.with(.node(server.url), configuration: configuration) { guarded in
                 _ = try await guarded.initializeNodes(force: true)
@@ -107,7 +107,7 @@ struct SequenceTests {
 
     @Test("To find a name taken costs one request, and no token")
     func taken() async throws {
-        try await withLocks(configuration: .patient) { server, locks in
+        try await withLocks { server, locks in
             _ = try await Self.token(locks)
             try server.command("SET", "held", "somebody else")
             let before = try server.commandCounts()

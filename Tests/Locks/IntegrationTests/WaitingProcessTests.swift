@@ -8,7 +8,7 @@ import Testing
 struct WaitingProcessTests {
     @Test("A holder that is killed is followed when its key expires, and nobody has asked until then")
     func killedHolder() async throws {
-        try await withLocks(configuration: .patient) { server, locks in
+        try await withLocks { server, locks in
             try await withTemporaryDirectory { folder in
                 let holder = try StepWorker(
                     "holder", "acquire,gate:never", urls: [server.url], store: server, folder: folder, firstID: 0,
@@ -79,7 +79,7 @@ struct WaitingProcessTests {
         let ttl = Duration.seconds(3_600)
         var configuration = RedisLocks.Configuration.patient
         (configuration.ttl, configuration.maximumTTL) = (ttl, ttl)
-        try await withLocks(configuration: .patient) { [configuration] server, _ in
+        try await withLocks { [configuration] server, _ in
             try await withTemporaryDirectory { folder in
                 // The workers' name, and one for which only clients in this process wait.
                 for name in ["x", "y"] { try server.command("SET", name, "foreign", "PX", "600000") }
@@ -114,7 +114,7 @@ struct WaitingProcessTests {
 
     @Test("A client that has waited before, and loses the race after a notification, has asked once as well")
     func warmLoser() async throws {
-        try await withLocks(configuration: .patient) { server, locks in
+        try await withLocks { server, locks in
             for name in ["other", "x"] { try server.command("SET", name, "foreign", "PX", "600000") }
             async let other = locks.acquire("other", wait: .upTo(.seconds(600)))
             try await server.waitUntilRegistered()
@@ -133,8 +133,8 @@ struct WaitingProcessTests {
     }
 
     @Test("A process whose tasks always want the lock still lets another one have its turn", arguments: [2, 5])
-    func turns(_ count: Int) async throws {
-        try await withLocks(configuration: .patient) { server, busy in
+    func turnsInRealTime(_ count: Int) async throws {
+        try await withLocks { server, busy in
             try await RedisLocks.with(.node(server.url), configuration: .patient) { other in
                 let order = VisitLog()
                 let tasks = (0..<count).map { _ in

@@ -11,7 +11,7 @@ import Testing
 struct WaitingTests {
     @Test("Nothing is sent while a lock is waited for; its release wakes the waiter")
     func release() async throws {
-        try await withLocks(configuration: .patient) { server, locks in
+        try await withLocks { server, locks in
             try server.command("SET", "job", "foreign", "PX", "600000")
             async let waiting = locks.acquire("job", wait: .upTo(.seconds(600)))
             try await server.waitUntilRegistered()
@@ -28,7 +28,7 @@ struct WaitingTests {
 
     @Test("A holder that was killed is followed by a waiter that asked three times in all")
     func expiry() async throws {
-        try await withLocks(configuration: .patient) { server, locks in
+        try await withLocks { server, locks in
             try await locks.acquire("warm").release()
             let before = try server.commands()["evalsha", default: 0]
             // Time enough to be refused, and to be told of changes.
@@ -44,7 +44,7 @@ struct WaitingTests {
     @Test("A server that is emptied wakes those who wait")
     func flush() async throws {
         for command in ["FLUSHALL", "FLUSHDB"] {
-            try await withLocks(configuration: .patient) { server, locks in
+            try await withLocks { server, locks in
                 try server.command("SET", "job", "foreign", "PX", "600000")
                 async let waiting = locks.acquire("job", wait: .upTo(.seconds(600)))
                 try await server.waitUntilRegistered()
@@ -58,7 +58,7 @@ struct WaitingTests {
 
     @Test("Those whom one message wakes ask in common writes")
     func commonWrites() async throws {
-        try await withLocks(configuration: .patient) { server, locks in
+        try await withLocks { server, locks in
             for index in 0..<60 { try server.command("SET", "job:\(index)", "foreign", "PX", "600000") }
             let tasks = (0..<60).map { index in
                 Task { try await locks.acquire("job:\(index)", wait: .upTo(.seconds(600))) }
@@ -76,7 +76,7 @@ struct WaitingTests {
 
     @Test("A renewal costs each waiting process one look, and a release one acquire")
     func herd() async throws {
-        try await withLocks(configuration: .patient) { server, locks in
+        try await withLocks { server, locks in
             try server.command("SET", "job", "foreign", "PX", "600000")
             let others = try (0..<8).map { _ in try RedisLocks(.node(server.url), configuration: .patient) }
             let order = VisitLog()
@@ -109,7 +109,7 @@ struct WaitingTests {
 
     @Test("Many names are waited for, and cancelled, without a command")
     func cancellation() async throws {
-        try await withLocks(configuration: .patient) { server, locks in
+        try await withLocks { server, locks in
             for index in 0..<50 { try server.command("SET", "job:\(index)", "foreign", "PX", "600000") }
             let tasks = (0..<200).map { index in
                 Task { try await locks.withLock("job:\(index % 50)", wait: .upTo(.seconds(600))) { _ in } }
@@ -245,7 +245,7 @@ struct WaitingTests {
 
     @Test("Whichever connection breaks, the name is registered again", arguments: ["pubsub", "normal"])
     func reconnect(_ type: String) async throws {
-        try await withLocks(configuration: .patient) { server, locks in
+        try await withLocks { server, locks in
             var asked = 0
             try await whileWaiting(server, locks) {
                 try await server.reconnect(type)
@@ -262,7 +262,7 @@ struct WaitingTests {
         options.configuration = ["tracking-table-max-keys 4"]
         let handler = InMemoryLogHandler()
         let logger = Logger(label: "test", factory: { _ in handler })
-        try await withLocks(options, configuration: .patient, logger: logger) { server, locks in
+        try await withLocks(options, logger: logger) { server, locks in
             for index in 0..<20 { try server.command("SET", "job:\(index)", "foreign", "PX", "600000") }
             let tasks = (0..<20).map { index in
                 Task { try await locks.acquire("job:\(index)", wait: .upTo(.seconds(600))).release() }
@@ -304,7 +304,7 @@ struct WaitingTests {
 
     @Test("Where the server tells already, waiting costs an acquire and a look, and the release a tracked acquire")
     func look() async throws {
-        try await withLocks(configuration: .patient) { server, locks in
+        try await withLocks { server, locks in
             try await whileWaiting(server, locks) {
                 try server.command("SET", "other", "foreign", "PX", "600000")
                 let before = try server.commands()
@@ -323,7 +323,7 @@ struct WaitingTests {
 
     @Test("Of what a request reads, the name alone is registered: a new fencing token wakes nobody")
     func nameAlone() async throws {
-        try await withLocks(configuration: .patient) { server, locks in
+        try await withLocks { server, locks in
             try await whileWaiting(server, locks) {
                 let registered = try server.registeredCount()
                 #expect(registered == 1)
@@ -333,7 +333,7 @@ struct WaitingTests {
 
     @Test("A lock that is free costs an acquire and a release, whether others are waited for or not")
     func freeLocks() async throws {
-        try await withLocks(configuration: .patient) { server, locks in
+        try await withLocks { server, locks in
             try server.beginSequence()
             try await whileWaiting(server, locks) {
                 let before = try server.commands()

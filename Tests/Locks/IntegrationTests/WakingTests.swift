@@ -53,7 +53,7 @@ struct WakingTests {
 
     @Test("A task that has waited may give its lease back, or drop it, at once")
     func quickHolder() async throws {
-        try await withLocks(configuration: .patient) { server, locks in
+        try await withLocks { server, locks in
             for round in 0..<100 {
                 try server.command("SET", "job", "foreign", "PX", "600000")
                 let holder = Task {

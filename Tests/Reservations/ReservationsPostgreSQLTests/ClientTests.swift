@@ -190,7 +190,7 @@ struct ClientTests {
     }
 
     @Test("an encrypted connection: much both ways, cancellation, and a certificate that is not trusted")
-    func encryption() async throws {
+    func encryptionInRealTime() async throws {
         try await PostgreSQLTestCluster.with(
             {
                 var options = PostgreSQLTestCluster.Options()

@@ -58,7 +58,7 @@ struct ClockTests {
     @Test(
         "a hold that runs out while its end waits is over: nothing is sold, and it can be expired",
         arguments: [Resolution.Kind.confirm, .cancel], ["reservation", "bucket"])
-    func resolution(kind: Resolution.Kind, rows: String) async throws {
+    func resolutionInRealTime(kind: Resolution.Kind, rows: String) async throws {
         try await withStore({ ($0.lockTimeout, $0.statementTimeout) = (.seconds(60), .seconds(90)) }) { store in
             let reservation = try await hold(store)
             let outcome = try await late(reservation.id, store, rows: rows) {
@@ -77,7 +77,7 @@ struct ClockTests {
     }
 
     @Test("a hold that runs out while its extension waits is over")
-    func extend() async throws {
+    func extendInRealTime() async throws {
         try await withStore({ ($0.lockTimeout, $0.statementTimeout) = (.seconds(60), .seconds(90)) }) { store in
             let reservation = try await hold(store)
             let outcome = try await late(reservation.id, store, rows: "reservation") {
@@ -92,7 +92,7 @@ struct ClockTests {
     }
 
     @Test("a hold that is being extended counts against its holder's limit, although it seems to be over")
-    func extensionAndLimit() async throws {
+    func extensionAndLimitInRealTime() async throws {
         try await withStore({ ($0.lockTimeout, $0.statementTimeout) = (.seconds(60), .seconds(90)) }) { store in
             let reservation = try await hold(store)
             let asked = claim(limit: 1)
@@ -113,7 +113,7 @@ struct ClockTests {
     }
 
     @Test("a late confirmation that may sell again does so, at the time when it could")
-    func replacement() async throws {
+    func replacementInRealTime() async throws {
         try await withStore({ ($0.lockTimeout, $0.statementTimeout) = (.seconds(60), .seconds(90)) }) { store in
             let reservation = try await hold(store)
             let id = ReservationID.make()
@@ -135,7 +135,7 @@ struct ClockTests {
     @Test(
         "a hold that had to wait for its row is as long as it was asked for, from when it was there",
         arguments: [ClaimRule.atomic, .pessimistic(lockTimeout: .seconds(60)), .fenced(token: 3)])
-    func claimThatWaits(rule: ClaimRule) async throws {
+    func claimThatWaitsInRealTime(rule: ClaimRule) async throws {
         try await withStore({ ($0.lockTimeout, $0.statementTimeout) = (.seconds(60), .seconds(90)) }) { store in
             let first = try await hold(store)
             let asked = claim(ttl: .milliseconds(200), limit: 5)

@@ -7,7 +7,7 @@ import Testing
 @Suite("Failover", .timeLimit(.minutes(5)))
 struct FailoverTests {
     @Test("a first server that is silent does not keep the second from being tried")
-    func silentFirst() async throws {
+    func silentFirstInRealTime() async throws {
         let cluster = try await PostgreSQLTestCluster.shared.value
         try await FakePeer.with({ connection in while true { _ = try connection.readChunk() } }) { peer in
             let url = "postgresql://postgres@127.0.0.1:\(peer.port),127.0.0.1:\(cluster.port)/postgres"
@@ -26,7 +26,7 @@ struct FailoverTests {
     }
 
     @Test("a server that may only read is not taken for the store, unless it is asked for")
-    func readOnlyServer() async throws {
+    func readOnlyServerInRealTime() async throws {
         let cluster = try await PostgreSQLTestCluster.shared.value
         try await withClient { admin in
             _ = try await admin.query("DROP ROLE IF EXISTS reader")

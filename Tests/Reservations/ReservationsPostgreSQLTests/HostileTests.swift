@@ -37,7 +37,7 @@ struct HostileTests {
     }
 
     @Test("nobody listens: the reason is told when the time to wait is over")
-    func nobodyListens() async throws {
+    func nobodyListensInRealTime() async throws {
         let port = try await FakePeer.with({ _ in }) { $0.port }
         let url = "postgresql://postgres@127.0.0.1:\(port)/postgres"
         try await withClient(url: url, { $0.acquireTimeout = .seconds(2) }) { client in
@@ -70,7 +70,7 @@ struct HostileTests {
     }
 
     @Test("a peer that says nothing, or nonsense, costs the time to wait and no more", arguments: Peer.allCases)
-    func strangePeer(_ kind: Peer) async throws {
+    func strangePeerInRealTime(_ kind: Peer) async throws {
         try await FakePeer.with({ connection in
             switch kind {
             case .silent: break
@@ -219,7 +219,7 @@ struct HostileTests {
     }
 
     @Test("the server's limit for a statement, and ours for a server that hangs")
-    func deadlines() async throws {
+    func deadlinesInRealTime() async throws {
         try await withClient({ $0.statementTimeout = .milliseconds(100) }) { client in
             let error = await #expect(throws: DatabaseError.self) { try await client.query("SELECT pg_sleep(600)") }
             #expect(error?.sqlState == "57014")
@@ -240,7 +240,7 @@ struct HostileTests {
     @Test(
         "a server that stands still is away, with an unknown effect or none, and it is used again when it goes on",
         arguments: [true, false])
-    func pausedServer(mayCommit: Bool) async throws {
+    func pausedServerInRealTime(mayCommit: Bool) async throws {
         try await PostgreSQLTestCluster.with { cluster in
             try await withClient(url: cluster.url, { $0.maximumConnections = 1 }) { client in
                 let answer8 = try await client.query("SELECT 1")[0, 0]
@@ -310,7 +310,7 @@ struct HostileTests {
     }
 
     @Test("the line is bounded in time")
-    func exhaustion() async throws {
+    func exhaustionInRealTime() async throws {
         try await withClient({
             $0.minimumConnections = 1
             $0.maximumConnections = 1
@@ -330,7 +330,7 @@ struct HostileTests {
     }
 
     @Test("a name service that hangs is asked once, whoever tries, and nobody waits for it in vain for ever")
-    func hangingLookup() async throws {
+    func hangingLookupInRealTime() async throws {
         let cluster = try await PostgreSQLTestCluster.shared.value
         let gate = DispatchSemaphore(value: 0)
         let lookups = Mutex(0)

@@ -104,9 +104,11 @@ struct LossTests {
     func forgetfulRedis() async throws {
         try await RedisTestServer.with { redis in
             try await withStore { store in
-                let locks = try RedisLocks(.node(redis.url))
+                let locks = try RedisLocks(.node(redis.url), configuration: .patient)
                 var configuration = ReservationService.Configuration()
-                configuration.strategy = .locked(locks)
+                var options = Strategy.LockOptions()
+                options.ttl = .seconds(60)
+                configuration.strategy = .locked(locks, options: options)
                 let service = try ReservationService(store: store, configuration: configuration)
                 try await stock(store, Self.shirt, 3)
                 let sale = try await service.reserve([Line(Self.shirt)], for: "ann", ttl: .seconds(60), key: "a")

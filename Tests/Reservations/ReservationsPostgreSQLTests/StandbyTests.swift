@@ -23,7 +23,7 @@ struct StandbyTests {
     }
 
     @Test("a commit that takes too long has an unknown effect, and leaves no process waiting on the server")
-    func deadline() async throws {
+    func deadlineInRealTime() async throws {
         try await withStores { alone, waiting in
             let insert = Statement("INSERT INTO bucket (kind, item, capacity) VALUES ('counted', 'cap', 1)")
             let error = await #expect(throws: DatabaseError.self) {

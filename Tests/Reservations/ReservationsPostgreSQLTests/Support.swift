@@ -14,6 +14,10 @@ func withClient(
 ) async throws {
     let url = if let url { url } else { try await PostgreSQLTestCluster.shared.value.url }
     var configuration = ClientConfiguration(options: try ConnectionOptions(url), schema: schema)
+    configuration.acquireTimeout = .seconds(60)
+    configuration.connectTimeout = .seconds(30)
+    configuration.statementTimeout = .seconds(60)
+    configuration.lockTimeout = .seconds(30)
     change(&configuration)
     let client = try PostgreSQLClient(configuration)
     let result: Result<Void, any Error>
@@ -40,6 +44,9 @@ func withStore(
     let url = if let url { url } else { try await PostgreSQLTestCluster.shared.value.url }
     var configuration = PostgreSQLReservationStore.Configuration()
     configuration.schema = freshSchema()
+    configuration.acquireTimeout = .seconds(60)
+    configuration.connectTimeout = .seconds(30)
+    configuration.lockTimeout = .seconds(10)
     change(&configuration)
     let store = try PostgreSQLReservationStore(
         url: url, configuration: configuration, settings: settings, onNotice: onNotice)

@@ -16,8 +16,12 @@ struct Shop {
         _ database: any Database, _ redis: RedisTestServer, serves: Bool = false, _ body: (Shop) async throws -> Value
     ) async throws -> Value {
         let store = try await database.open()
-        let (queue, locks) = (try RedisStreamQueue(redis.url), try RedisLocks(.node(redis.url)))
+        var streams = RedisStreamQueue.Configuration()
+        streams.timeout = .seconds(30)
+        let queue = try RedisStreamQueue(redis.url, configuration: streams)
+        let locks = try RedisLocks(.node(redis.url), configuration: .patient)
         var lines = WaitingLine.Configuration()
+        lines.ownerTTL = .seconds(60)
         lines.ownsPartitions = serves
         // Silence is measured by the clock of Redis, which is not set.
         lines.silence = nil

@@ -15,8 +15,9 @@ package final class RedisTestGroup: Sendable {
         /// Of the Sentinels, such as their own password.
         package var sentinel = RedisTestServer.Options()
         package var service = "locks"
-        /// How long a master is silent before Sentinels take it for dead. With 1 s they sometimes depose its successor, too.
-        package var downAfter = Duration.seconds(2)
+        /// How long a master is silent before Sentinels take it for dead. By default they never take a slow machine for a dead
+        /// master: they are quick only during ``RedisTestGroup/waitForFailover()``.
+        package var downAfter = Duration.seconds(600)
         /// After an election without a winner, Sentinels wait twice as long.
         package var failoverTimeout = Duration.seconds(3)
 
@@ -187,9 +188,24 @@ package final class RedisTestGroup: Sendable {
     /// `host:port,host:port,...`
     package var sentinelAddresses: String { sentinels.map(\.address).joined(separator: ",") }
 
-    /// Waits until all Sentinels that answer name the same server, which is not ``master``, and makes it that.
+    /// Lets the Sentinels notice that ``master`` is silent, waits until they agree on its successor, and makes it that.
     @discardableResult
     package func waitForFailover() async throws -> RedisTestServer {
+        // With 1 s they sometimes depose the successor, too.
+        try setDownAfter(min(options.downAfter, .seconds(2)))
+        let successor = try await waitForSuccessor()
+        try setDownAfter(options.downAfter)
+        return successor
+    }
+
+    private func setDownAfter(_ silence: Duration) throws {
+        for sentinel in sentinels where sentinel.isAnswering {
+            try sentinel.command(
+                "SENTINEL", "SET", options.service, "down-after-milliseconds", "\(silence.milliseconds)")
+        }
+    }
+
+    private func waitForSuccessor() async throws -> RedisTestServer {
         try await waitUntil("the Sentinels name another master") {
             let ports = Set(try sentinels.filter(\.isAnswering).map { try view(of: $0)["port"] })
             guard ports.count == 1, let named = replicas.first(where: { ports.contains("\($0.port)") }) else {
@@ -201,7 +217,7 @@ package final class RedisTestGroup: Sendable {
         return master
     }
 
-    /// `SENTINEL FAILOVER`, which replaces a master that lives, and ``waitForFailover()``.
+    /// `SENTINEL FAILOVER`, which replaces a master that lives. Waits until all Sentinels name the successor.
     @discardableResult
     package func failOver() async throws -> RedisTestServer {
         guard let sentinel = sentinels.first(where: \.isAnswering) else {
@@ -211,7 +227,7 @@ package final class RedisTestGroup: Sendable {
         try await waitUntil("a Sentinel begins a failover") {
             try sentinel.send(["SENTINEL", "FAILOVER", options.service]) == .text("OK")
         }
-        return try await waitForFailover()
+        return try await waitForSuccessor()
     }
 
     /// The server on which all Sentinels agree.

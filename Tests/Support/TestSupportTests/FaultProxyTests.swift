@@ -50,7 +50,7 @@ struct FaultProxyTests {
     }
 
     @Test("A dropped request is not executed, a dropped reply was; nothing follows on that connection")
-    func drops() async throws {
+    func dropsInRealTime() async throws {
         try await withProxy { server, proxy in
             let client = try RESPClient(port: proxy.port, patience: .milliseconds(100))
             proxy.set(.replies, .drop)

@@ -66,7 +66,7 @@ struct RedisTestClusterTests {
     }
 
     @Test("Masters are replaced on request and after their death, and come back as replicas")
-    func failover() async throws {
+    func failoverInRealTime() async throws {
         try await RedisTestCluster.with(.init(replicas: 2, nodeTimeout: .seconds(3))) { cluster in
             let name = try cluster.name(onShard: 0)
             try cluster.master(of: name).command("SET", name, "1")

@@ -3,9 +3,6 @@ import Testing
 
 /// The lock "job" on a private server, and commands for it as they are typed.
 struct JobLock: Sendable {
-    /// By default a request has one second, which a busy machine may exceed. A test's own options come later, and win.
-    private static let patience = "--ttl 60s --node-timeout 15s"
-
     let server: RedisTestServer
 
     var environment: [String: String] { ["REDISLOCK_NODES": server.url, "SHELL": "/bin/sh"] }
@@ -20,13 +17,13 @@ struct JobLock: Sendable {
 
     func run(_ options: String, _ script: String = "true") async throws -> Tool.Finished {
         try await Tool.run(
-            .path(Tool.path), words("run \(Self.patience) \(options)") + ["-c", script], environment: environment)
+            .path(Tool.path), words("run \(options)") + ["-c", script], environment: environment)
     }
 
     /// Gives `body` the token of a holder, which is ended by TERM afterwards.
     func hold(_ options: String, _ body: (String) async throws -> Void) async throws {
         let arguments =
-            words("run \(Self.patience) \(options)") + ["-c", "echo $REDISLOCK_FENCING_TOKEN; exec sleep 600"]
+            words("run \(options)") + ["-c", "echo $REDISLOCK_FENCING_TOKEN; exec sleep 600"]
         let holder = try await Tool.run(arguments: arguments, environment: environment) { running, lines in
             if let token = try await lines.next() { try await body(token) }
             try running.send(.terminate)
@@ -39,6 +36,6 @@ struct JobLock: Sendable {
     }
 
     private func words(_ line: String) -> [String] {
-        "\(line) --key job --connect-timeout 20s".split(separator: " ").map(String.init)
+        "\(line) --key job".split(separator: " ").map(String.init)
     }
 }

@@ -1,3 +1,4 @@
+import RedislockKit
 import Subprocess
 import TestSupport
 
@@ -41,6 +42,32 @@ enum Tool {
         return own.removingLastComponent().appending("redislock")
     }()
 
+    /// For a line that a shell runs. By default a request has half a second, which a busy machine may exceed.
+    static let patience = "--ttl 60s --node-timeout 15s --connect-timeout 20s"
+    /// The same for a test that waits for a renewal.
+    static let renewing = "--ttl 15s --node-timeout 4s --connect-timeout 20s"
+
+    /// Adds the patient times that fit a test's own. Its own options come later, and win.
+    static func patient(_ arguments: [String]) -> [String] {
+        guard let command = arguments.first, ["run", "status", "break", "init", "leader"].contains(command) else {
+            return arguments
+        }
+        let options = arguments.prefix { $0 != "--" }
+        // Nobody answers at these, however long it may take.
+        if options.contains(where: { $0.hasSuffix("127.0.0.1:1") || $0.hasSuffix("/none") }) { return arguments }
+        func duration(of flag: String) -> Duration? {
+            zip(options, options.dropFirst()).reversed().first { $0.0 == flag }
+                .flatMap { try? DurationArgument.parse($0.1) }
+        }
+        var added = ["--connect-timeout", "20s"]
+        if command == "run", let ttl = duration(of: "--ttl") {
+            added += ["--node-timeout", "\(Int(min(ttl * 3 / 10, .seconds(15)) / .milliseconds(1)))ms"]
+        } else if command == "run", duration(of: "--maximum-ttl") == nil, duration(of: "--maximum-hold") == nil {
+            added = patience.split(separator: " ").map(String.init)
+        }
+        return [command] + added + arguments.dropFirst()
+    }
+
     /// Runs it to its end.
     static func run(
         _ arguments: String..., environment: [String: String] = [:], input: String = ""
@@ -53,7 +80,8 @@ enum Tool {
         _ program: Executable, _ arguments: [String], environment: [String: String] = [:], input: String = ""
     ) async throws -> Finished {
         let result = try await Subprocess.run(
-            program, arguments: Arguments(arguments), environment: inherited(environment),
+            program, arguments: Arguments(program == .path(path) ? patient(arguments) : arguments),
+            environment: inherited(environment),
             input: .string(input), output: .string(limit: 1 << 20), error: .string(limit: 1 << 20))
         return Finished(
             status: result.terminationStatus.asInShell, output: result.standardOutput, errors: result.standardError,
@@ -76,7 +104,7 @@ enum Tool {
         options.teardownSequence = [.gracefulShutDown(allowedDurationToNextStep: .seconds(5))]
         var output: [String] = []
         let result = try await Subprocess.run(
-            .path(path), arguments: Arguments(arguments), environment: inherited(environment),
+            .path(path), arguments: Arguments(patient(arguments)), environment: inherited(environment),
             platformOptions: options, input: .none, output: .sequence, error: .string(limit: 1 << 20)
         ) { execution in
             let running = Running(pid: execution.processIdentifier.value, send: { try execution.send(signal: $0) })

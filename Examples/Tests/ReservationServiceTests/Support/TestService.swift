@@ -60,6 +60,10 @@ struct TestService: Sendable {
         settings.backendToken = backendToken
         settings.limits.requestsPerSecond = 10_000
         settings.limits.burst = 10_000
+        // The most that the service's leases of 5 s allow.
+        settings.nodes.nodeTimeout = .milliseconds(1_600)
+        settings.nodes.connectTimeout = .seconds(20)
+        settings.limits.requestTime = .seconds(120)
         adjust(&settings)
         let server = Server(settings: settings, registry: registry, logger: logger)
         let http = WebClient()
@@ -170,6 +174,9 @@ struct Buyer: Sendable {
 
 /// The built program.
 enum Program {
+    /// For `serve`: the most that its leases of 5 s allow.
+    static let patience = ["--node-timeout", "1600ms", "--connect-timeout", "20s"]
+
     /// Next to the test bundle, where the build puts both.
     static let path: String = {
         #if os(Linux)

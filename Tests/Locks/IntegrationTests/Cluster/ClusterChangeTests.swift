@@ -7,11 +7,11 @@ struct ClusterChangeTests {
     @Test("A lease is renewed and released at each stage of its slot's move, also where the scripts are unknown")
     func moving() async throws {
         var configuration = RedisLocks.Configuration.unguarded
-        configuration.nodeTimeout = .milliseconds(2500)
+        configuration.nodeTimeout = .seconds(4)
         try await withShards(configuration) { cluster, locks in
             let tag = try cluster.name(onShard: 0)
             let names = ["{\(tag)}a", "{\(tag)}b"]
-            let lease = try await locks.acquire(names, ttl: .seconds(9), wait: .patient)
+            let lease = try await locks.acquire(names, ttl: .seconds(15), wait: .patient)
             let move = try cluster.beginMove(cluster.slot(of: tag), to: cluster.master(ofShard: 1))
             try cluster.moveKeys(move, only: [names[0]])
             try move.target.command("SCRIPT", "FLUSH")
@@ -69,9 +69,9 @@ struct ClusterChangeTests {
         arguments: [false, true])
     func failover(isPlainAddress: Bool) async throws {
         try await RedisTestCluster.with(.init(replicas: 2)) { cluster in
-            var configuration = RedisLocks.Configuration()
-            (configuration.ttl, configuration.maximumTTL) = (.seconds(24), .seconds(24))
-            (configuration.nodeTimeout, configuration.failoverGuard) = (.seconds(2), .on(replicas: 2))
+            let configuration = RedisLocks.Configuration.guarded().lasting(.seconds(24)).with {
+                $0.nodeTimeout = .seconds(4)
+            }
             let master = try cluster.master(ofShard: 0)
             let nodes = isPlainAddress ? LockNodes.node(master.url) : .cluster(cluster.url)
             let (name, elsewhere) = (try cluster.name(onShard: 0), try cluster.name(onShard: 1))

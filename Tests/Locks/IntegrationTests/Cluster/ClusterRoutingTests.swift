@@ -119,10 +119,10 @@ struct ClusterRoutingTests {
     @Test("To lose one name of several slots is to lose the lease")
     func oneLost() async throws {
         var configuration = RedisLocks.Configuration.unguarded
-        configuration.nodeTimeout = .milliseconds(2500)
+        configuration.nodeTimeout = .seconds(4)
         try await withShards(configuration) { cluster, locks in
             let names = try cluster.namesOnAllShards()
-            let lease = try await locks.acquire(names, ttl: .seconds(9), wait: .patient)
+            let lease = try await locks.acquire(names, ttl: .seconds(15), wait: .patient)
             try cluster.master(of: names[1]).command("DEL", names[1])
             #expect(await lease.lost() == .taken)
         }
@@ -131,14 +131,14 @@ struct ClusterRoutingTests {
     @Test("A shard that stands still delays no other's renewals, and a lock that needs it leaves nothing on the others")
     func shardDown() async throws {
         var configuration = RedisLocks.Configuration.unguarded
-        configuration.nodeTimeout = .milliseconds(2500)
+        configuration.nodeTimeout = .seconds(4)
         try await withShards(configuration) { cluster, locks in
             let names = try cluster.namesOnAllShards().sorted()
             let shard = try cluster.shard(of: names[2])
             let stalled = try await locks.acquire(
-                cluster.name(onShard: shard, "other"), ttl: .seconds(9), wait: .patient)
+                cluster.name(onShard: shard, "other"), ttl: .seconds(15), wait: .patient)
             let healthy = try await locks.acquire(
-                cluster.name(onShard: (shard + 1) % 3, "other"), ttl: .seconds(9), wait: .patient)
+                cluster.name(onShard: (shard + 1) % 3, "other"), ttl: .seconds(15), wait: .patient)
             let masters = try names.map(cluster.master(of:))
             try masters[2].pause()
             let error = await #expect(throws: LockError.self) { try await locks.acquire(names, wait: .zero) }
@@ -161,7 +161,7 @@ struct ClusterRoutingTests {
                 try await RedisLocks.with(.cluster(server.url), configuration: .unguarded) { try await $0.connect() }
             }
             #expect(error?.code == .misconfigured && error?.message.contains("is no Redis Cluster") == true)
-            var configuration = RedisLocks.Configuration()
+            var configuration = RedisLocks.Configuration.patient
             configuration.restartGuard = .on
             let refusal = #expect(throws: LockError.self) {
                 try RedisLocks(.cluster(server.url), configuration: configuration)

@@ -10,13 +10,6 @@ extension RedisLocks.Configuration {
         configuration.shutdownGrace = .zero
         return configuration
     }
-
-    /// For tests that wait for a renewal, or for a pause.
-    func lasting(_ ttl: Duration) -> RedisLocks.Configuration {
-        var configuration = self
-        (configuration.ttl, configuration.maximumTTL, configuration.nodeTimeout) = (ttl, ttl, ttl / 4)
-        return configuration
-    }
 }
 
 /// What came of one attempt.

@@ -74,7 +74,7 @@ struct GuardSetUpTests {
     }
 
     @Test("One replica is warned of, and while it is away a lease is lost and none is granted")
-    func oneReplica() async throws {
+    func oneReplicaInRealTime() async throws {
         try await RedisTestGroup.with(.init(replicas: 1)) { group in
             let configuration = RedisLocks.Configuration.guarded().lasting(.seconds(8))
             try await RedisLocks.with(.node(group.url), configuration: configuration) { locks in

@@ -27,7 +27,7 @@ struct ModeContractTests {
 
     @Test("Every mode's lease is renewed, and lost when its lock is broken", arguments: ModeFleet.Topology.allCases)
     func renewalAndLoss(_ topology: ModeFleet.Topology) async throws {
-        try await ModeFleet.with(topology, ModeFleet.configuration.lasting(.seconds(9))) { fleet in
+        try await ModeFleet.with(topology, ModeFleet.configuration.lasting(.seconds(15))) { fleet in
             var leases: [(kept: Lease, broken: Lease, next: Task<Lease, any Error>)] = []
             for (index, mode) in ModeContract(fleet: fleet, topology: topology).modes.enumerated() {
                 let (kept, broken) = try await (

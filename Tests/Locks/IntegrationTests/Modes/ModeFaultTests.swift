@@ -4,7 +4,7 @@ import Testing
 
 @Suite("Lock modes when servers fail or refuse", .timeLimit(.minutes(5)))
 struct ModeFaultTests {
-    private static let renewing = ModeFleet.configuration.lasting(.seconds(12))
+    private static let renewing = ModeFleet.configuration.lasting(.seconds(15))
 
     @Test("A release wakes one waiter, and costs two scripts however many wait")
     func noHerd() async throws {

@@ -8,7 +8,7 @@ struct QueueProcessTests {
     @Test(
         "A killed holder's share ends although another holder keeps the queue alive",
         arguments: [(1, "permits"), (3, "shared")])
-    func killedHolder(nodes: Int, mode: String) async throws {
+    func killedHolderInRealTime(nodes: Int, mode: String) async throws {
         try await Stage.with(nodes: nodes) { stage in
             let (victim, token) = try await stage.holder(mode)
             let reader = try await stage.locks.acquire("x", as: .shared)
@@ -28,7 +28,7 @@ struct QueueProcessTests {
     @Test(
         "A frozen holder is succeeded with a greater token; it wakes to its loss, and frees nothing",
         arguments: [(1, "leader"), (3, "fair")])
-    func frozenHolder(nodes: Int, mode: String) async throws {
+    func frozenHolderInRealTime(nodes: Int, mode: String) async throws {
         try await Stage.with(nodes: nodes) { stage in
             let (victim, token) = try await stage.holder(mode)
             try await victim.process.pause()
@@ -45,7 +45,7 @@ struct QueueProcessTests {
     }
 
     @Test("The release itself drops killed waiters, and admits the one behind them", arguments: [1, 3])
-    func killedWaiters(nodes: Int) async throws {
+    func killedWaitersInRealTime(nodes: Int) async throws {
         try await Stage.with(nodes: nodes) { stage in
             let lease = try await stage.hold()
             // Nothing expires or is refreshed within the test, so only a wake-up ends the wait.
@@ -61,7 +61,7 @@ struct QueueProcessTests {
     }
 
     @Test("Frozen waiters are passed when their tickets expire, and are served when they go on", arguments: [1, 3])
-    func frozenWaiters(nodes: Int) async throws {
+    func frozenWaitersInRealTime(nodes: Int) async throws {
         try await Stage.with(nodes: nodes) { stage in
             let (lease, modes) = (try await stage.hold(), ["fair", "shared"])
             let waiters = try await stage.waiters(modes)
@@ -81,7 +81,7 @@ struct QueueProcessTests {
     }
 
     @Test("When holder and waiter are both killed, the keys expire without another request", arguments: [1, 3])
-    func allKilled(nodes: Int) async throws {
+    func allKilledInRealTime(nodes: Int) async throws {
         try await Stage.with(nodes: nodes) { stage in
             let (holder, _) = try await stage.holder("shared")
             for victim in try await stage.waiters(["fair"]) + [holder] { try victim.process.kill() }

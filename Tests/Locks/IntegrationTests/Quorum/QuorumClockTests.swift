@@ -130,7 +130,7 @@ import HistoryChecking
         @Test(
             "Row 16: the clocks of a majority jump during a hold, by less than the ttl: the holder finds out with its renewal"
         )
-        func stepDuringHold() async throws {
+        func stepDuringHoldInRealTime() async throws {
             try await withNodes(Self.nodes, configuration: .short(.seconds(6))) { quorum, locks in
                 let lease = try await locks.acquire("x")
                 try await quorum.waitUntilHeld("x", by: [0, 1, 2])
@@ -142,7 +142,7 @@ import HistoryChecking
         @Test(
             "Row 17: a clock that runs 8 % fast: safe with a drift factor of 0.09, and not with 0.01",
             arguments: [0.09, 0.01])
-        func fastClock(driftFactor: Double) async throws {
+        func fastClockInRealTime(driftFactor: Double) async throws {
             let isSafe = driftFactor > 0.08
             // The longer, the farther apart are a deadline and an expiry that must not be confused by a slow machine.
             let configuration = RedisLocks.Configuration.short(.seconds(isSafe ? 4 : 60)).with {

@@ -40,7 +40,7 @@ struct QuorumHoldingTests {
     }
 
     @Test("Row 42: an extension whose answers come after the old deadline: lost, although the nodes said yes")
-    func lateExtension() async throws {
+    func lateExtensionInRealTime() async throws {
         // Renewed after a third of it: the rest is for a machine that stands still.
         try await withNodes(.init(isProxied: true), configuration: .short(.seconds(5))) { quorum, locks in
             for proxy in quorum.proxies { proxy.set(.replies, .extend, .hold) }
@@ -179,7 +179,7 @@ struct QuorumHoldingTests {
 
     #if os(Linux)
         @Test("Row 48: no descriptor is left: unreachable, and recovers by itself when there are some again")
-        func noDescriptors() async {
+        func noDescriptorsInRealTime() async {
             await #expect(processExitsWith: .success) {
                 try await RedisTestQuorum.with { quorum in
                     let configuration = RedisLocks.Configuration.short(.seconds(3), maximumTTL: .seconds(60))

@@ -23,7 +23,7 @@ struct QuorumMessageTests {
     }
 
     @Test("Row 5: replies that are held until the keys have expired reach nobody who believes in them")
-    func repliesPastTTL() async throws {
+    func repliesPastTTLInRealTime() async throws {
         try await withNodes(.init(isProxied: true), configuration: .short(.seconds(5))) { quorum, locks in
             for proxy in quorum.proxies { proxy.set(.replies, .acquire, .hold) }
             async let error = refusal(locks)
@@ -74,7 +74,7 @@ struct QuorumMessageTests {
     }
 
     @Test("Row 37: requests pass and replies do not: no vote, and the cleanup arrives", arguments: [1, 2])
-    func asymmetricPartition(cut: Int) async throws {
+    func asymmetricPartitionInRealTime(cut: Int) async throws {
         // With more time, the silent connections would be given up before the cleanup goes out over them.
         try await withNodes(.init(isProxied: true), configuration: cut == 1 ? .patient : .brisk) { quorum, locks in
             for proxy in quorum.proxies.prefix(cut) { proxy.set(.replies, .drop) }
@@ -91,7 +91,7 @@ struct QuorumMessageTests {
     }
 
     @Test("Row 8: a zombie grant, executed after its client has gone: nobody holds it, and it goes with its ttl")
-    func zombie() async throws {
+    func zombieInRealTime() async throws {
         try await RedisTestQuorum.with(.init(isProxied: true)) { quorum in
             try await quorum.withClient(.short(.seconds(4))) { locks in
                 _ = try await locks.initializeNodes()
@@ -118,7 +118,7 @@ struct QuorumMessageTests {
     }
 
     @Test("Row 9: a RELEASE goes behind its ACQUIRE on the same connection, so it cannot overtake it")
-    func releaseBehindAcquire() async throws {
+    func releaseBehindAcquireInRealTime() async throws {
         try await withNodes(.init(isProxied: true), configuration: .brisk) { quorum, locks in
             try await quorum.kill([1, 2])
             let proxy = quorum.proxies[0]
@@ -266,7 +266,7 @@ struct QuorumMessageTests {
     @Test(
         "An operator's question gets its answer over a new connection where the old one has gone silent",
         arguments: Question.allCases)
-    func silence(_ question: Question) async throws {
+    func silenceInRealTime(_ question: Question) async throws {
         let configuration = RedisLocks.Configuration.patient.with { $0.connectTimeout = .seconds(3) }
         try await withNodes(.init(count: 1, isProxied: true), configuration: configuration) { quorum, locks in
             try quorum.servers[0].command("SET", "x", "another library", "PX", "600000")

@@ -10,7 +10,7 @@ struct QuorumPauseTests {
     @Test(
         "Row 11: a holder that is stopped past its ttl: another is granted a greater token; the first has lost, and the store refuses it"
     )
-    func stoppedAfterGrant() async throws {
+    func stoppedAfterGrantInRealTime() async throws {
         try await withWorkers(
             "acquire,gate:on,valid,claim,write,release", "gate:on,acquire,claim,read,write,gate:off,release"
         ) { first, second, _ in
@@ -34,7 +34,7 @@ struct QuorumPauseTests {
     @Test(
         "Row 12: a client that is stopped while it asks, and whose replies wait in its socket, rejects itself when it goes on"
     )
-    func stoppedBeforeCheck() async throws {
+    func stoppedBeforeCheckInRealTime() async throws {
         try await withWorkers("gate:on,acquire,gate:end", "gate:on,acquire,gate:off,release", firstWait: .zero) {
             first, second, quorum in
             for proxy in quorum.proxies {
@@ -65,7 +65,7 @@ struct QuorumPauseTests {
     @Test(
         "Row 13: a holder that is stopped between its claim and its write: the next one's claim makes the store refuse it"
     )
-    func stoppedBeforeWrite() async throws {
+    func stoppedBeforeWriteInRealTime() async throws {
         try await withWorkers(
             "acquire,claim,read,gate:on,write,release", "gate:on,acquire,claim,read,gate:off,write,release"
         ) { first, second, _ in

@@ -8,7 +8,7 @@ import Testing
 struct QuorumReasonTests {
     @Test("Row 3: a majority is dead and somebody holds the rest: it is the dead nodes that matter")
     func deadMajority() async throws {
-        try await withNodes(.init(count: 5), configuration: .brisk) { quorum, locks in
+        try await withNodes(.init(count: 5), configuration: .fourSecondsPerRequest) { quorum, locks in
             for server in quorum.servers.prefix(2) { try server.command("SET", "x", "other", "PX", "60000") }
             try await quorum.kill(2..<5)
             let error = try await refusal(locks, wait: .upTo(.seconds(5)))

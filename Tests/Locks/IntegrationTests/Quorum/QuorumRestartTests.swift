@@ -8,7 +8,7 @@ struct QuorumRestartTests {
     @Test(
         "Row 19: three of five nodes killed, wiped and restarted within a lease: nobody is granted until the quarantine ends"
     )
-    func amnesia() async throws {
+    func amnesiaInRealTime() async throws {
         // 5 s of lease, and nodes that abstain for 7.05 s.
         let configuration = RedisLocks.Configuration.short(.seconds(5))
         try await withNodes(.init(count: 5), configuration: configuration) { quorum, locks in
@@ -54,7 +54,7 @@ struct QuorumRestartTests {
     }
 
     @Test("Row 19: nodes that restart while nobody wants a lock: to look at them is enough for the quarantine to end")
-    func idle() async throws {
+    func idleInRealTime() async throws {
         try await withNodes(configuration: .short(.seconds(4))) { quorum, locks in
             try await quorum.restartEmpty([0, 1])
             try await waitUntil("all nodes vote again") {
@@ -98,7 +98,7 @@ struct QuorumRestartTests {
     }
 
     @Test("Row 21: an append-only file that lost its last second: the nodes abstain, and the next token is greater")
-    func lostSecond() async throws {
+    func lostSecondInRealTime() async throws {
         var server = RedisTestServer.Options()
         server.isPersistent = true
         server.configuration = ["appendfsync everysec"]
@@ -124,7 +124,7 @@ struct QuorumRestartTests {
     }
 
     @Test("Row 22: FLUSHALL on a majority: the nodes abstain; SCRIPT FLUSH costs nothing")
-    func flushed() async throws {
+    func flushedInRealTime() async throws {
         let configuration = RedisLocks.Configuration.short(.seconds(4))
         try await withNodes(configuration: configuration) { quorum, locks in
             try await quorum.withClient { patient in
@@ -142,7 +142,7 @@ struct QuorumRestartTests {
     }
 
     @Test("Row 23: an old RDB file restored: counters rolled back, the nodes abstain, and the next token is greater")
-    func oldBackup() async throws {
+    func oldBackupInRealTime() async throws {
         let configuration = RedisLocks.Configuration.short(.seconds(4))
         try await withNodes(configuration: configuration) { quorum, locks in
             try await locks.acquire("x").release()
@@ -159,7 +159,7 @@ struct QuorumRestartTests {
     }
 
     @Test("Row 41: nodes lost one after the other: held while a majority knows it, planted anew; both at once: lost")
-    func oneByOne() async throws {
+    func oneByOneInRealTime() async throws {
         try await withNodes(configuration: .short(.seconds(5))) { quorum, locks in
             let lease = try await locks.acquire("x")
             try await quorum.restartEmpty([0])

@@ -8,7 +8,7 @@ struct QuorumRivalTests {
     private func withRivals(_ body: (RedisTestQuorum, [RedisLocks]) async throws -> Void) async throws {
         var configuration = RedisLocks.Configuration.patient
         // What each of them waits once for a node that is down.
-        configuration.nodeTimeout = .seconds(3)
+        configuration.nodeTimeout = .seconds(4)
         try await withNodes(configuration: configuration) { quorum, first in
             try await quorum.withClient(configuration) { second in
                 try await quorum.withClient(configuration) { third in

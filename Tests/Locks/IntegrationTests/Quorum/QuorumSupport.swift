@@ -101,27 +101,15 @@ extension RedisTestServer {
 }
 
 extension RedisLocks.Configuration {
-    /// Nodes that do not answer are given up soon. Whoever expects an answer from one of them must not use it: the machine may be slow.
+    /// Nodes that do not answer are given up soon.
     static var brisk: RedisLocks.Configuration {
-        var configuration = RedisLocks.Configuration.patient
-        configuration.nodeTimeout = .seconds(1)
-        return configuration
+        RealTime.expectMarked()
+        return patient.with { $0.nodeTimeout = .seconds(1) }
     }
 
-    /// Leases that end soon if they are not renewed, on nodes that abstain for 3 s and a bit after a restart.
+    /// Leases that end soon if they are not renewed, on nodes that abstain for a little longer after a restart.
     static func short(_ ttl: Duration, maximumTTL: Duration? = nil) -> RedisLocks.Configuration {
-        var configuration = RedisLocks.Configuration.patient
-        configuration.ttl = ttl
-        configuration.maximumTTL = maximumTTL ?? ttl
-        // As long as it may be, for a slow machine.
-        configuration.nodeTimeout = ttl * 3 / 10
-        return configuration
-    }
-
-    func with(_ change: (inout RedisLocks.Configuration) -> Void) -> RedisLocks.Configuration {
-        var configuration = self
-        change(&configuration)
-        return configuration
+        patient.lasting(ttl, maximumTTL: maximumTTL)
     }
 
     /// What a lease is valid for, from the start of the attempt.

@@ -113,7 +113,7 @@ struct QuorumVoteTests {
     }
 
     @Test("Row 4: all nodes slower than the node timeout: no votes, and their late grants are released")
-    func tooSlow() async throws {
+    func tooSlowInRealTime() async throws {
         try await withNodes(.init(isProxied: true), configuration: .brisk) { quorum, locks in
             for proxy in quorum.proxies { proxy.set(.requests, .acquire, .hold) }
             let error = try await refusal(locks)
@@ -206,7 +206,7 @@ struct QuorumVoteTests {
     @Test(
         "A distant client gets a free name, although a nearer one uses tokens of the same lane all the time",
         arguments: [Duration.zero, .seconds(45), .seconds(86_400)])
-    func distantClient(laneIsAhead: Duration) async throws {
+    func distantClientInRealTime(laneIsAhead: Duration) async throws {
         let lane = try LockName("busy").lane
         let free = try #require(
             try (1...100_000).lazy.map { "free-\($0)" }.first { try LockName($0).lane == lane })

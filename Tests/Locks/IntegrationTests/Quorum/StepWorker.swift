@@ -15,6 +15,7 @@ final class StepWorker: Sendable {
         _ name: String, _ steps: String, urls: [String], store: RedisTestServer, folder: String, firstID: Int,
         wait: Duration = .seconds(60), ttl: Duration = .seconds(6)
     ) throws {
+        RealTime.expectMarked(ifShort: ttl)
         self.folder = "\(folder)/\(name)"
         mkdir(self.folder, 0o700)
         var arguments = ["steps", "--steps", steps, "--client", name, "--name", "x", "--store", store.url]

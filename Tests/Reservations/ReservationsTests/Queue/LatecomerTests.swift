@@ -12,7 +12,7 @@ struct LatecomerTests {
     }
 
     @Test("after Redis has forgotten the queue", arguments: Loss.allCases)
-    func forgottenQueue(_ loss: Loss) async throws {
+    func forgottenQueueInRealTime(_ loss: Loss) async throws {
         let (first, go) = (Gate(), Gate())
         let memory = InMemoryReservationStore()
         let store = ProbedQueueStore(
@@ -23,7 +23,7 @@ struct LatecomerTests {
                 return nil
             })
         try await RedisTestServer.with { server in
-            let queue = try RedisStreamQueue(server.url)
+            let queue = try RedisStreamQueue(server.url, configuration: .patient)
             try await QueueRig.with(store, queue, server, ttl: .seconds(5), { $0.maximumBatch = 5 }) { rig in
                 try await memory.stock(.counted("shirt"), 30)
                 var tickets = try await rig.submit(30)

@@ -24,7 +24,7 @@ struct LongReignTests {
     }
 
     @Test("An owner gives the line's lock back before it has had it for too long, and nothing is lost")
-    func inGoodOrder() async throws {
+    func inGoodOrderInRealTime() async throws {
         let server = try RedisTestServer()
         let handler = InMemoryLogHandler()
         var configuration = RedisLocks.Configuration()

@@ -28,7 +28,7 @@ struct ManagedQueueServerTests {
         var options = RedisTestServer.Options()
         options.configuration = ["rename-command ROLE \"\"", "replicaof 127.0.0.1 1"]
         try await RedisTestServer.with(options) { server in
-            let queue = try RedisStreamQueue(server.url)
+            let queue = try RedisStreamQueue(server.url, configuration: .patient)
             // A replica would answer that nobody waits.
             await #expect(throws: QueueError.self) {
                 try await queue.read(0, after: .start, limit: 1, wait: .milliseconds(10))

@@ -21,7 +21,7 @@ struct OwnerTests {
                 await gate.wait()
                 return nil
             }, onDecided: { outcome in outcomes.withLock { $0.append(outcome) } })
-        try await withQueueRig(store: slow, queue: queue, { $0.ownerTTL = .milliseconds(500) }) { first, server in
+        try await withQueueRig(store: slow, queue: queue) { first, server in
             // Whatever goes wrong: nobody waits there for ever.
             defer { gate.open() }
             try await memory.stock(.counted("shirt"), 2)

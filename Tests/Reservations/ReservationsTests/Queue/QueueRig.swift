@@ -26,6 +26,7 @@ struct QueueRig: Sendable {
         var configuration = WaitingLine.Configuration()
         configuration.partitions = 2
         configuration.maximumWaitingPerCaller = 1_000
+        configuration.ownerTTL = .seconds(60)
         configure(&configuration)
         line = try WaitingLine(
             store: store, queue: queue, locks: locks, configuration: configuration,
@@ -57,10 +58,10 @@ extension QueueRig {
     /// Another process on the same store, queue and lock server.
     static func with<Result: Sendable>(
         _ store: any QueueingReservationStore, _ queue: any ReservationQueue, _ server: RedisTestServer,
-        ttl: Duration = .seconds(2), _ configure: (inout WaitingLine.Configuration) -> Void = { _ in },
+        ttl: Duration = .seconds(60), _ configure: (inout WaitingLine.Configuration) -> Void = { _ in },
         _ body: @escaping @Sendable (QueueRig) async throws -> Result
     ) async throws -> Result {
-        let locks = try RedisLocks(.node(server.url))
+        let locks = try RedisLocks(.node(server.url), configuration: .patient.lasting(ttl, maximumTTL: .seconds(60)))
         let rig = try QueueRig(store: store, queue: queue, locks: locks) {
             $0.ownerTTL = ttl
             configure(&$0)
@@ -133,7 +134,7 @@ func withQueueRig<Result: Sendable>(
     _ body: @escaping @Sendable (QueueRig, RedisTestServer) async throws -> Result
 ) async throws -> Result {
     let server = try RedisTestServer()
-    let locks = try RedisLocks(.node(server.url))
+    let locks = try RedisLocks(.node(server.url), configuration: .patient)
     let rig = try QueueRig(store: store, queue: queue, locks: locks, configure, now: now)
     do {
         let result = try await rig.running { try await body($0, server) }
@@ -142,6 +143,14 @@ func withQueueRig<Result: Sendable>(
     } catch {
         await locks.shutdown()
         throw error
+    }
+}
+
+extension RedisStreamQueue.Configuration {
+    static var patient: RedisStreamQueue.Configuration {
+        var configuration = RedisStreamQueue.Configuration()
+        configuration.timeout = .seconds(30)
+        return configuration
     }
 }
 

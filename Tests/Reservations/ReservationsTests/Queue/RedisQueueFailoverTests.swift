@@ -50,7 +50,7 @@ struct RedisQueueFailoverTests {
     }
 
     @Test("A reader that connects while the address still leads to the old master does not take it for an empty queue")
-    func lateAddress() async throws {
+    func lateAddressInRealTime() async throws {
         try await Queue.with(timeout: .milliseconds(300)) { queue, server in
             try Self.demote(server)
             await #expect { try await queue.read(0, after: .start, limit: 1, wait: .milliseconds(1)) } throws: {

@@ -43,7 +43,7 @@ struct RedisQueueFaultTests {
     @Test(
         "Requests that come twice, connections that break, answers that come late or never: all are decided, once",
         arguments: [1, 2, 3] as [UInt64])
-    func network(seed: UInt64) async throws {
+    func networkInRealTime(seed: UInt64) async throws {
         let (stock, buyers) = (60, 90)
         let decided = Mutex<[RequestName]>([])
         let memory = InMemoryReservationStore()
@@ -60,7 +60,8 @@ struct RedisQueueFaultTests {
                 proxy.set(.requests) { requests.verdict([.duplicate, .cut, .delay(.milliseconds(5))], for: $0) }
                 proxy.set(.replies) { replies.verdict([.cut, .reset, .delay(.milliseconds(5))], for: $0) }
                 let queue = Split(
-                    inner: try RedisStreamQueue(proxy.url), announced: try RedisStreamQueue(server.url))
+                    inner: try RedisStreamQueue(proxy.url),
+                    announced: try RedisStreamQueue(server.url, configuration: .patient))
                 try await QueueRig.with(
                     store, queue, server,
                     {
@@ -120,7 +121,7 @@ struct RedisQueueFaultTests {
     @Test("The user of the documentation may do all that a line needs")
     func minimalUser() async throws {
         try await RedisTestServer.with(Self.minimalUser) { server in
-            let queue = try RedisStreamQueue(server.url(user: "lines", password: "s3cret"))
+            let queue = try RedisStreamQueue(server.url(user: "lines", password: "s3cret"), configuration: .patient)
             let ann = WaitingRequest(name: RequestName(caller: "ann", key: "k"), number: 1)
             try await queue.append([ann], to: 0)
             try await queue.touch([ann.name], in: 0)
@@ -166,7 +167,7 @@ struct RedisQueueFaultTests {
             var options = RedisTestServer.Options()
             shim.preload(into: &options)
             try await RedisTestServer.with(options) { server in
-                let queue = try RedisStreamQueue(server.url)
+                let queue = try RedisStreamQueue(server.url, configuration: .patient)
                 for caller in ["ann", "bob"] {
                     // Who came long ago, so that it matters whether he was heard since.
                     try server.command(

@@ -7,9 +7,7 @@ struct RedisQueueTopologyTests {
     private typealias Queue = RedisStreamQueueTests
 
     private func withQueue(_ url: String, _ body: (RedisStreamQueue) async throws -> Void) async throws {
-        var configuration = RedisStreamQueue.Configuration()
-        configuration.timeout = .seconds(30)
-        let queue = try RedisStreamQueue(url, configuration: configuration)
+        let queue = try RedisStreamQueue(url, configuration: .patient)
         do {
             try await body(queue)
         } catch {
@@ -79,6 +77,7 @@ struct RedisQueueTopologyTests {
                 let news = await queue.announcements(of: 0)
                 try await group.servers[0].waitForReplicas(2)
                 try group.servers[0].kill()
+                try await group.waitForFailover()
                 try await waitUntil("the queue is back") { (try? await queue.lastPosition(of: 0)) != nil }
                 try await queue.append(Queue.names(1..<2), to: 0)
                 #expect(try await requests(queue, 0) == Queue.names(0..<2))

@@ -25,7 +25,7 @@ struct RedisRushTests {
 
     @Test(
         "All are decided, exactly the stock is sold, and who was not lost is served in order", arguments: Loss.allCases)
-    func rush(loss: Loss) async throws {
+    func rushInRealTime(loss: Loss) async throws {
         let (stock, before, after) = (150, 200, 100)
         var options = RedisTestServer.Options()
         options.isPersistent = true
@@ -43,9 +43,9 @@ struct RedisRushTests {
                 if count >= 40 { reached.open() }
             })
         try await RedisTestServer.with(options) { server in
-            let queue = try RedisStreamQueue(server.url)
+            let queue = try RedisStreamQueue(server.url, configuration: .patient)
             try await QueueRig.with(
-                store, queue, server, ttl: .milliseconds(700),
+                store, queue, server, ttl: .seconds(2),
                 {
                     $0.maximumBatch = 5
                     $0.intakeGrace = .seconds(1)

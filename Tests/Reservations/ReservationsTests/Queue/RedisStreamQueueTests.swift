@@ -10,12 +10,12 @@ struct RedisStreamQueueTests {
     }
 
     static func with(
-        _ options: RedisTestServer.Options = .init(), timeout: Duration = .seconds(2),
+        _ options: RedisTestServer.Options = .init(), timeout: Duration? = nil,
         _ body: (RedisStreamQueue, RedisTestServer) async throws -> Void
     ) async throws {
         try await RedisTestServer.with(options) { server in
-            var configuration = RedisStreamQueue.Configuration()
-            configuration.timeout = timeout
+            var configuration = RedisStreamQueue.Configuration.patient
+            if let timeout { configuration.timeout = timeout }
             let queue = try RedisStreamQueue(server.url, configuration: configuration)
             let result: Result<Void, any Error>
             do {
@@ -318,13 +318,13 @@ struct RedisStreamQueueTests {
         var options = RedisTestServer.Options()
         options.users = ["worker on >s3cret ~* &* -@all +hello +auth +client +ping +xread +time"]
         try await RedisTestServer.with(options) { server in
-            for (password, isKnown) in [("s3cret", true), ("wr0ng", false)] {
-                let queue = try RedisStreamQueue(server.url(user: "worker", password: password))
+            for (secret, isKnown) in [("s3cret", true), ("wr0ng", false)] {
+                let queue = try RedisStreamQueue(server.url(user: "worker", password: secret), configuration: .patient)
                 let error = await Self.refusal { () async throws(QueueError) in
                     try await queue.append(Self.names(0..<1), to: 0)
                 }
                 #expect(error?.code == .misconfigured, "\(String(describing: error))")
-                #expect(error?.message.contains(password) == false)
+                #expect(error?.message.contains(secret) == false)
                 if isKnown { #expect(error?.message.lowercased().contains("xadd") == true) }
                 await queue.close()
             }
@@ -367,7 +367,7 @@ struct RedisStreamQueueTests {
     }
 
     @Test("A server that is away is unavailable, and nobody hangs")
-    func away() async throws {
+    func awayInRealTime() async throws {
         try await Self.with(timeout: .milliseconds(300)) { queue, server in
             try await queue.append(Self.names(0..<1), to: 0)
             try server.pause()

@@ -186,7 +186,7 @@ struct SilenceTests {
     func brokenLock() async throws {
         let (hand, server) = (Hand(), try RedisTestServer())
         let queue = Hearing(inner: InMemoryReservationQueue(), silent: ["silent"])
-        let locks = try RedisLocks(.node(server.url))
+        let locks = try RedisLocks(.node(server.url), configuration: .patient)
         let rig = try QueueRig(
             store: InMemoryReservationStore(), queue: queue, locks: locks,
             { ($0.silence, $0.ownerTTL) = (.seconds(60), .seconds(60)) }, now: { hand.now })

@@ -135,7 +135,7 @@ struct StoppedWaitingTests {
     }
 
     @Test("just when the wait is over, gives up the place")
-    func cancelledLate() async throws {
+    func cancelledLateInRealTime() async throws {
         let (leaving, gate, turn) = (Gate(), Gate(), Gate())
         let memory = InMemoryReservationStore()
         var faults = InMemoryReservationStore.Faults()

@@ -219,7 +219,7 @@ struct TicketTests {
     @Test("A line that was stopped runs again, and answers buyers who wait then")
     func runsAgain() async throws {
         try await RedisTestServer.with { server in
-            let locks = try RedisLocks(.node(server.url))
+            let locks = try RedisLocks(.node(server.url), configuration: .patient)
             let rig = try QueueRig(store: InMemoryReservationStore(), queue: InMemoryReservationQueue(), locks: locks)
             try await rig.store.stock(.counted("shirt"), 5)
             for buyer in ["ann", "bob"] {

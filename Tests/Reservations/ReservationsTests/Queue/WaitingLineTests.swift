@@ -97,7 +97,7 @@ struct WaitingLineTests {
     @Test("Before a line is open, and when it has ended, it says so, and that it is worth another try")
     func closed() async throws {
         try await RedisTestServer.with { server in
-            let locks = try RedisLocks(.node(server.url))
+            let locks = try RedisLocks(.node(server.url), configuration: .patient)
             let store = InMemoryReservationStore()
             try await store.stock(.counted("shirt"), 2)
             let rig = try QueueRig(store: store, queue: InMemoryReservationQueue(), locks: locks)

@@ -50,6 +50,11 @@ project_files() {
     fi
 }
 
+# The versions that have been released, one on a line, oldest first.
+releases() {
+    awk '!/^#/ { print $1 }' "$ROOT/Tests/Compatibility/Released/releases.txt"
+}
+
 # Nothing but Swift and git is expected to be there before.
 require_swift() {
     command -v swift >/dev/null ||
@@ -83,7 +88,7 @@ swift_build() {
     return "$status"
 }
 
-# optimized_program PACKAGE PRODUCT: builds it and sets `program` to its path. scripts/test has built it before, and names the folder.
+# optimized_program PACKAGE PRODUCT: builds it and sets `program` to its path. scripts/test names the folder of a build of its own instead.
 optimized_program() {
     # shellcheck disable=SC2034 # for the caller
     program=${REDIS_LOCKS_PROGRAMS:-$ROOT/$1/.build/release}/$2

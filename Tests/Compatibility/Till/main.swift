@@ -3,7 +3,7 @@ import Reservations
 import ReservationsPostgreSQL
 import ReservationsSQLite
 
-// Built with the released library by ../mixed-fleet. It does on one store what each line of its input says, and answers with a line.
+// Built with the library of each release by ../mixed-fleet. It does on one store what each line of its input says, and answers with a line.
 
 func answer(_ words: [String], _ store: any QueueingReservationStore) async throws -> String {
     switch words[0] {

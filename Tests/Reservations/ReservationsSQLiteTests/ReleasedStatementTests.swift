@@ -5,7 +5,7 @@ import Reservations
 import ReservationsSQLite
 import Testing
 
-/// Only triggers bind a released process. `Tests/Compatibility/mixed-fleet --shop` runs a real one, which takes long to build.
+/// Only triggers bind a process of 0.1.0. `Tests/Compatibility/mixed-fleet 0.1.0 --shop` runs a real one, which takes long to build.
 @Suite("The statements of the first release on today's schema", .timeLimit(.minutes(5)))
 struct ReleasedStatementTests {
     @Test("They keep a buyer's limit, and take nothing of a closed item")

@@ -15,12 +15,11 @@ enum LockWorker {
             case "failovers": exit(try await TopologyTorture(arguments).failovers() ? 0 : 1)
             case "slot-moves": exit(try await TopologyTorture(arguments).slotMoves() ? 0 : 1)
             case "contend": try await Contending(arguments).run()
-            case "modes": try await Contending(arguments, acquire: NamedMode.inTurn).run()
             case "mixed-fleet": exit(try await MixedFleet.run(arguments) ? 0 : 1)
             case "latency": try await LatencyMeasurement(arguments).run()
             default:
                 throw TestSupportError(
-                    "What to do? loop, steps, torture, hold, failovers, slot-moves, contend, modes, mixed-fleet or latency."
+                    "What to do? loop, steps, torture, hold, failovers, slot-moves, contend, mixed-fleet or latency."
                 )
             }
         } catch {

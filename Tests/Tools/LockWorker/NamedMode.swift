@@ -15,9 +15,4 @@ enum NamedMode: String, CaseIterable {
             }
         return try await locks.acquire(client.names[0], as: mode, wait: client.wait)
     }
-
-    /// The next mode for each hold.
-    static let inTurn: Contending.Acquire = { locks, client, holds in
-        try await allCases[holds % allCases.count].acquire(from: locks, for: client)
-    }
 }

@@ -5,7 +5,7 @@ import ReservationsPostgreSQL
 import ReservationsSQLite
 import TestSupport
 
-/// A process of the released commit (Tests/Compatibility/Till) goes on selling while this one migrates their store, and sets terms.
+/// A process of a release (Tests/Compatibility/Till) goes on selling while this one migrates their store, and sets terms.
 struct MixedShop {
     private let store: any QueueingReservationStore
     private let service: ReservationService
@@ -13,15 +13,27 @@ struct MixedShop {
     private let answers = Pipe()
     private let shirt = [Line(.counted("shirt"))]
 
-    static func run(till: String) async throws {
+    /// How the release refuses what an item's terms forbid.
+    private struct Refusals {
+        var limit = "buyer-limit"
+        var closed = "item-closed"
+
+        /// 0.1.0 knows no terms.
+        static func unaware(_ code: String) -> Refusals {
+            Refusals(limit: code, closed: code)
+        }
+    }
+
+    static func run(till: String, knowsTerms: Bool) async throws {
         try await withTemporaryDirectory { folder in
             let path = "\(folder)/shop.sqlite"
-            // Only a trigger can refuse there, and the released library takes that for a bug.
-            try await MixedShop(SQLiteReservationStore.open(path)).run(till, at: path, refusal: "failed")
+            // Only a trigger can refuse there, and 0.1.0 takes that for a bug.
+            try await MixedShop(SQLiteReservationStore.open(path))
+                .run(till, at: path, knowsTerms ? Refusals() : .unaware("failed"))
         }
         try await PostgreSQLTestCluster.with { cluster in
             try await MixedShop(PostgreSQLReservationStore(url: cluster.url))
-                .run(till, at: cluster.url, refusal: "out-of-stock")
+                .run(till, at: cluster.url, knowsTerms ? Refusals() : .unaware("out-of-stock"))
         }
         say("2 passed, 0 failed")
     }
@@ -30,7 +42,7 @@ struct MixedShop {
         (self.store, service) = (store, try ReservationService(store: store))
     }
 
-    private func run(_ till: String, at place: String, refusal: String) async throws {
+    private func run(_ till: String, at place: String, _ refusals: Refusals) async throws {
         // It ends with its input, so with this process at the latest.
         let process = Process()
         (process.executableURL, process.arguments) = (URL(filePath: till), [place])
@@ -46,12 +58,12 @@ struct MixedShop {
         try expect("migrate", "migrated")
         try expect("buy ann atomic", "confirmed")
         let strategies = ["atomic", "optimistic", "pessimistic"]
-        for strategy in strategies { try expect("buy ann \(strategy)", refusal) }
+        for strategy in strategies { try expect("buy ann \(strategy)", refusals.limit) }
         try await serveInLine("ann")
         try expect("ticket ann", "[0] available")
 
         try await service.inventory.close("shirt", actor: "test")
-        for strategy in strategies { try expect("buy bob \(strategy)", refusal) }
+        for strategy in strategies { try expect("buy bob \(strategy)", refusals.closed) }
         try await service.inventory.reopen("shirt", actor: "test")
         try expect("buy bob atomic", "confirmed")
 
@@ -61,7 +73,7 @@ struct MixedShop {
         )
         let hold = try await service.reserve(shirt, for: "cid")
         let cart = try await service.orders.change(hold.id, to: shirt + shirt, for: "cid", key: "k")
-        try expect("buy cid atomic", refusal)
+        try expect("buy cid atomic", refusals.limit)
         _ = try await service.orders.giveBack(shirt, of: service.confirm(cart.id, for: "cid").id, for: "cid", key: "k")
         try expect("buy cid atomic", "confirmed")
         try expect("audit", "[]")

@@ -1,0 +1,39 @@
+/// What the processes of a mixed fleet do.
+enum FleetWorkload: String, CaseIterable {
+    case oneName = "one name"
+    case handOff = "hand-off"
+    case sets = "sets of names"
+    case modes = "plain locks beside every mode in turn"
+    case fair = "fair locks"
+    case shared = "readers and writers"
+    case jobs = "a periodic job"
+
+    /// One process.
+    struct Role {
+        /// As `lock-worker contend --mode` takes it.
+        var mode = "plain"
+        /// All have "b"; sets differ in their other names.
+        var names = ["b"]
+    }
+
+    /// Whether the release must have more than the plain lock.
+    var needsTickets: Bool { [.fair, .shared, .jobs].contains(self) }
+
+    var tasks: Int { self == .handOff ? 4 : 1 }
+
+    /// How often the lock must go from one version to the other: before a fault, and again after it.
+    var changes: Int { self == .modes ? 40 * NamedMode.allCases.count : 40 }
+
+    func roles(isReleased: Bool) -> [Role] {
+        switch self {
+        // With one ticket at a time all holders conflict, and the queue empties for those who cannot join it.
+        case .modes where !isReleased: [Role(mode: "in-turn")]
+        case .oneName, .handOff, .modes: [Role(), Role()]
+        case .sets where isReleased: [Role(names: ["a", "b"]), Role()]
+        case .sets: [Role(names: ["b", "c"]), Role(names: ["a", "b", "c"])]
+        case .fair: [Role(mode: "fair"), Role(mode: "fair")]
+        case .shared: [Role(mode: "reader"), Role(mode: "fair")]
+        case .jobs: [Role(mode: "job")]
+        }
+    }
+}

@@ -1,0 +1,148 @@
+import HistoryChecking
+import TestSupport
+
+/// Processes of a release and of this build contend for the same names; then what they did is checked.
+struct MixedFleet {
+    /// The release's `lock-worker`.
+    let released: String
+    let kind: FleetServers.Kind
+    let workload: FleetWorkload
+
+    /// Runs every combination that the release can take part in, and returns whether all went as promised.
+    static func run(_ arguments: Arguments) async throws -> Bool {
+        let fleets = all(released: try arguments.string("released"), isPlainOnly: arguments.isSet("plain-only"))
+        var failed = 0
+        for fleet in fleets {
+            let problems = await fleet.problems()
+            let verdict = problems.isEmpty ? "ok" : (["FAILED"] + problems.prefix(5)).joined(separator: "\n  ")
+            print("\(fleet.kind), \(fleet.workload.rawValue): \(verdict)")
+            if !problems.isEmpty { failed += 1 }
+        }
+        print("\(fleets.count - failed) passed, \(failed) failed")
+        return failed == 0
+    }
+
+    private static func all(released: String, isPlainOnly: Bool) -> [MixedFleet] {
+        var plans: [(FleetServers.Kind, [FleetWorkload])] = []
+        for count in [1, 3] {
+            let workloads = FleetWorkload.allCases.filter { !isPlainOnly || !$0.needsTickets }
+            plans.append((.nodes(count, isGuarded: false), workloads))
+            // Tickets run the plain lock's restart guard, whose quarantines take most of the time here.
+            plans.append((.nodes(count, isGuarded: true), [.oneName, .handOff, .sets]))
+        }
+        if !isPlainOnly {
+            plans.append((.failover, [.oneName, .shared]))
+            plans += [true, false].map { (.newTerm(isRecordedByRelease: $0), [.oneName]) }
+        }
+        return plans.flatMap { kind, workloads in
+            workloads.map { MixedFleet(released: released, kind: kind, workload: $0) }
+        }
+    }
+
+    private func problems() async -> [String] {
+        do {
+            return try await FleetServers.with(kind) { servers in
+                try await RedisTestServer.with { store in
+                    try await withTemporaryDirectory { folder in try await run(servers, store, folder) }
+                }
+            }
+        } catch {
+            return ["\(error)"]
+        }
+    }
+
+    private func run(_ servers: FleetServers, _ store: RedisTestServer, _ folder: String) async throws -> [String] {
+        let workers = try start(servers, store, folder)
+        defer { for worker in workers { worker.process.close() } }
+        try await waitForTurns(of: workers)
+        if let fault = servers.fault {
+            try await fault()
+            try await waitForTurns(of: workers)
+        }
+        try LineFile("\(folder)/stop").append("")
+        for worker in workers where try await worker.process.waitForExit() != 0 {
+            throw TestSupportError("A worker failed: \(worker.process.output)")
+        }
+        var problems = try history(of: workers).check(inside: true).map { "\($0)" }
+        let increments = try workers.flatMap { try $0.numbers(after: "wrote") }.count
+        let counter = Int(try store.command("GET", "value")) ?? 0
+        if counter != increments { problems.append("The counter is \(counter) after \(increments) increments.") }
+        let runs = try workers.flatMap { try $0.numbers(after: "ran") }
+        if Set(runs).count != runs.count { problems.append("An occurrence of the job has run twice.") }
+        return problems
+    }
+
+    private func history(of workers: [Worker]) throws -> LockHistory {
+        var history = try LockHistory(lines: workers.flatMap { try readText($0.history).split(separator: "\n") })
+        let readers = workers.filter(\.isReader).map(\.name)
+        for index in history.operations.indices where readers.contains(history.operations[index].client) {
+            history.operations[index].share = LockShare(1, of: Int64(readers.count))
+        }
+        return history
+    }
+
+    private func start(_ servers: FleetServers, _ store: RedisTestServer, _ folder: String) throws -> [Worker] {
+        var workers: [Worker] = []
+        for isReleased in [true, false] {
+            for (index, role) in workload.roles(isReleased: isReleased).enumerated() {
+                let name = "\(isReleased ? "released" : "current")-\(workers.count)"
+                let history = "\(folder)/\(name).history"
+                let stats = "\(folder)/\(name).stats"
+                var arguments = ["contend", "--client", name, "--first-id", "\(workers.count * 100_000_000)"]
+                arguments += ["--history", history, "--stats", stats, "--stop", "\(folder)/stop", "--store", store.url]
+                arguments += ["--mode", role.mode, "--tasks", "\(workload.tasks)", "--wait", "5000"]
+                arguments += servers.arguments + role.names.flatMap { ["--name", $0] }
+                if case .newTerm(isReleased) = kind, index == 0 { arguments.append("--initialize") }
+                // It is read before the worker has begun.
+                _ = try LineFile(stats)
+                let program = isReleased ? released : try SupervisedProcess.sibling("lock-worker")
+                workers.append(
+                    Worker(
+                        process: try SupervisedProcess(program, arguments), name: name, isReleased: isReleased,
+                        isReader: role.mode == "reader", history: history, stats: stats))
+            }
+        }
+        return workers
+    }
+
+    /// Until the versions have taken turns from now on, and every process has held the lock and shown what its workload is for.
+    private func waitForTurns(of workers: [Worker]) async throws {
+        let before = try workers.map { try $0.tokens.count }
+        try await waitUntil("the versions have taken turns") {
+            var holders: [(token: Int64, isReleased: Bool)] = []
+            var haveAllHeld = true
+            for (worker, count) in zip(workers, before) {
+                if try await worker.process.waitForExit(within: .milliseconds(20)) != nil {
+                    throw TestSupportError("A worker ended: \(worker.process.output)")
+                }
+                let tokens = try worker.tokens.dropFirst(count)
+                let lacksHandOff = try workload == .handOff && worker.numbers(after: "handed-off").isEmpty
+                // Each version has one reader, so the other holder is of the other version.
+                let hasNotShared = try worker.isReader && !worker.numbers(after: "holders").contains(2)
+                if tokens.isEmpty || lacksHandOff || hasNotShared { haveAllHeld = false }
+                holders += tokens.map { ($0, worker.isReleased) }
+            }
+            holders.sort { $0.token < $1.token }
+            let changes = zip(holders, holders.dropFirst()).count { $0.isReleased != $1.isReleased }
+            return haveAllHeld && changes >= workload.changes
+        }
+    }
+
+    private struct Worker {
+        let process: SupervisedProcess
+        let name: String
+        let isReleased: Bool
+        let isReader: Bool
+        let history: String
+        let stats: String
+
+        var tokens: [Int64] {
+            get throws { try numbers(after: isReader ? "read" : "wrote") }
+        }
+
+        func numbers(after word: String) throws -> [Int64] {
+            try readText(stats).split(separator: "\n").filter { $0.hasPrefix("\(word) ") }
+                .compactMap { Int64($0.dropFirst(word.count + 1)) }
+        }
+    }
+}

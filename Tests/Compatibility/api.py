@@ -1,6 +1,7 @@
 """Compares a module's public API, read from its symbol graphs, with the list of what was released.
 
     api.py list GRAPH...         prints the list
+    api.py add LIST GRAPH...     adds what is new to LIST
     api.py check LIST GRAPH...   prints what breaks a program written against LIST, and fails if anything does
 """
 
@@ -93,10 +94,21 @@ def breaks(released: set[str], current: set[str]) -> Iterator[str]:
             yield f"A new requirement without a default: {line}"
 
 
+def additions(released: set[str], current: set[str]) -> set[str]:
+    """An enum that was released closed stays so, whatever its documentation says later."""
+    known = {line.partition(": ")[0] for line in released}
+    return current - released - {f"{name}: may get new cases" for name in known}
+
+
 def main(arguments: list[str]) -> int:
     match arguments:
         case ["list", *graphs] if graphs:
             print(*sorted(api(graphs)), sep="\n")
+            return 0
+        case ["add", released, *graphs] if graphs:
+            lines = set(Path(released).read_text(encoding="utf-8").splitlines())
+            lines |= additions(lines, api(graphs))
+            Path(released).write_text("".join(f"{line}\n" for line in sorted(lines)), encoding="utf-8")
             return 0
         case ["check", released, *graphs] if graphs:
             found = list(breaks(set(Path(released).read_text(encoding="utf-8").splitlines()), api(graphs)))

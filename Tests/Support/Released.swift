@@ -4,11 +4,18 @@ import Testing
 /// The lists in Tests/Compatibility/Released. Test targets of all three packages have a link to this file.
 enum Released {
     /// Fails for each line of `file` that begins with one of `beginnings` and is not among `found`.
+    ///
+    /// Tests/Compatibility/add-release names a folder, in which it collects what has been found for each list.
     static func expect(
         _ beginnings: String..., of file: String, in found: some Sequence<String>,
         sourceLocation: SourceLocation = #_sourceLocation
     ) throws {
         let found = Set(found)
+        if let folder = ProcessInfo.processInfo.environment["REDIS_LOCKS_FOUND"] {
+            let lines = found.filter { line in beginnings.contains { line.hasPrefix("\($0) ") } }
+            try lines.map { "\($0)\n" }.joined()
+                .write(toFile: "\(folder)/\(file).\(UUID())", atomically: false, encoding: .utf8)
+        }
         for line in try beginnings.flatMap({ try lines($0, of: file) }) where !found.contains(line) {
             Issue.record("Released, and gone or changed: \(line) (\(file))", sourceLocation: sourceLocation)
         }

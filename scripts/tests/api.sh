@@ -54,5 +54,10 @@ check 'a requirement with a default' accepts 's/{ func read()/&; func write()/; 
 check 'what no caller sees' accepts '/renew/d; s/by time/by duration/; s/let token = 1/var token: Int { 1 }/'
 check 'additions and deprecations' accepts 's/public func extend/public enum New { case a }; @available(*, deprecated) &/'
 
+compile 's|public enum Closed|/** New cases may come. */ &|; s/package func renew/public func renew/'
+"${api[@]}" add "$work/M.api" "$work/M.symbols.json"
+check 'what a later release has added is held, too' refuses '' 'Gone or changed: Lease.renew()'
+check 'but it cannot open a closed enum' refuses 's|public enum Closed { case one|/** New cases may come. */ &, two|' Closed.two
+
 echo "$passed passed, $failed failed"
 [[ $failed -eq 0 ]]

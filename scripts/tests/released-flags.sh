@@ -79,7 +79,7 @@ passes() {
     esac
     # Any value will do that is the name of a workload.
     if [[ ${4-} == VALUE* ]]; then words=("$3" a); fi
-    says "^ran $program (.* )?${words[*]} " "$script" "${before[@]+"${before[@]}"}" "${words[@]}"
+    says "^ran $program(-stripped)? (.* )?${words[*]} " "$script" "${before[@]+"${before[@]}"}" "${words[@]}"
 }
 
 # demonstrates PROGRAM
@@ -100,6 +100,7 @@ has() {
             passes "${1%/*}" "${1#*/}" "${@:3}" && says "\[$3 ([a-z|]*\|)?${4/VALUE/[A-Za-z]+}[]|]" "${1%/*}" --help
             ;;
         */*) passes "${1%/*}" "${1#*/}" "${@:3}" ;;
+        *' help '*) says "$3([^a-z-]|\$)" "$1" --help ;;
         *' flag -h' | *' flag --help') says "scripts/$1" "$1" "$3" ;;
         'bench flag --peers') says '^ran redis-locks-bench --peers-python ' bench --peers ;;
         'bench flag --counters') says '^ran redis-locks-counters ' bench --counters ;;
@@ -108,6 +109,14 @@ has() {
         'demo runs '*) demonstrates "$3" ;;
         'simulate flag --check') says '^ran simulate --check ' simulate --check ;;
         'test flag --full') needs_swift test --full ;;
+        'test area '*) needs_swift test "$3" ;;
+        'bench flag --against VALUE') answers 1 bench --against nowhere && grep -q 'is no commit' "$work/out" ;;
+        'demo word failover') says '^ran redislock demo --failover ' demo failover ;;
+        'simulate flag --build') answers 0 simulate --build ;;
+        'torture flag --failovers' | 'torture flag --slot-moves') says "^ran lock-worker ${3#--} " torture "$3" ;;
+        'with-redis flag --sentinel' | 'with-redis flag --cluster')
+            says "^redis\+${3#--}://" with-redis "$3" -- printenv REDIS_URL
+            ;;
         'torture flag --latency') says '^ran lock-worker latency ' torture --latency ;;
         'with-redis flag -n VALUE') says '^redis://[^,]+,redis://[^,]+$' with-redis -n 2 -- printenv REDISLOCK_NODES ;;
         'with-redis variable '*) (unset "$3" && says '^redis://' with-redis -n 2 -- printenv "$3") ;;

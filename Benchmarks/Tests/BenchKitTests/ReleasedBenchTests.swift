@@ -9,7 +9,9 @@ import Testing
         let process = try SupervisedProcess(SupervisedProcess.sibling(program), ["--experimental-dump-help"])
         defer { process.close() }
         try #require(try await process.waitForExit() == 0)
-        let found = try Released.commandLine(process.output) + BenchCommand.workloads.map { "choice --only \($0)" }
+        // The script takes --against itself, and passes on what it has built.
+        var found = try Released.commandLine(process.output).filter { !$0.hasPrefix("flag --against ") }
+        if program == "redis-locks-bench" { found += BenchCommand.workloads.map { "choice --only \($0)" } }
         try Released.expect("bench/\(program)", of: "scripts.txt", in: found.map { "bench/\(program) \($0)" })
     }
 }

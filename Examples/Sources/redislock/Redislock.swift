@@ -16,7 +16,7 @@ struct Redislock: ParsableCommand {
             Start with:  redislock run --help
             See it work: redislock demo
             """,
-        version: "0.1.0",
+        version: "0.2.0",
         subcommands: [
             RunCommand.self, StatusCommand.self, LeaderCommand.self, BreakCommand.self, InitCommand.self,
             DemoCommand.self,

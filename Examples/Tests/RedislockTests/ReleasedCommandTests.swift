@@ -16,7 +16,9 @@ struct ReleasedCommandTests {
         try await RedisTestServer.with { server in
             let result = try await Tool.run(
                 "run", "--key", "job", "--", "env", environment: ["REDISLOCK_NODES": server.url])
-            let found = result.output.split(separator: "\n").map { line in "variable \(line.prefix { $0 != "=" })" }
+            let found = result.output.split(separator: "\n").filter { $0.hasPrefix("REDISLOCK_") }.map { line in
+                "variable \(line.prefix { $0 != "=" })"
+            }
             try Released.expect("variable", of: "redislock.txt", in: found)
         }
     }
@@ -29,22 +31,28 @@ struct ReleasedCommandTests {
             var causes = [
                 (0, "run --key a -- true"), (3, "run --key a -- sh -c 'exit 3'"),
                 (9, "run --key held --wait 0s --conflict-exit-code 9 -- true"), (64, "run --key a"),
-                (74, "run --key lost --ttl 3s -- sh -c '\"$0\" break --key lost --yes && exec sleep 600' \"$0\""),
+                (
+                    74,
+                    "run --key lost \(Tool.renewing) -- sh -c '\"$0\" break --key lost --yes && exec sleep 600' \"$0\""
+                ),
                 (75, "run --key held --wait 0s -- true"), (126, "run --key a -- /dev/null"),
                 (127, "run --key a -- /nowhere"), (143, "run --key a -- sh -c 'kill $$'"),
-                (64, "status"), (64, "break --key a"), (64, "init --nonsense"), (64, "demo --seconds 0"),
+                (64, "status"), (64, "leader"), (64, "break --key a"), (64, "init --nonsense"),
+                (64, "demo --seconds 0"),
             ]
             let nobody = "--node redis://127.0.0.1:1"
             let refusing = "--node \(server.url(user: "nobody", password: "wrong"))"
             causes += [(69, "run --key a --wait 0s \(nobody) -- true"), (78, "run --key a \(refusing) -- true")]
-            for command in ["status --key a", "break --key a --yes", "init --force"] {
+            for command in ["status --key a", "leader --key a", "break --key a --yes", "init --force"] {
                 causes += [(0, command), (69, "\(command) \(nobody)"), (78, "\(command) \(refusing)")]
                 causes.append((70, "\(command) 1</dev/null"))
             }
             var found: [String] = []
             for (status, words) in causes {
+                // Its own options come later, and win.
+                let line = words.contains(nobody) ? words : words.replacing(#/^run /#, with: "run \(Tool.patience) ")
                 let result = try await Tool.run(
-                    .name("sh"), ["-c", "exec \"$0\" \(words)", "\(Tool.path)"],
+                    .name("sh"), ["-c", "exec \"$0\" \(line)", "\(Tool.path)"],
                     environment: ["REDISLOCK_NODES": server.url])
                 #expect(Int(result.status) == status, "redislock \(words): \(result.errors)")
                 if result.status == status { found.append("status \(words.prefix { $0 != " " }) \(status)") }

@@ -19,6 +19,7 @@ struct ReleasedServiceTests {
     /// Without the servers that happen to be exported: they are no place for tests.
     private static let environment = Subprocess.Environment.inherit.updating([
         "REDISLOCK_NODES": nil, "RESERVATION_STORE": nil, "RESERVATION_ADMIN_TOKEN": nil,
+        "RESERVATION_BACKEND_TOKEN": nil,
     ])
 
     private static func run(
@@ -74,7 +75,8 @@ struct ReleasedServiceTests {
             for line in try await service.send(.GET, "/metrics").text.split(separator: "\n") {
                 if let type = line.wholeMatch(of: /# TYPE (\w+) (\w+)/) {
                     (kind, name) = (String(type.2), String(type.1))
-                } else {
+                } else if !name.contains(/^(redis_locks_|reservations_(?!line_))/) {
+                    // Not the libraries' metrics, which are there or not as other tests have run.
                     let labels = line.matches(of: /[{,](\w+)="/).map { String($0.1) }
                     found += Released.metric("service", kind, name, labels: labels)
                 }
@@ -90,17 +92,23 @@ struct ReleasedServiceTests {
         async let serve = Self.expect(69, "serve", "--store", nobody)
         async let migrate = Self.expect(69, "migrate", "--store", nobody)
         async let audit = Self.expect(69, "audit", "--store", nobody)
+        async let export = Self.expect(69, "export", "--store", nobody)
+        async let stock = withTemporaryDirectory { folder in
+            try await Self.expect(69, "import", Self.stockFile(in: folder), "--store", nobody)
+        }
         var found = try await RedisTestServer.with { redis in
             try await withTemporaryDirectory { try await Self.life(in: $0, redis) }
         }
-        for command in ["serve", "migrate", "audit", "rush", "demo"] {
+        for command in ["serve", "migrate", "audit", "rush", "demo", "import", "export", "backup", "restore"] {
             found += try await Self.expect(64, command, "--nonsense")
         }
-        for command in ["serve", "migrate", "audit"] {
+        for command in ["serve", "migrate", "audit", "export"] {
             found += try await Self.expect(78, command, "--store", "sqlite:/nowhere/at/all.sqlite")
         }
         found += try await Self.expect(69, "rush", "--url", "http://127.0.0.1:1", "--units", "0")
+        found += try await withTemporaryDirectory { try await Self.files(in: $0) }
         found += try await serve + migrate + audit
+        found += try await export + stock
         // No store does these at will.
         for (code, status) in [(StoreError.Code.failed, Int32(70)), (.busy, 75)]
         where Failure(ending: StoreError(code, "released"))?.status.code == status {
@@ -109,16 +117,40 @@ struct ReleasedServiceTests {
         try Released.expect("status", "variable", of: Self.list, in: found)
     }
 
+    private static func stockFile(in folder: String) throws -> String {
+        try "item,capacity\nshirt,5\n".write(toFile: "\(folder)/stock.csv", atomically: false, encoding: .utf8)
+        return "\(folder)/stock.csv"
+    }
+
+    /// The commands that read or write a file.
+    private static func files(in folder: String) async throws -> [String] {
+        let store = "sqlite:\(folder)/shop.sqlite"
+        let stock = try stockFile(in: folder)
+        var found = try await expect(0, "import", stock, "--store", store)
+        found += try await expect(65, "import", "/dev/null", "--store", store)
+        found += try await expect(66, "import", "\(folder)/none.csv", "--store", store)
+        found += try await expect(78, "import", stock, "--store", "sqlite:/nowhere/at/all.sqlite")
+        found += try await expect(0, "export", "--store", store)
+        let unwritable = ["-c", #"exec "$0" export --store "$1" 1</dev/null"#, Program.path, store]
+        if try await run(unwritable, program: "/bin/sh").status == .exited(74) { found.append("status export 74") }
+        found += try await expect(0, "backup", "--store", store, "--to", "\(folder)/copy")
+        found += try await expect(78, "backup", "--store", store, "--to", "\(folder)/copy")
+        found += try await expect(0, "restore", "--store", store, "--from", "\(folder)/copy")
+        found += try await expect(78, "restore", "--store", store, "--from", "\(folder)/none")
+        return found
+    }
+
     /// A service that is set up by variables alone sells, and somebody sells past its book.
     private static func life(in folder: String, _ redis: RedisTestServer) async throws -> [String] {
         let file = "\(folder)/named.sqlite"
         let given = environment.updating([
             "RESERVATION_STORE": "sqlite:\(file)", "REDISLOCK_NODES": redis.url,
-            "RESERVATION_ADMIN_TOKEN": TestService.adminToken,
+            "RESERVATION_ADMIN_TOKEN": TestService.adminToken, "RESERVATION_BACKEND_TOKEN": TestService.backendToken,
         ])
         var found: [String] = []
         let result = try await Subprocess.run(
-            .path(FilePath(Program.path)), arguments: ["serve", "--port", "0"], environment: given,
+            .path(FilePath(Program.path)), arguments: Arguments(["serve", "--port", "0"] + Program.patience),
+            environment: given,
             workingDirectory: FilePath(folder), input: .none, output: .sequence, error: .discarded
         ) { execution in
             defer { try? execution.send(signal: .terminate) }
@@ -134,6 +166,13 @@ struct ReleasedServiceTests {
             found += try await rush(0)
             if !found.isEmpty { found.append("variable RESERVATION_ADMIN_TOKEN") }
             found.append("variable RESERVATION_STORE")
+            // Without the variable, this flag is refused before the store is looked at.
+            let confirming = ["serve", "--backend-confirms", "--store", "sqlite:/nowhere/at/all.sqlite"]
+            if try await run(confirming, in: given).status == .exited(78),
+                try await run(confirming).status == .exited(64)
+            {
+                found.append("variable RESERVATION_BACKEND_TOKEN")
+            }
             if try redis.lastToken() != nil { found.append("variable REDISLOCK_NODES") }
             found += try await expect(0, "migrate", "--store", "sqlite:\(file)")
             found += try await expect(0, "audit", "--store", "sqlite:\(file)")

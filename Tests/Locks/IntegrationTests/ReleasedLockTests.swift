@@ -1,3 +1,4 @@
+import Logging
 import Metrics
 import MetricsTestKit
 import TestSupport
@@ -16,9 +17,16 @@ struct ReleasedLockTests {
             _ = [metrics.failed(.waitTimedOut), metrics.lost(.taken)]
             _ = [metrics.replanted(at: "a"), metrics.clockStepped(at: "a"), metrics.watchFailed(at: "a")]
             metrics.record(NodeTiming(report: NodeReport(node: "a", outcome: .won), latency: nil))
+            var observer = FailoverObserver(logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
+            let replication = LockStatus.Replication(master: "a", term: "0", replicas: 2, neededConfirmations: 1)
+            observer.tell(.guardStatus(GuardStatus(replication: replication, pause: .zero, fullPause: .zero)), of: "a")
+            observer.tell(.unconfirmed("a"), of: "a")
         }
         var found = made.counters.flatMap { Released.metric("locks counter", $0.label, labels: $0.dimensions.map(\.0)) }
         found += made.timers.flatMap { Released.metric("locks timer", $0.label, labels: $0.dimensions.map(\.0)) }
+        found += made.recorders.flatMap {
+            Released.metric("locks", $0.aggregate ? "recorder" : "gauge", $0.label, labels: $0.dimensions.map(\.0))
+        }
         try Released.expect("locks", of: "metrics.txt", in: found)
     }
 
@@ -34,7 +42,7 @@ struct ReleasedLockTests {
 
     @Test("What scripts/simulate passes on is still taken")
     func simulate() async throws {
-        let values = ["--regime": "inside", "--mutant": "tokenOfMinority", "--without": "crash"]
+        let values = ["--regime": "inside", "--mutant": "tokenOfMinority", "--without": "crash", "--scenario": "all"]
         for line in try Released.lines("simulate/simulate", of: "scripts.txt") {
             let words = line.split(separator: " ").dropFirst(2).map(String.init)
             // It stops at the first word that it does not know.

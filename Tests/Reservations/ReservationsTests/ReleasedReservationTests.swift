@@ -19,7 +19,9 @@ struct ReleasedReservationTests {
             _ = ReservationMetrics().fallbacks(of: "locked")
         }
         func lines(_ kind: String, _ name: String, _ dimensions: [(String, String)]) -> [String] {
-            Released.metric("reservations", kind, name, labels: dimensions.map(\.0))
+            // Those of the locks have lines of their own.
+            guard name.hasPrefix("reservations_") else { return [] }
+            return Released.metric("reservations", kind, name, labels: dimensions.map(\.0))
         }
         var found = made.counters.flatMap { lines("counter", $0.label, $0.dimensions) }
         found += made.timers.flatMap { lines("timer", $0.label, $0.dimensions) }

@@ -4,6 +4,8 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: '17 2 * * *'
 
 permissions:
   contents: read
@@ -11,7 +13,7 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: ${{ github.event_name == 'schedule' && 180 || 90 }}
     container:
       image: swift:6.3-bookworm
       # Tests write into /dev/shm where it has 4 GB and may hold programs. The init reaps the processes that they orphan.
@@ -19,9 +21,15 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          # Some tests build the released commit.
+          # Some tests build the released commits.
           fetch-depth: 0
           persist-credentials: false
       # The checkout belongs to the runner's user, and the container runs as root.
       - run: git config --global --add safe.directory '*'
-      - run: .ci/run
+      - if: github.event_name != 'schedule'
+        run: .ci/run
+      - if: github.event_name == 'schedule'
+        run: scripts/test --full
+        env:
+          # Nothing is kept for a second run, so the optimized builds share a folder.
+          REDIS_LOCKS_BUILD_ONCE: 1

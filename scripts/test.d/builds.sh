@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154 # the variables are those of phases.sh
-# For scripts/test: what its phases need is built once, by one job that runs ahead of them at low priority. Tests wait for servers
+# For scripts/test: what its phases need is built once, by one job that runs ahead of them at a lower priority. Tests wait for servers
 # and timers most of the time, and leave it the processors.
 
 # With the flags of a bare `swift test`, so that neither rebuilds the other's work.
@@ -10,8 +10,14 @@ build_benchmarks() { build Benchmarks/.build --build-tests --package-path Benchm
 # The client alone, with the trait that a bare `swift test` leaves out.
 build_tls() { REDIS_LOCKS_ONLY_TESTS=HiredisTests build .build-tls --traits TLS --product swift-redis-locksPackageTests; }
 build_simulator() { scripts/simulate --build; }
-build_released() { Tests/Compatibility/mixed-fleet --build; }
 build_install() { Tests/Compatibility/install; }
+
+build_fleet() { Tests/Compatibility/mixed-fleet --build; }
+build_older_fleets() {
+    local version
+    for version in $(older_releases); do Tests/Compatibility/mixed-fleet "$version" --build || return; done
+}
+older_releases() { releases | sed '$d'; }
 
 build_workers() {
     local trait=()
@@ -28,7 +34,7 @@ optimize() {
     build "$(optimized_folder "$1")" -c release --package-path "$1" --disable-build-manifest-caching "${@:2}"
 }
 
-# optimized_folder PACKAGE: not .build, which SwiftPM would lock while tests run from there. One for all where nothing is kept (.ci/run):
+# optimized_folder PACKAGE: not .build, which SwiftPM would lock while tests run from there. One for all in the nightly run:
 # what they have in common is then optimized once, but a second run would build much again, for a folder keeps only what its last
 # package depends on.
 optimized_folder() {
@@ -72,17 +78,24 @@ plan_build() {
 start_builds() {
     set -m
     (
+        # Not the lowest priority, at which any other work on the machine would starve the builds.
         # Not $BASHPID, which the bash of macOS lacks.
-        renice -n 19 -p "$(exec sh -c 'echo $PPID')" >/dev/null || true
+        renice -n 5 -p "$(exec sh -c 'echo $PPID')" >/dev/null || true
         for name in $builds; do
             status=0
+            start=$SECONDS
             "build_$name" >"$logs/$name.log" 2>&1 || status=$?
+            printf '%6s s  build %s\n' $((SECONDS - start)) "$name" >>"$logs/build-times"
             echo "$status" >"$logs/status"
             mv "$logs/status" "$logs/$name.status"
         done
     ) </dev/null &
     builder=$!
     set +m
+}
+
+await_all_builds() {
+    wait "$builder" || true
 }
 
 # await_build BUILD: has its status, and prints what it said if it failed: once, however many phases need it.
@@ -94,7 +107,8 @@ await_build() {
     status=$(<"$logs/$1.status")
     if [[ $status -ne 0 ]]; then
         cat "$logs/$1.log"
-        echo "The build '$1' has failed: see above." >"$logs/$1.log"
+        # 77: it cannot be built in this copy of the project, and its log says why.
+        [[ $status -eq 77 ]] || echo "The build '$1' has failed: see above." >"$logs/$1.log"
     fi
     return "$status"
 }

@@ -111,9 +111,13 @@ run_phase() {
     passed=$((passed + good))
     failed=$((failed + bad))
     printf '   %s passed, %s failed, %s s (%s s waiting for the build)\n' "$good" "$bad" $((SECONDS - start)) "$waited"
+    printf '%6s s  %s\n' $((SECONDS - start - waited)) "$name" >>"$logs/phase-times"
 }
 
 summarize() {
+    echo '== Times. The builds run beside the phases.'
+    cat "$logs"/*-times
+    printf '%6s s  in all\n' "$SECONDS"
     [[ -z $failed_phases ]] || echo "Failed: ${failed_phases#, }"
     printf '%s passed, %s failed\n' "$passed" "$failed"
     [[ $failed -eq 0 ]]

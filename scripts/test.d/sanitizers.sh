@@ -1,4 +1,4 @@
-# shellcheck shell=bash disable=SC2154 # the variables are those of phases.sh
+# shellcheck shell=bash disable=SC2154 # the variables are those of phases.sh and tiers.sh
 # For scripts/test: the root package's tests under sanitizers. Each has a build folder of its own, the same for every area.
 
 # Against the newer hiredis, so that this needs no build of its own; without a sanitizer all tests run with the older.
@@ -8,6 +8,8 @@ build_thread_sanitizer() {
     for target in Tests/*/*Tests; do
         case ${target##*/} in
             RedisLocksTests | HistoryTests | SimulationTests | StoredDataTests) ;;
+            # These only start processes, or test the fixtures.
+            TortureTests | TestSupportTests) ;;
             *) threaded+=,${target##*/} ;;
         esac
     done
@@ -19,8 +21,26 @@ build_thread_sanitizer() {
 }
 
 thread_sanitizer() {
-    # Nor have databases' plans for 100,000 reservations, or 27,000 round trips (which so are made with the older hiredis only).
-    local alone='\.PlanTests/|^IntegrationTests\.(Queue)?ConformanceTests/'
+    local shards=()
+    # Of about the same length: the longest decides. One more process has what none of these has.
+    if is_chosen locks; then shards+=('^IntegrationTests\.(Quorum|Waiting)' '^IntegrationTests\.(Mode|Queue)'); fi
+    if is_chosen locks; then shards+=('^IntegrationTests\.(?!Quorum|Waiting|Mode|Queue)'); fi
+    if is_chosen reservations; then shards+=('^Reservations(SQLite|PostgreSQL)Tests\.'); fi
+    run_thread_sanitizer "$real_time" "${shards[@]}"
+}
+
+thread_sanitizer_in_real_time() {
+    local shards=()
+    if is_chosen locks; then shards+=('^IntegrationTests\.Quorum' '^IntegrationTests\.(?!Quorum)'); fi
+    # Only ids of functions, for a suite that is skipped takes all its tests along.
+    run_thread_sanitizer "^(?!.*$real_time).*\(" ${shards[@]+"${shards[@]}"}
+}
+
+# run_thread_sanitizer SKIPPED SHARD...: each shard is the filter of one process.
+run_thread_sanitizer() {
+    # Databases' plans for 100,000 reservations have no races to show, nor have 27,000 round trips or what repeats other tests.
+    local alone="\.PlanTests/|^IntegrationTests\.(Queue)?ConformanceTests/|$pooler|$torture|$1"
+    shift
     # One test after the other: under the sanitizer, many at once queue for a lock inside the Swift runtime, each for
     # minutes. What a test itself does at once is what is looked at.
     local how=(--no-parallel --skip "$alone") options="suppressions='$ROOT/scripts/tsan/suppressions'"
@@ -39,18 +59,14 @@ thread_sanitizer() {
     # Several processes, for most of the time is spent waiting. Without the build tool, of which only one may run in a folder.
     local run=(limited 2400 env "TMPDIR=$for_tests" "LD_PRELOAD=$preloaded/mutex.so" "TSAN_OPTIONS=$options")
     run+=("$ROOT/.build-tsan/debug/swift-redis-locksPackageTests.xctest" --testing-library swift-testing "${how[@]}")
-    # Of about the same length: the longest decides. The last process has what none of these has.
-    local shard shards=() jobs=() others=() status=0
-    if is_chosen locks; then shards+=('^IntegrationTests\.(Quorum|Waiting)' '^IntegrationTests\.(Mode|Queue)'); fi
-    if is_chosen locks; then shards+=('^IntegrationTests\.(?!Quorum|Waiting|Mode|Queue)'); fi
-    if is_chosen reservations; then shards+=('^Reservations(SQLite|PostgreSQL)Tests\.'); fi
+    local shard jobs=() others=() status=0
     settle_disk
-    for shard in "${shards[@]}"; do
+    for shard; do
         "${run[@]}" --filter "$shard" >"$logs/tsan-${#jobs[@]}" 2>&1 &
         jobs+=($!)
         others+=(--skip "$shard")
     done
-    "${run[@]}" "${others[@]}" || status=$?
+    "${run[@]}" ${others[@]+"${others[@]}"} || status=$?
     for shard in "${!jobs[@]}"; do
         wait "${jobs[$shard]}" || status=$?
         cat "$logs/tsan-$shard"
@@ -66,9 +82,10 @@ build_address_sanitizer() {
         build .build-asan --product swift-redis-locksPackageTests --traits TLS --sanitize=address
 }
 
+# address_sanitizer ARGUMENT...
 address_sanitizer() {
     # This one starts reservation-worker, for which SQLite's store would have to be built.
-    local how=(--skip '\.ConnectionOptionsTests/environment\(')
+    local how=(--skip '\.ConnectionOptionsTests/environment\(' --skip "$pooler" "$@")
     is_chosen locks || how+=(--skip "$(tests_in Locks)")
     is_chosen reservations || how+=(--skip "$(tests_in Reservations)")
     REDIS_LOCKS_ONLY_TESTS=$address_sanitizer_tests \

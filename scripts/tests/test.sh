@@ -10,9 +10,16 @@ trap 'uninterrupted rm -rf "$work"' EXIT
 source "$(dirname -- "${BASH_SOURCE[0]}")/tally"
 explain() { cat "$work/out" >&2; }
 
-mkdir -p "$work"/{bin,scripts/{tests,test.d},Tests/{Compatibility,{Locks/A,Support/B,Reservations/C}Tests},Examples,Benchmarks}
+mkdir -p "$work"/{bin,scripts/{tests,test.d},Examples,Benchmarks}
+mkdir -p "$work"/Tests/{Compatibility/Released,Locks/{ATests,Interop,Model},Support/BTests,Reservations/CTests}
 cp "$ROOT"/scripts/{test,lib.sh} "$work/scripts"
-cp "$ROOT"/scripts/test.d/{phases,builds,sanitizers}.sh "$work/scripts/test.d"
+cp "$ROOT"/scripts/test.d/{phases,builds,commands,sanitizers,tiers}.sh "$work/scripts/test.d"
+printf '%s\n' '0.1.0 a' '0.2.0 b' >"$work/Tests/Compatibility/Released/releases.txt"
+cat >>"$work/scripts/test.d/sanitizers.sh" <<'FAKE'
+build_thread_sanitizer() { swift build --sanitize=thread; }
+run_thread_sanitizer() { swift test --sanitize=thread --skip "$1"; }
+FAKE
+echo 'check_thread_ids() { :; }' >>"$work/scripts/test.d/commands.sh"
 printf '%s\n' 'require_packages() { :; }' 'settle_disk() { :; }' >>"$work/scripts/lib.sh"
 cat >"$work/bin/swift" <<'FAKE'
 #!/bin/sh
@@ -22,7 +29,9 @@ echo "$call [$REDISLOCK_NODES ${PGSSLMODE-}]" >>"$ROOT/calls"
 case $call in *"${CALL:-no call}"*) echo "$SAYS" && exit "$ENDS" ;; esac
 FAKE
 chmod +x "$work/bin/swift"
-for script in scripts/{check,lint,check-readme,check-docs,simulate,tests/some.sh} Tests/Compatibility/api; do
+for script in scripts/{check,lint,check-readme,check-docs,simulate,tests/some.sh,test.d/{browser,openapi,bench}.sh} \
+    scripts/{torture,torture-reservations,chaos-service,bench} Tests/Compatibility/{api,mixed-fleet,install} \
+    Tests/Locks/{Interop/run,Model/check}; do
     cp "$work/bin/swift" "$work/$script"
 done
 
@@ -38,18 +47,38 @@ called() { grep -qF -- "$1" "$work/calls"; }
 spared() { ! called "$1"; }
 
 REDISLOCK_NODES=exported PGSSLMODE=require check 'without an area it runs' answers 0
-for call in '^(ATests|BTests)' '^(CTests)' RedislockTests 'package-path Benchmarks' check-docs some.sh; do
-    check "with $call" called "$call"
-done
-check 'and no optimized harness' spared 'release --package-path Benchmarks'
-check 'tests get a closed port for an exported server' called 'IntegrationTests\. [redis://127.0.0.1:1 ]'
+for call in '^(ATests|BTests)' '^(CTests)' RedislockTests check-docs; do check "with $call" called "$call"; done
+ci=(simulate some.sh '--traits TLS' sanitize=thread browser.sh openapi.sh 'mixed-fleet --shop' 'mixed-fleet  [' chaos-service
+    'package-path Benchmarks' '--filter ^TortureTests' '--filter \.ProviderTests')
+full=(sanitize=address 'mixed-fleet 0.1.0 [' 'mixed-fleet 0.1.0 --shop' 'simulate --check [' '-c release' 'install  [' 'torture --failovers')
+for call in "${ci[@]}" "${full[@]}"; do check "and without $call" spared "$call"; done
+check 'tests get a closed port for an exported server' called 'TortureTests[./] [redis://127.0.0.1:1 ]'
+check 'the time of a build is printed' said ' s  build examples'
+check 'and that of a phase' said ' s  Examples'
+
+check '--ci runs' answers 0 --ci
+for call in RedislockTests "${ci[@]}"; do check "with $call" called "$call"; done
+for call in "${full[@]}"; do check "and without $call" spared "$call"; done
+
+check '--full runs' answers 0 --full
+for call in "${ci[@]}" "${full[@]}"; do check "with $call" called "$call"; done
+check 'tests in real time come after the last build' \
+    awk '/--filter [^ ]*InRealTime/ { began = 1 } began && /^swift build|--build/ { late = 1 } END { exit late || !began }' "$work/calls"
+
+check 'an area runs with --ci' answers 0 service --ci
+check 'with its own phases' called browser.sh
+for call in simulate sanitize mixed-fleet Benchmarks; do check "and without $call" spared "$call"; done
+check '--unit runs' answers 0 locks --unit
+check 'with the tests that need no server' called '^(RedisLocks|'
+for call in ATests 'check  [' 'lint  [' Examples; do check "and without $call" spared "$call"; done
+check 'two tiers are refused' answers 64 --ci --full
 
 check 'two areas run' answers 0 reservations docs
 check 'with their tests' called '^(CTests)'
 for call in ATests Examples Benchmarks simulate some.sh; do check "and without $call" spared "$call"; done
 check 'and what both need is built once' test "$(grep -c '^swift build' "$work/calls")" -eq 1
 
-CALL=ATests SAYS='✘ Test one failed after 1 s' ENDS=1 check 'a failed test fails it' answers 1 locks
+CALL=ATests SAYS='✘ Test one failed after 1 s' ENDS=1 check 'a failed test fails it' answers 1 locks --ci
 check 'its phase is named' said 'Failed: locks'
 check 'and later phases run' called 'simulate --check'
 CALL='build --scratch-path .build ' SAYS='a.swift:1:1: error: wrong' ENDS=1 check 'a failed build fails it' answers 1 docs bench

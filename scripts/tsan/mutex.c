@@ -1,4 +1,4 @@
-// Teaches ThreadSanitizer what Synchronization.Mutex orders on Linux. Preloaded by scripts/test --full.
+// Teaches ThreadSanitizer what Synchronization.Mutex orders on Linux. Preloaded by scripts/test --ci.
 //
 // The mutex' fast path is inlined into our instrumented code, so the sanitizer sees it. Under contention the standard
 // library, which is not instrumented, takes over and hands the lock on inside the kernel, so the sanitizer would call

@@ -15,6 +15,7 @@ struct Arguments {
     var isDigestOnly = false
     /// The file of the seeds that once failed: everything is checked.
     var corpus: String?
+    var checksMutants = true
     var commit = ""
     var options = SimulationOptions()
 
@@ -27,6 +28,7 @@ struct Arguments {
         while let word = words.popFirst() {
             switch word {
             case "--mutants": isMutantTable = true
+            case "--no-mutants": checksMutants = false
             case "--unguarded": isGuarded = false
             case "--modes": options.hasModes = true
             case "--trace": isTraced = true

@@ -2,7 +2,7 @@ import Reactor
 import RedisLocks
 import Simulator
 
-/// What `scripts/test` runs: each line of it is a test.
+/// What `scripts/simulate --check` runs: each line of it is a test.
 struct Check {
     let arguments: Arguments
     let reactor: Reactor
@@ -36,12 +36,8 @@ struct Check {
         ]
         expect(digests[0] == digests[1], "the same seeds do the same")
 
-        for mutant in Mutant.allCases where mutant.scenario == nil {
-            let totals = await SimulationCampaign().run(
-                seeds: mutant.needsModes ? Self.modeSeeds : Self.seeds, with: mutant, on: reactor)
-            expect(totals.failureCount > 0, "the mutant \(mutant.rawValue) is caught (schedule \(totals.schedules))")
-        }
         await checkFailover(expect)
+        if arguments.checksMutants { await checkMutants(expect) }
         print("\(passed) passed, \(failed) failed")
         return failed == 0
     }
@@ -70,6 +66,14 @@ struct Check {
             let totals = await FailoverCampaign(scenario, isGuarded: false).run(seeds: Self.failoverSeeds, on: reactor)
             expect(
                 totals.failure != nil, "without the guard, \(scenario) has two holders (schedule \(totals.schedules))")
+        }
+    }
+
+    private func checkMutants(_ expect: (Bool, String) -> Void) async {
+        for mutant in Mutant.allCases where mutant.scenario == nil {
+            let totals = await SimulationCampaign().run(
+                seeds: mutant.needsModes ? Self.modeSeeds : Self.seeds, with: mutant, on: reactor)
+            expect(totals.failureCount > 0, "the mutant \(mutant.rawValue) is caught (schedule \(totals.schedules))")
         }
         for mutant in Mutant.allCases {
             guard let scenario = mutant.scenario else { continue }

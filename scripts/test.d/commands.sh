@@ -1,0 +1,72 @@
+# shellcheck shell=bash disable=SC2154 # the variables are those of phases.sh
+# For scripts/test: how its phases run tests and programs.
+
+# Tests that need short real times have this at the end of their function's name.
+real_time=InRealTime
+
+# Limits how many tests run at once, where Swift can (from 6.3). All at once, each would take as long as the whole, and
+# time out on a slow machine. The time limit of a test begins with its turn.
+width=8
+has_width=0
+if [[ $(swift test --help-hidden 2>/dev/null) == *--experimental-maximum-parallelization-width* ]]; then has_width=1; fi
+
+# tests_in FOLDER...: a filter for the test targets in these folders of Tests.
+tests_in() {
+    local folder target names=''
+    for folder; do
+        for target in "Tests/$folder"/*Tests; do names+="|${target##*/}"; done
+    done
+    echo "^(${names#|})\."
+}
+
+# suites_in FOLDER: a filter for the suites in this folder, which are named as their files are.
+suites_in() {
+    local file names=''
+    for file in "$1"/*Tests.swift; do names+="|$(basename -- "$file" .swift)"; done
+    echo "\.(${names#|})/"
+}
+
+# if_chosen AREA FILTER AREA FILTER: one filter for the tests of those areas that are chosen.
+if_chosen() {
+    local filters=''
+    if is_chosen "$1"; then filters+="|$2"; fi
+    if is_chosen "$3"; then filters+="|$4"; fi
+    echo "(${filters#|})"
+}
+
+run_tests() {
+    local few_at_once=()
+    ((!has_width)) || few_at_once=(--experimental-maximum-parallelization-width "$width")
+    settle_disk
+    limited --signal=INT 1800 env "TMPDIR=$for_tests" \
+        swift test --skip-build --disable-xctest ${few_at_once[@]+"${few_at_once[@]}"} "$@"
+}
+
+# patient_tests ARGUMENT...: those that may run beside a build.
+patient_tests() {
+    run_tests --skip "$real_time" "$@"
+}
+
+# real_time_tests FILTER ARGUMENT...: they wait most of the time, so a few at once leave the machine quiet.
+real_time_tests() {
+    width=4 run_tests --filter "$1.*$real_time" "${@:2}"
+}
+
+tls_tests() {
+    REDIS_LOCKS_ONLY_TESTS=HiredisTests run_tests --scratch-path .build-tls --traits TLS --filter '\.TLS(Topology)?Tests/'
+}
+
+# debug PACKAGE SCRIPT ARGUMENT...: runs a script with the programs that have been built for the package's tests.
+debug() {
+    REDIS_LOCKS_PROGRAMS=$ROOT/$1/.build/debug limited 1200 "${@:2}"
+}
+
+# optimized PACKAGE SCRIPT ARGUMENT...: runs a script with the optimized programs that have been built for it.
+optimized() {
+    REDIS_LOCKS_PROGRAMS=$(optimized_folder "$1")/release limited 1200 "${@:2}"
+}
+
+# check_thread_ids PACKAGE PROGRAM...
+check_thread_ids() {
+    cd "$(optimized_folder "$1")/release" && "$ROOT/scripts/check-thread-ids" "${@:2}"
+}

@@ -62,6 +62,30 @@ enum Answers {
         let seen: Int64
     }
 
+    /// - Parameter created: when a hold begins, in microseconds.
+    static func outcome(
+        of claim: Claim, _ outcome: String?, _ answer: String?, created: String?
+    ) throws(StoreError) -> ClaimOutcome {
+        switch outcome {
+        case "held":
+            let start = try number(created)
+            let total = microseconds(in: claim.totalHold)
+            return .held(
+                Reservation(
+                    id: claim.id, holder: claim.holder, lines: claim.cart.lines, state: .held,
+                    expiresAt: date(start + min(microseconds(in: claim.ttl), total)), hardDeadline: date(start + total),
+                    createdAt: date(start), resolvedAt: nil))
+        case "replayed": return .replayed(try reservation(answer))
+        case "short": return .short(try shortages(answer))
+        case "holdLimit": return .holdLimit(current: Int(clamping: try number(answer)))
+        case "versionConflict": return .versionConflict
+        case "staleFence":
+            let fence = try decode(FenceAnswer.self, answer)
+            return .staleFence(fence.bucket.bucket, seen: fence.seen)
+        default: return .key(try PostgreSQLReservationStore.keyProblem(outcome ?? ""))
+        }
+    }
+
     static func reservation(_ json: String?) throws(StoreError) -> Reservation {
         let answer = try decode(ReservationAnswer.self, json)
         let lines = (answer.lines ?? []).map { line in
@@ -92,11 +116,6 @@ enum Answers {
 
     static func buckets(_ json: String?) throws(StoreError) -> [Bucket] {
         try decode([BucketName].self, json).map(\.bucket)
-    }
-
-    static func staleFence(_ json: String?) throws(StoreError) -> (Bucket, seen: Int64) {
-        let answer = try decode(FenceAnswer.self, json)
-        return (answer.bucket.bucket, answer.seen)
     }
 
     /// - Parameter counts: capacity, held, sold, version, fence.
@@ -136,10 +155,12 @@ enum Answers {
         return date(number)
     }
 
+    static func micros(_ duration: Duration) -> String { "\(microseconds(in: duration))" }
+
     /// At most a century, forward or back: what is longer would be beyond the database's calendar.
-    static func micros(_ duration: Duration) -> String {
+    static func microseconds(in duration: Duration) -> Int64 {
         let (seconds, attoseconds) = min(max(duration, .zero - longest), longest).components
-        return "\(seconds * 1_000_000 + attoseconds / 1_000_000_000_000)"
+        return seconds * 1_000_000 + attoseconds / 1_000_000_000_000
     }
 
     private static let longest = Duration.seconds(36_525 * 86_400)

@@ -22,7 +22,7 @@ public final class PostgreSQLReservationStore: ReservationStore {
         public var minimumConnections = 0
         /// How many connections there may be: at least 1. Default 10.
         ///
-        /// Claims of the same item wait for its row in the database, each on a connection of its own. More than a few dozen
+        /// Concurrent claims of one item share a connection, so a crowd needs no more of them. More than a few dozen
         /// make the server slower, not faster. Of five or more, a fifth is kept for those who have a hold already, to confirm,
         /// release or extend it.
         public var maximumConnections = 10
@@ -92,6 +92,7 @@ public final class PostgreSQLReservationStore: ReservationStore {
 
     package let client: PostgreSQLClient
     let configuration: Configuration
+    let batches: BatchQueries
 
     /// Makes a store. It connects when it is first used.
     ///
@@ -124,6 +125,7 @@ public final class PostgreSQLReservationStore: ReservationStore {
         } catch {
             throw StoreError(error)
         }
+        batches = BatchQueries(client: client)
     }
 
     /// ``Configuration/statementTimeout``: a statement may run for that long in the server after its connection broke.
@@ -139,6 +141,7 @@ public final class PostgreSQLReservationStore: ReservationStore {
         try await asking { () async throws(DatabaseError) in
             try await Migration.run(by: client, schema: configuration.schema, logger: configuration.logger)
         }
+        batches.didMigrate()
     }
 
     /// Ends it: calls under way are finished, later ones throw `StoreError.Code.closed`. Until it is called, the

@@ -13,14 +13,16 @@ package enum SchemaSource {
     static var latestVersion: Int { firstVersion + steps.count - 1 }
 
     /// Raise it with every step, and every change of a function. Older programs go on calling them: one with other parameters or answers gets a new name.
-    package static let revision = 3
+    /// A function that is no longer needed is not dropped at once: a call that is under way during the migration may still use it.
+    package static let revision = 4
 
     /// Needed by the steps.
     package static let triggerFunctions = text(PackageResources.triggers_sql)
 
     /// These need the tables.
     package static let functions = [
-        PackageResources.answers_sql, PackageResources.claim_sql, PackageResources.resolve_sql,
+        PackageResources.answers_sql, PackageResources.hold_sql, PackageResources.admit_sql, PackageResources.claim_sql,
+        PackageResources.resolve_sql, PackageResources.resolve_batch_sql,
         PackageResources.audit_sql, PackageResources.queue_sql, PackageResources.decide_sql,
         PackageResources.inventory_sql, PackageResources.orders_sql,
     ].map(text)

@@ -8,9 +8,7 @@ extension PostgreSQLReservationStore {
 
     /// See `ReservationStore.attempt(_:by:)`.
     public func attempt(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimAnswer {
-        guard Set(claim.cart.buckets).count == claim.cart.lines.count else {
-            throw StoreError(.refusedByConstraint, "A bucket stands twice in a cart.", attempts: 0)
-        }
+        try claim.cart.checkDistinct()
         var locksFirst = false
         for look in 1...Self.looks {
             let rows: Rows
@@ -28,7 +26,7 @@ extension PostgreSQLReservationStore {
             }
             guard rows.count == 1, let outcome = rows[0, 0] else { throw .nonsense }
             if outcome == "again" { continue }
-            return ClaimAnswer(try Self.outcome(outcome, of: claim, rows), attempts: look)
+            return ClaimAnswer(try Answers.outcome(of: claim, outcome, rows[0, 1], created: rows[0, 2]), attempts: look)
         }
         throw StoreError(
             .busy, "The stock changed \(Self.looks) times while the cart was checked.", attempts: Self.looks
@@ -37,61 +35,31 @@ extension PostgreSQLReservationStore {
 
     /// See `ReservationStore.shortages(for:)`.
     public func shortages(for claims: [Claim]) async throws(StoreError) -> [[Shortage]] {
-        let query = ShortageQuery(claims)
-        return try query.shortages(
-            in: try await asking { () async throws(DatabaseError) in
-                try await client.run(query.statements, mayCommit: false)
-            })
+        try await batches.shortages(for: claims)
     }
 
-    /// Raised by the function when a bucket has changed between its check and its update.
+    /// See `ReservationStore.hasRequest(_:)`.
+    public func hasRequest(_ name: RequestName) async throws(StoreError) -> Bool {
+        try await read("SELECT 1 FROM request WHERE caller = $1 AND key = $2", [name.caller, name.key]).count > 0
+    }
+
+    /// Raised by the functions of earlier releases when a bucket has changed between its check and its update.
     private static let bucketsHaveChanged = "RS001"
 
     private static let looks = 5
 
     private static let claimStatement = """
-        SELECT outcome, answer, created, expires, deadline
+        SELECT outcome, answer, created
         FROM claim($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18)
         """
 
     private static func parameters(of claim: Claim, _ rule: ClaimRule, locksFirst: Bool) -> [String?] {
-        let buckets = BucketArrays(claim.cart.buckets)
-        var (locksFirst, lockTimeout, token, versions): (Bool, String?, Int64?, String?) = (locksFirst, nil, nil, nil)
-        switch rule {
-        case .atomic: break
-        case .pessimistic(let timeout):
-            (locksFirst, lockTimeout) = (true, ClientConfiguration.milliseconds(timeout))
-        case .optimistic(let seen): versions = Statement.array(claim.cart.buckets.map { seen[$0] })
-        case .fenced(let greatest): token = greatest
-        }
-        return ["\(claim.id)", claim.holder] + buckets.parameters + [
+        let options = RuleParameters(rule, buckets: claim.cart.buckets)
+        return ["\(claim.id)", claim.holder] + BucketArrays(claim.cart.buckets).parameters + [
             Statement.array(claim.cart.lines.map(\.quantity)), Answers.micros(claim.ttl),
-            Answers.micros(claim.totalHold),
-            claim.maximumLiveHolds.map { "\($0)" }, locksFirst ? "t" : "f", lockTimeout, token.map { "\($0)" },
-            versions,
+            Answers.micros(claim.totalHold), claim.maximumLiveHolds.map { "\($0)" },
+            locksFirst || options.lockTimeout != nil ? "t" : "f", options.lockTimeout, options.token, options.versions,
         ] + requestParameters(claim.request)
-    }
-
-    private static func outcome(_ outcome: String, of claim: Claim, _ rows: Rows) throws(StoreError) -> ClaimOutcome {
-        let answer = rows[0, 1]
-        switch outcome {
-        case "held":
-            return .held(
-                Reservation(
-                    id: claim.id, holder: claim.holder, lines: claim.cart.lines, state: .held,
-                    expiresAt: try Answers.date(rows[0, 3]), hardDeadline: try Answers.date(rows[0, 4]),
-                    createdAt: try Answers.date(rows[0, 2]), resolvedAt: nil))
-        case "replayed": return .replayed(try Answers.reservation(answer))
-        case "short": return .short(try Answers.shortages(answer))
-        case "holdLimit":
-            guard let current = answer.flatMap({ Int($0) }) else { throw .nonsense }
-            return .holdLimit(current: current)
-        case "versionConflict": return .versionConflict
-        case "staleFence":
-            let (bucket, seen) = try Answers.staleFence(answer)
-            return .staleFence(bucket, seen: seen)
-        default: return .key(try keyProblem(outcome))
-        }
     }
 
     static func keyProblem(_ outcome: String) throws(StoreError) -> KeyProblem {
@@ -104,6 +72,47 @@ extension PostgreSQLReservationStore {
 
     static func requestParameters(_ request: RequestKey?) -> [String?] {
         [request?.caller, request?.key, request?.operation, request?.fingerprint]
+    }
+}
+
+extension PostgreSQLReservationStore: BatchingStore {
+    package var maximumBatchSize: Int { batches.areAvailable ? 256 : 1 }
+
+    package func attempt(batch: [Claim], by rule: ClaimRule) async throws(StoreError) -> [ClaimAnswer?] {
+        try await batches.claim(batch, by: rule)
+    }
+
+    package func resolve(batch: [Resolution]) async throws(StoreError) -> [ResolutionOutcome?] {
+        try await batches.resolve(batch)
+    }
+
+    package func buckets(of ids: [ReservationID]) async throws(StoreError) -> [[Bucket]] {
+        try await batches.buckets(of: ids)
+    }
+}
+
+extension Cart {
+    /// The functions compare each line with its bucket, and not their sum.
+    func checkDistinct() throws(StoreError) {
+        guard lines.count > 1, Set(buckets).count < lines.count else { return }
+        throw StoreError(.refusedByConstraint, "A bucket stands twice in a cart.", attempts: 0)
+    }
+}
+
+/// A rule as parameters.
+struct RuleParameters {
+    private(set) var lockTimeout: String?
+    private(set) var token: String?
+    /// One for each bucket.
+    private(set) var versions: String?
+
+    init(_ rule: ClaimRule, buckets: [Bucket]) {
+        switch rule {
+        case .atomic: break
+        case .pessimistic(let timeout): lockTimeout = ClientConfiguration.milliseconds(timeout)
+        case .optimistic(let seen): versions = Statement.array(buckets.map { seen[$0] })
+        case .fenced(let greatest): token = "\(greatest)"
+        }
     }
 }
 

@@ -146,6 +146,11 @@ public final class SQLiteReservationStore: ReservationStore {
         try await connections.read { try Rules($0).shortages(for: claims) }
     }
 
+    /// See `ReservationStore.hasRequest(_:)`.
+    public func hasRequest(_ name: RequestName) async throws(StoreError) -> Bool {
+        try await connections.read { try $0.request(name) != nil }
+    }
+
     /// See `ReservationStore.resolve(_:)`.
     public func resolve(_ resolution: Resolution) async throws(StoreError) -> ResolutionOutcome {
         try await connections.write { try Rules($0).resolve(resolution) }
@@ -221,6 +226,25 @@ public final class SQLiteReservationStore: ReservationStore {
         _ body: @escaping @Sendable (Database) throws -> Value
     ) async throws -> Value {
         try await connections.withWriter(body)
+    }
+}
+
+extension SQLiteReservationStore: BatchingStore {
+    /// Small, because other processes can write only between two transactions.
+    package var maximumBatchSize: Int { 64 }
+
+    package func attempt(batch: [Claim], by rule: ClaimRule) async throws(StoreError) -> [ClaimAnswer?] {
+        let call = connections.call(patience: rule.patience)
+        let outcomes = try await connections.write(call, isShort: false) { try Rules($0).claim(batch: batch, by: rule) }
+        return outcomes.map { $0.map { ClaimAnswer($0, attempts: call.attempts) } }
+    }
+
+    package func resolve(batch: [Resolution]) async throws(StoreError) -> [ResolutionOutcome?] {
+        try await connections.write(isShort: false) { try batch.map(Rules($0).resolve) }
+    }
+
+    package func buckets(of ids: [ReservationID]) async throws(StoreError) -> [[Bucket]] {
+        try await connections.read { try $0.buckets(of: ids) }
     }
 }
 

@@ -5,8 +5,15 @@
 /// collide once in 2^128. It is the same in every process, on every machine and in every version.
 package enum Fingerprint {
     package static func of(_ operation: String, _ fields: [String]) -> String {
-        let padded = String(digest(of: [operation] + fields), radix: 16)
-        return String(repeating: "0", count: 32 - padded.count) + padded
+        let digest = digest(of: [operation] + fields)
+        // Not `String(_:radix:)`, which divides 128 bits for each digit.
+        return String(unsafeUninitializedCapacity: 32) { digits in
+            for index in 0..<32 {
+                let value = UInt8(truncatingIfNeeded: digest >> (124 - 4 * index)) & 15
+                digits[index] = value + (value < 10 ? UInt8(ascii: "0") : UInt8(ascii: "a") - 10)
+            }
+            return 32
+        }
     }
 
     /// For a request with lines, which must be merged and sorted.
@@ -26,7 +33,8 @@ package enum Fingerprint {
     package static func digest(of fields: [String]) -> UInt128 {
         var digest = offsetBasis
         for field in fields {
-            for byte in "\(field.utf8.count):".utf8 { add(byte, to: &digest) }
+            for byte in String(field.utf8.count).utf8 { add(byte, to: &digest) }
+            add(UInt8(ascii: ":"), to: &digest)
             for byte in field.utf8 { add(byte, to: &digest) }
         }
         return digest

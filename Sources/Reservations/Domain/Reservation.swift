@@ -30,7 +30,9 @@ public struct ReservationID: Hashable, Sendable, Codable, CustomStringConvertibl
         let milliseconds = UInt64(max(0, time.timeIntervalSince1970 * 1000))
         var bytes = [UInt8](repeating: 0, count: 16)
         for index in 0..<6 { bytes[index] = UInt8(truncatingIfNeeded: milliseconds >> UInt64(8 * (5 - index))) }
-        for index in 6..<16 { bytes[index] = .random(in: 0...255, using: &generator) }
+        // Many bytes at a time, for each draw is a system call.
+        let random = UInt128(generator.next()) << 64 | UInt128(generator.next())
+        for index in 6..<16 { bytes[index] = UInt8(truncatingIfNeeded: random >> (8 * (index - 6))) }
         bytes[6] = 0x70 | (bytes[6] & 0x0F)
         bytes[8] = 0x80 | (bytes[8] & 0x3F)
         return ReservationID(bytes: bytes)
@@ -61,7 +63,10 @@ public struct ReservationID: Hashable, Sendable, Codable, CustomStringConvertibl
     }
 
     /// Lower-case, with dashes.
-    public var description: String { uuid.uuidString.lowercased() }
+    public var description: String {
+        // `lowercased()` knows all of Unicode, and takes long. This bit is set in digits and dashes already.
+        String(decoding: uuid.uuidString.utf8.map { $0 | 0x20 }, as: UTF8.self)
+    }
 
     /// Written as its text.
     public init(from decoder: any Decoder) throws {

@@ -2,10 +2,12 @@
 public struct Inventory: Sendable {
     let service: ReservationService
 
+    private var caller: StoreCaller { service.caller }
+
     /// How many levels, and how many terms, one call may set.
     public static let maximumLevels = 500_000
 
-    /// Sets capacities and terms, all or none. Twice is as once; what is not named stays as it is.
+    /// Sets capacities and terms, all or none. It is idempotent, and what you do not name stays as it is.
     ///
     /// - Parameters:
     ///   - levels: each bucket once. Those that are not there are made.
@@ -18,41 +20,67 @@ public struct Inventory: Sendable {
     public func set(
         _ levels: [StockLevel] = [], terms: [ItemTerms] = [], actor: String, dryRun: Bool = false
     ) async throws(ReservationError) -> [CapacityChange] {
-        let store = try service.store(as: (any InventoryStore).self)
+        let store = try caller.store(as: (any InventoryStore).self)
         guard max(levels.count, terms.count) <= Self.maximumLevels else {
             throw .invalid("/levels", "At most \(Self.maximumLevels) can be set at once: set them in parts.")
         }
         try service.limits.check(actor: actor)
         try Self.check(levels)
         try Self.check(terms)
-        return try await service.call("set-stock", isLimited: false) { () async throws(ReservationError) in
+        return try await caller.withDeadline("set-stock", isLimited: false) { () async throws(ReservationError) in
             let start = ContinuousClock.now
-            let flaw = try await service.asking { () async throws(StoreError) in
-                try await service.newNames.flaw(among: levels.map(\.bucket))
+            let flaw = try await caller.withRetry { () async throws(StoreError) in
+                try await service.names.flaw(among: levels.map(\.bucket))
             }
             if let flaw { throw .invalid("/levels/\(flaw.index)", flaw.wording) }
-            let changes = try await changes { () async throws(StoreError) in
+            var retry = caller.makeRetry()
+            let outcome = try await retry.call(refusal: \.refusal) { () async throws(StoreError) in
                 try await store.setStock(levels, terms: terms, actor: actor, dryRun: dryRun)
             }
-            service.observer.done("set-stock", since: start)
-            return changes
+            switch outcome {
+            case .done(let changes):
+                caller.telemetry.done("set-stock", since: start)
+                return changes
+            case .belowCommitments(let lines):
+                guard let line = lines.first else {
+                    throw ReservationError(.failed, "The store refused without a cause.")
+                }
+                throw .belowCommitments(line.bucket, committed: line.quantity, attempts: retry.attempts)
+            }
         }
     }
 
-    private func changes(
-        _ ask: () async throws(StoreError) -> StockLevelOutcome
-    ) async throws(ReservationError) -> [CapacityChange] {
-        var asked = try await service.changing(unless: \.isRefusal, ask)
-        // Holds whose time is up may still be counted.
-        if case .belowCommitments(let lines) = asked.answer {
-            _ = await service.reaper.reap(lines.map(\.bucket))
-            asked = try await service.changing(unless: \.isRefusal, ask)
-        }
-        switch asked.answer {
-        case .done(let changes): return changes
-        case .belowCommitments(let lines):
-            guard let line = lines.first else { throw ReservationError(.failed, "The store refused without a cause.") }
-            throw .belowCommitments(line.bucket, committed: line.quantity, attempts: asked.attempts)
+    /// - Parameter earlier: the same change under another caller's key. If the store remembers that key, it is repeated instead.
+    func restock(_ change: StockChange, orRepeat earlier: StockChange) async throws(ReservationError) -> BucketState {
+        try await caller.withDeadline("restock") { () async throws(ReservationError) in
+            let start = ContinuousClock.now
+            let bucket = change.bucket
+            let flaw = try await caller.withRetry { () async throws(StoreError) in
+                try await service.names.flaw(of: bucket)
+            }
+            if let flaw { throw .invalid("/bucket", flaw) }
+            var isRepetition = false
+            if earlier.request != change.request, let name = earlier.request?.name {
+                isRepetition = try await caller.withRetry { () async throws(StoreError) in
+                    try await caller.store.hasRequest(name)
+                }
+            }
+            var retry = caller.makeRetry()
+            let outcome = try await retry.call(refusal: { $0.refusal(for: bucket) }) { () async throws(StoreError) in
+                try await caller.store.restock(isRepetition ? earlier : change)
+            }
+            switch outcome {
+            case .done(let state):
+                caller.telemetry.done("restock", since: start)
+                return state
+            case .replayed(let state):
+                caller.telemetry.replayed("restock", since: start)
+                return state
+            case .belowCommitments(let committed):
+                throw .belowCommitments(bucket, committed: committed, attempts: retry.attempts)
+            case .aboveMaximum: throw .aboveMaximum(bucket, attempts: retry.attempts)
+            case .key(let problem): throw .keyProblem(problem, attempts: retry.attempts)
+            }
         }
     }
 
@@ -100,8 +128,8 @@ public struct Inventory: Sendable {
     private func setClosed(_ isClosed: Bool, _ item: String, actor: String) async throws(ReservationError) {
         try service.limits.check(item: item)
         try service.limits.check(actor: actor)
-        let store = try service.store(as: (any InventoryStore).self)
-        let exists = try await service.query(isClosed ? "close" : "reopen") { () async throws(StoreError) in
+        let store = try caller.store(as: (any InventoryStore).self)
+        let exists = try await caller.query(isClosed ? "close" : "reopen") { () async throws(StoreError) in
             try await store.setClosed(isClosed, item: item, actor: actor)
         }
         guard exists else { throw .unknown(.counted(item), attempts: 1) }
@@ -109,8 +137,8 @@ public struct Inventory: Sendable {
 
     /// The items that have terms, or were ever closed, sorted by their bytes.
     public func items() async throws(ReservationError) -> [ItemState] {
-        let store = try service.store(as: (any InventoryStore).self)
-        return try await service.query("items") { () async throws(StoreError) in
+        let store = try caller.store(as: (any InventoryStore).self)
+        return try await caller.query("items") { () async throws(StoreError) in
             try await pages { (last: ItemState?, count) async throws(StoreError) in
                 try await store.itemStates(after: last?.terms.item, limit: count)
             }

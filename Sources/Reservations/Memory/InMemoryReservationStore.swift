@@ -141,6 +141,11 @@ public final class InMemoryReservationStore: ReservationStore {
         try await withRows(.read) { try Rules($0).shortages(for: claims) }
     }
 
+    /// See ``ReservationStore/hasRequest(_:)``.
+    public func hasRequest(_ name: RequestName) async throws(StoreError) -> Bool {
+        try await withRows(.read) { try $0.request(name) != nil }
+    }
+
     /// None: nothing goes on when a call is over.
     public var settlingTime: Duration { .zero }
 
@@ -214,6 +219,25 @@ public final class InMemoryReservationStore: ReservationStore {
     /// Later calls throw ``StoreError/Code/closed``.
     public func close() async {
         state.withLock { $0.isClosed = true }
+    }
+}
+
+extension InMemoryReservationStore: BatchingStore {
+    package var maximumBatchSize: Int { 256 }
+
+    package func attempt(batch: [Claim], by rule: ClaimRule) async throws(StoreError) -> [ClaimAnswer?] {
+        try await withRows(.claim) { try Rules($0).claim(batch: batch, by: rule) }.map {
+            $0.map { ClaimAnswer($0, attempts: 1) }
+        }
+    }
+
+    package func resolve(batch: [Resolution]) async throws(StoreError) -> [ResolutionOutcome?] {
+        // Nothing is rolled back here, so one error must not end the batch.
+        try await withRows(.resolve) { rows in batch.map { try? Rules(rows).resolve($0) } }
+    }
+
+    package func buckets(of ids: [ReservationID]) async throws(StoreError) -> [[Bucket]] {
+        try await withRows(.read) { try $0.buckets(of: ids) }
     }
 }
 

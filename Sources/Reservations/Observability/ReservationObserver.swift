@@ -1,105 +1,49 @@
-import Logging
-import Metrics
-import Reactor
+/// Hears what a service or a waiting line does, for your own statistics, logs or response headers.
+///
+/// ```swift
+/// struct TokenLog: ReservationObserver {
+///     func didClaim(_ claim: Claim, result: StrategyResult, duration: Duration) {
+///         if let token = result.fencingToken { print(claim.id, token) }
+///     }
+/// }
+///
+/// configuration.observer = TokenLog()
+/// ```
+///
+/// Use an observer in place of a wrapper around the store: a wrapper gets every call by itself, and so loses group commit.
+/// The methods are called from many tasks at once, and must return quickly. By default they do nothing.
+public protocol ReservationObserver: Sendable {
+    /// A strategy has brought a claim to the store, or a read has found its cart sold out. One `reserve` may do this several times,
+    /// for example after a lost answer. The method sees the caller's task-local values, also if the claim was part of a batch.
+    ///
+    /// - Parameters:
+    ///   - claim: what was asked for.
+    ///   - result: the store's answer, with the number of attempts and the fencing token.
+    ///   - duration: how long the caller waited for this result.
+    func didClaim(_ claim: Claim, result: StrategyResult, duration: Duration)
 
-/// Logs and metrics. Messages are constant; what varies is metadata, and of that no holder and no idempotency key: they may
-/// identify a person.
-final class ReservationObserver: Sendable {
-    private let logger: Logger
-    private let metrics = ReservationMetrics()
+    /// A call got the answer of an earlier request, and changed nothing. The method sees the caller's task-local values.
+    ///
+    /// - Parameter operation: as in the metrics: `reserve`, `confirm`, `restock` and so on.
+    func didReplay(operation: String)
 
-    init(logger: Logger) {
-        self.logger = logger
-    }
+    /// A waiting line has accepted these claims in this process.
+    func didEnqueue(_ claims: [Claim])
 
-    // MARK: Reserving
-
-    func claimed(_ result: StrategyResult, by strategy: Strategy) {
-        metrics.attempts(by: strategy.name).increment(by: result.attempts)
-        if result.staleFences > 0 {
-            metrics.staleFences.increment(by: result.staleFences)
-            logger.warning(
-                "A row refused a stale fencing token: the lock was held by two, and the work of the older was dropped",
-                metadata: ["strategy": "\(strategy.name)", "refused": "\(result.staleFences)"])
-        }
-        if result.fellBack {
-            metrics.fallbacks(of: strategy.name).increment()
-            logger.warning(
-                "Reserving without the distributed lock: it is not to be had",
-                metadata: ["strategy": "\(strategy.name)"])
-        }
-    }
-
-    func reserved(
-        _ reservation: Reservation, by strategy: Strategy, attempts: Int, since start: ContinuousClock.Instant
-    ) {
-        metrics.outcome("reserve", "held", strategy: strategy.name).increment()
-        recordTime("reserve", since: start)
-        logger.debug(
-            "Reserved",
-            metadata: [
-                "reservation": "\(reservation.id)", "lines": "\(reservation.lines.count)",
-                "strategy": "\(strategy.name)", "attempts": "\(attempts)",
-            ])
-    }
-
-    func replayed(_ operation: String, by strategy: Strategy? = nil, since start: ContinuousClock.Instant) {
-        metrics.outcome(operation, "replayed", strategy: strategy?.name ?? "").increment()
-        recordTime(operation, since: start)
-        logger.debug("Answered a repeated request", metadata: ["operation": "\(operation)"])
-    }
-
-    // MARK: Everything else
-
-    func resolved(_ operation: String, _ reservation: Reservation, since start: ContinuousClock.Instant) {
-        metrics.outcome(operation, "done").increment()
-        recordTime(operation, since: start)
-        logger.debug(
-            "Reservation changed",
-            metadata: [
-                "operation": "\(operation)", "reservation": "\(reservation.id)",
-                "state": "\(reservation.state.rawValue)",
-            ])
-    }
-
-    func done(_ operation: String, since start: ContinuousClock.Instant) {
-        metrics.outcome(operation, "done").increment()
-        recordTime(operation, since: start)
-    }
-
-    func expired(_ count: Int) {
-        guard count > 0 else { return }
-        metrics.expired.increment(by: count)
-        logger.debug("Holds expired", metadata: ["count": "\(count)"])
-    }
-
-    /// A request that ended with an error: what buyers cause is for debugging, what an operator must see to is not.
-    func refused(
-        _ operation: String, _ error: ReservationError, by strategy: Strategy? = nil,
-        since start: ContinuousClock.Instant
-    ) {
-        metrics.outcome(operation, error.code.name, strategy: strategy?.name ?? "").increment()
-        recordTime(operation, since: start)
-        logger.log(
-            level: error.code.logLevel, "Reservation request refused",
-            metadata: [
-                "operation": "\(operation)", "code": "\(error.code.name)", "attempts": "\(error.attempts)",
-                "error": "\(error.message)",
-            ])
-    }
-
-    private func recordTime(_ operation: String, since start: ContinuousClock.Instant) {
-        metrics.time(operation).recordNanoseconds((ContinuousClock.now - start).nanoseconds)
-    }
+    /// This process has decided these requests of a waiting line. Another process may have accepted them.
+    func didDecide(_ verdicts: [BatchOutcome.Verdict])
 }
 
-extension ReservationError.Code {
-    fileprivate var logLevel: Logger.Level {
-        switch self {
-        case .misconfigured, .failed: .error
-        case .outcomeUnknown, .unavailable: .warning
-        case .busy: .info
-        default: .debug
-        }
-    }
+extension ReservationObserver {
+    /// Does nothing.
+    public func didClaim(_ claim: Claim, result: StrategyResult, duration: Duration) {}
+
+    /// Does nothing.
+    public func didReplay(operation: String) {}
+
+    /// Does nothing.
+    public func didEnqueue(_ claims: [Claim]) {}
+
+    /// Does nothing.
+    public func didDecide(_ verdicts: [BatchOutcome.Verdict]) {}
 }

@@ -16,11 +16,11 @@ public struct EventFeed: Sendable {
     public func page(
         after cursor: Int64 = 0, limit: Int = 100, wait: Duration = .zero
     ) async throws(ReservationError) -> EventPage {
-        let store = try service.store(as: (any OrderStore).self)
+        let store = try service.caller.store(as: (any OrderStore).self)
         let end = ContinuousClock.now + min(max(wait, .zero), .seconds(86_400))
         var cursor = max(cursor, 0)
         while true {
-            let page = try await service.query("events") { [cursor] () async throws(StoreError) in
+            let page = try await service.caller.query("events") { [cursor] () async throws(StoreError) in
                 try await store.events(after: cursor, limit: min(max(limit, 1), 1_000))
             }
             guard page.cursor >= cursor else {

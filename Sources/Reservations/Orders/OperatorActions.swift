@@ -30,16 +30,18 @@ public struct OperatorActions: Sendable {
     public func giveBack(_ lines: [Line], of id: ReservationID, key: String) async throws(ReservationError)
         -> Reservation
     {
-        let (signature, orders) = (try signature(), service.orders)
-        return try await orders.giveBack(lines, of: try await orders.reservation(id), actor: signature, key: key)
+        try await service.orders.giveBack(lines, of: id, holder: nil, actor: signature(), key: key)
     }
 
     private func resolve(
         _ kind: Resolution.Kind, _ id: ReservationID, key: String?
     ) async throws(ReservationError) -> Reservation {
         let signature = try signature()
-        let holder = try await service.orders.reservation(id).holder
-        return try await service.resolve(kind, id, holder: holder, key: key, actor: signature)
+        return try await service.caller.withDeadline(kind.rawValue) { () async throws(ReservationError) in
+            let holder = try await service.resolver.existing(id, holder: nil).holder
+            try service.limits.check(holder: holder, key: key)
+            return try await service.resolver.resolve(kind, id, holder: holder, key: key, actor: signature)
+        }
     }
 
     private func signature() throws(ReservationError) -> String {

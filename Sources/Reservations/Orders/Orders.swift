@@ -3,6 +3,8 @@ public struct Orders: Sendable {
     let service: ReservationService
 
     private var limits: ReservationLimits { service.limits }
+    private var caller: StoreCaller { service.caller }
+    private var resolver: Resolver { service.resolver }
 
     /// Gives a hold other lines. If that cannot be done, the buyer keeps what they had.
     ///
@@ -20,14 +22,16 @@ public struct Orders: Sendable {
     ) async throws(ReservationError) -> Reservation {
         let cart = try Cart(merging: lines, limits: limits)
         try limits.check(holder: holder, key: key)
-        // A reservation's lines never change, so this holds in the transaction, too.
-        let old = try await service.status(id, for: holder)
-        for line in cart.lines.subtracting(old.lines)
-        where line.quantity > 0 && service.strategy(for: Cart(trusted: [line])).line != nil {
-            throw .hasLine(line.bucket.item)
+        return try await caller.withDeadline("change") { () async throws(ReservationError) in
+            // A reservation's lines never change, so this holds in the transaction, too.
+            let old = try await resolver.existing(id, holder: holder)
+            for line in cart.lines.subtracting(old.lines)
+            where line.quantity > 0 && caller.configuration.strategy(for: Cart(trusted: [line])).line != nil {
+                throw .hasLine(line.bucket.item)
+            }
+            let request = Self.request("change", of: old, cart, key: key)
+            return try await replace(old, by: cart, isReturn: false, actor: holder, request)
         }
-        let request = Self.request("change", of: old, cart, key: key)
-        return try await replace(old, by: cart, isReturn: false, actor: holder, request)
     }
 
     /// Takes back a part of what was sold.
@@ -42,32 +46,41 @@ public struct Orders: Sendable {
     public func giveBack(
         _ lines: [Line], of id: ReservationID, for holder: String, key: String
     ) async throws(ReservationError) -> Reservation {
-        try await giveBack(lines, of: try await service.status(id, for: holder), actor: holder, key: key)
+        try limits.check(holder: holder, key: nil)
+        return try await giveBack(lines, of: id, holder: holder, actor: holder, key: key)
     }
 
+    /// Of anybody's reservation when `holder` is `nil`.
     func giveBack(
-        _ lines: [Line], of old: Reservation, actor: String, key: String
+        _ lines: [Line], of id: ReservationID, holder: String?, actor: String, key: String
     ) async throws(ReservationError) -> Reservation {
-        try limits.check(holder: old.holder, key: key)
-        let returned = try Cart(merging: lines, limits: limits)
-        let rest = old.lines.subtracting(returned.lines)
-        var order = old
-        while order.isRestOfReturn, let earlier = order.replaces { order = try await reservation(earlier) }
-        let request = Self.request("partial-return", of: order, returned, key: key)
-        if let excess = rest.first(where: { $0.quantity < 0 }) {
-            // A repetition may have returned them. Stores tell that only in answer to a change: this is one that none makes.
+        try await caller.withDeadline("partial-return") { () async throws(ReservationError) in
+            let old = try await resolver.existing(id, holder: holder)
+            try limits.check(holder: old.holder, key: key)
+            let returned = try Cart(merging: lines, limits: limits)
+            let rest = old.lines.subtracting(returned.lines)
+            var order = old
+            while order.isRestOfReturn, let earlier = order.replaces {
+                order = try await resolver.existing(earlier, holder: nil)
+            }
+            let request = Self.request("partial-return", of: order, returned, key: key)
+            guard let excess = rest.first(where: { $0.quantity < 0 }) else {
+                return try await replace(old, by: Cart(trusted: rest), isReturn: true, actor: actor, request)
+            }
             if order.id != old.id {
-                do throws(ReservationError) {
-                    return try await replace(old, by: Cart(trusted: order.lines), isReturn: true, actor: actor, request)
-                } catch {
-                    guard case .alreadyConfirmed = error.code else { throw error }
+                // This request may have returned them itself. The store then repeats its answer, whatever the cart is.
+                let isRepetition = try await caller.withRetry { () async throws(StoreError) in
+                    try await caller.store.hasRequest(request.name)
                 }
+                if isRepetition {
+                    return try await replace(old, by: Cart(trusted: order.lines), isReturn: true, actor: actor, request)
+                }
+                guard old.state == .confirmed else { throw .conflict(old, request.operation, attempts: 1) }
             }
             throw .invalid(
                 "/lines", "The reservation does not have that many of \(excess.bucket).",
                 korean: "'\(excess.bucket)' 수량을 예약하신 것보다 많이 반환할 수 없습니다.")
         }
-        return try await replace(old, by: Cart(trusted: rest), isReturn: true, actor: actor, request)
     }
 
     private static func request(_ operation: String, of reservation: Reservation, _ cart: Cart, key: String)
@@ -81,8 +94,8 @@ public struct Orders: Sendable {
     private func replace(
         _ old: Reservation, by cart: Cart, isReturn: Bool, actor: String, _ request: RequestKey
     ) async throws(ReservationError) -> Reservation {
-        let store = try service.store(as: (any OrderStore).self)
-        return try await Resolving(operation: request.operation, service: service, seats: cart.seats).run(old.id) {
+        let store = try caller.store(as: (any OrderStore).self)
+        return try await resolver.run(request.operation, on: old.id, seats: cart.seats) {
             (id) async throws(StoreError) in
             guard !cart.lines.isEmpty else {
                 return try await store.resolve(
@@ -112,8 +125,8 @@ public struct Orders: Sendable {
         if let holder = query.holder { try limits.check(holder: holder, key: nil) }
         if let item = query.item { try limits.check(item: item) }
         if let reference = query.reference { try limits.check(reference: reference) }
-        let (store, limit) = (try service.store(as: (any OrderStore).self), min(max(limit, 1), 1_000))
-        let found = try await service.query("find") { () async throws(StoreError) in
+        let (store, limit) = (try caller.store(as: (any OrderStore).self), min(max(limit, 1), 1_000))
+        let found = try await caller.query("find") { () async throws(StoreError) in
             try await store.reservations(matching: query, after: last, limit: limit + 1)
         }
         // One may have ended while the store read it.

@@ -98,7 +98,7 @@ actor Intake {
     private func accept(_ entries: [Entry]) async {
         do throws(StoreError) {
             let outcomes = try await enqueue(entries)
-            var accepted: [WaitingRequest] = []
+            var accepted: [(claim: Claim, number: Int64)] = []
             var known: [RequestName] = []
             var answers: [(Entry, Answer)] = []
             for (entry, outcome) in zip(entries, outcomes) {
@@ -106,13 +106,14 @@ actor Intake {
                     if appended[entry.claim.name] == number {
                         known.append(entry.claim.name)
                     } else {
-                        accepted.append(WaitingRequest(name: entry.claim.name, number: number))
+                        accepted.append((entry.claim, number))
                     }
                 }
                 // Observe it before it is in the queue, or its decision may be announced before anybody listens.
                 answers += (CollectionOfOne(entry) + entry.repetitions).map { ($0, answer($0, outcome)) }
             }
-            await append(accepted, known)
+            observer.accepted(accepted.map(\.claim))
+            await append(accepted.map { WaitingRequest(name: $0.claim.name, number: $0.number) }, known)
             for (entry, answer) in answers { entry.continuation.resume(returning: answer) }
         } catch {
             if entries.count > 1, error.effect == .none, error.code == .failed || error.code == .refusedByConstraint {
@@ -139,9 +140,9 @@ actor Intake {
     private nonisolated func enqueue(_ entries: [Entry]) async throws(StoreError) -> [IntakeOutcome] {
         let claims = entries.map(\.claim)
         let limits = entries.map(\.limits).min { $0.waiting < $1.waiting } ?? IntakeLimits(waiting: 0, perCaller: 0)
-        var doubt = Doubt(maximumRounds: Self.maximumTries)
-        let outcomes = try await doubt.ask(repeatsBusy: true, unless: { _ in false }) {
-            await Doubt.round(&$0) { () async throws(StoreError) in
+        var retry = Retry(maximumRounds: Self.maximumTries)
+        let outcomes = try await retry.run(refusal: { _ in nil }) { attempts in
+            await Retry.attempt(&attempts) { () async throws(StoreError) in
                 try await store.enqueue(claims, in: partition, limits: limits)
             }
         }

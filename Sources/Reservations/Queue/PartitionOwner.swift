@@ -307,7 +307,7 @@ struct PartitionOwner {
         return total > 0
     }
 
-    /// How long to wait for others who are ending the holds in the way of a batch, as ``Looks`` does for a claim.
+    /// How long to wait for others who are ending the holds in the way of a batch, as ``RetryBudget`` does for a claim.
     private static let patience: Duration = .seconds(5)
     private static let sweepBatch = 1_000
     private static let maximumFailures = 3

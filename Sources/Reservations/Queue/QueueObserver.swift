@@ -6,6 +6,7 @@ import Synchronization
 /// Logs and metrics of waiting lines. Neither contains holders or idempotency keys.
 final class QueueObserver: Sendable {
     private let logger: Logger
+    private let observer: (any ReservationObserver)?
     private let requeuedCount = Counter(label: "reservations_queue_requeued_total")
     private let staleTokens = Counter(label: "reservations_stale_fences_total")
     private let expiredCount = Counter(label: "reservations_expired_total")
@@ -15,8 +16,9 @@ final class QueueObserver: Sendable {
     private let decisions: [BatchOutcome.Verdict.Kind: Counter]
     private let troubles = Mutex<[String: ContinuousClock.Instant]>([:])
 
-    init(logger: Logger) {
+    init(logger: Logger, observer: (any ReservationObserver)? = nil) {
         self.logger = logger
+        self.observer = observer
         let kinds: [BatchOutcome.Verdict.Kind] = [.held, .refused, .skipped, .failed]
         decisions = Dictionary(
             uniqueKeysWithValues: kinds.map {
@@ -24,7 +26,12 @@ final class QueueObserver: Sendable {
             })
     }
 
+    func accepted(_ claims: [Claim]) {
+        if !claims.isEmpty { observer?.didEnqueue(claims) }
+    }
+
     func decided(_ verdicts: [BatchOutcome.Verdict], in partition: Int) {
+        observer?.didDecide(verdicts)
         batchSize.record(verdicts.count)
         let counts = verdicts.reduce(into: [:]) { $0[$1.kind, default: 0] += 1 }
         for (kind, count) in counts { decisions[kind]?.increment(by: count) }

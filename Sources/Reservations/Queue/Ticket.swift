@@ -17,7 +17,7 @@ public struct Ticket: Sendable {
     /// What is asked for, if this process has sent it.
     var wanted: TicketBoard.Wanted?
     let line: WaitingLine
-    let service: ReservationService
+    let client: QueueClient
 
     var name: RequestName { RequestName(caller: holder, key: key) }
 
@@ -76,11 +76,11 @@ public struct Ticket: Sendable {
     /// - Returns: the reservation that was made before; `nil` when the place was given up.
     @discardableResult
     public func withdraw() async throws(ReservationError) -> Reservation? {
-        try await service.withdraw(key, for: holder)
+        try await client.withdraw(key, for: holder)
     }
 
     private func result(of state: QueuedRequest.State) async -> Result<Reservation, ReservationError> {
-        await service.result(of: state, seats: seats)
+        await client.result(of: state, seats: seats)
     }
 }
 

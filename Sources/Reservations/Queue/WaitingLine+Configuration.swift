@@ -35,6 +35,8 @@ extension WaitingLine {
         /// another one, as it needs another ``RedisStreamQueue/Configuration/prefix``: otherwise the lines of only one of them
         /// move.
         public var lockPrefix = "rsv:line:"
+        /// Hears of the requests that this process accepts and decides. None by default.
+        public var observer: (any ReservationObserver)?
 
         /// The defaults.
         public init() {}

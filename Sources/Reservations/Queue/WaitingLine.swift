@@ -62,8 +62,10 @@ public final class WaitingLine: Service, Sendable {
         self.queue = queue
         self.locks = locks
         self.configuration = configuration
-        let (observer, board) = (QueueObserver(logger: logger), TicketBoard(partitions: configuration.partitions))
-        (self.observer, self.board) = (observer, board)
+        let observer = QueueObserver(logger: logger, observer: configuration.observer)
+        let board = TicketBoard(partitions: configuration.partitions)
+        self.observer = observer
+        self.board = board
         self.now = now
         attendance = Mutex(Attendance(at: now()))
         intakes = (0..<configuration.partitions).map {

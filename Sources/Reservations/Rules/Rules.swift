@@ -36,9 +36,29 @@ package struct Rules {
 
     package func claim(_ claim: Claim, by rule: ClaimRule) throws -> ClaimOutcome {
         var admission = Admission(rows, rule: rule)
-        if let refusal = try refusal(of: claim, &admission) { return refusal }
-        let reservation = try admission.hold(claim)
+        let outcome = try refusal(of: claim, &admission) ?? hold(claim, &admission)
         try admission.finish()
+        return outcome
+    }
+
+    /// See ``BatchingStore/attempt(batch:by:)``.
+    package func claim(batch: [Claim], by rule: ClaimRule) throws -> [ClaimOutcome?] {
+        var admission = Admission(rows, rule: rule)
+        let outcomes = try batch.map { claim -> ClaimOutcome? in
+            do {
+                if let refusal = try refusal(of: claim, &admission) { return refusal }
+            } catch is StoreError {
+                // A faulty claim gets its error when it is made by itself.
+                return nil
+            }
+            return try hold(claim, &admission)
+        }
+        try admission.finish()
+        return outcomes
+    }
+
+    private func hold(_ claim: Claim, _ admission: inout Admission) throws -> ClaimOutcome {
+        let reservation = try admission.hold(claim)
         try remember(claim.request, .reservation(claim.id))
         return .held(reservation)
     }

@@ -51,6 +51,11 @@ extension StoreTransaction {
         return found.seen(at: now)
     }
 
+    /// See ``BatchingStore/buckets(of:)``.
+    package func buckets(of ids: [ReservationID]) throws -> [[Bucket]] {
+        try ids.map { try stored($0)?.lines.map(\.bucket) ?? [] }
+    }
+
     func book(_ moves: [Move], of reservation: ReservationID?, actor: String) throws {
         try apply(moves, fence: 0)
         try enter(moves, of: reservation, actor: actor, fence: 0)

@@ -46,6 +46,8 @@ extension ReservationService {
         /// a repeated request could hold twice. Default 7 days. An ``OrderStore`` knows a confirmation's key for
         /// ever; another store refuses one that it has forgotten as a second payment.
         public var requestRetention: Duration = .seconds(7 * 86_400)
+        /// Hears of claims and of repeated requests. None by default.
+        public var observer: (any ReservationObserver)?
 
         /// The defaults.
         public init() {}

@@ -5,18 +5,12 @@ final class Deadline<Value: Sendable>: Sendable {
     /// How long a call that was cancelled may take to learn whether it had an effect.
     static var grace: Duration { .seconds(4) }
 
-    private typealias Answer = Result<Value, ReservationError>
-
-    private struct State {
-        var isOver = false
-        var answer: Answer?
-        var caller: CheckedContinuation<Answer, Never>?
-    }
-
-    private let state = Mutex(State())
+    private let isOver = Atomic(false)
+    private let answer = Promise<Result<Value, ReservationError>>()
 
     static func run(
-        within limit: Duration, _ body: @escaping @Sendable () async throws(ReservationError) -> Value
+        within limit: Duration, on timer: DeadlineTimer,
+        _ body: @escaping @Sendable () async throws(ReservationError) -> Value
     ) async throws(ReservationError) -> Value {
         // A new task might begin before it hears of that.
         if Task.isCancelled { return try await body() }
@@ -24,45 +18,72 @@ final class Deadline<Value: Sendable>: Sendable {
         // Unstructured, so that the caller need not wait for a store that ignores cancellation.
         let work = Task {
             do throws(ReservationError) {
-                deadline.tell(.success(try await body()))
+                deadline.answer.fulfill(.success(try await body()))
             } catch {
-                let isLate = error.code == .cancelled && deadline.state.withLock { $0.isOver }
+                let isLate = error.code == .cancelled && deadline.isOver.load(ordering: .acquiring)
                 let code: ReservationError.Code = error.keepsPlace ? .outcomeUnknown : .busy
-                deadline.tell(.failure(isLate ? .timedOut(code, after: limit, attempts: error.attempts) : error))
+                deadline.answer.fulfill(
+                    .failure(isLate ? .timedOut(code, after: limit, attempts: error.attempts) : error))
             }
         }
-        let alarm = Task {
-            try await Task.sleep(for: limit)
-            deadline.state.withLock { $0.isOver = true }
+        let alarm = timer.schedule(after: limit) {
+            deadline.isOver.store(true, ordering: .releasing)
             work.cancel()
-            try await Task.sleep(for: grace)
-            deadline.tell(.failure(.timedOut(.outcomeUnknown, after: limit, attempts: 1)))
+            timer.schedule(after: grace) {
+                deadline.answer.fulfill(.failure(.timedOut(.outcomeUnknown, after: limit, attempts: 1)))
+            }
         }
-        defer { alarm.cancel() }
+        defer { timer.cancel(alarm) }
         return try await withTaskCancellationHandler {
-            await deadline.answer()
+            await deadline.answer.value
         } onCancel: {
             work.cancel()
         }.get()
     }
+}
 
-    /// The first answer counts.
-    private func tell(_ answer: Answer) {
-        let caller = state.withLock { state in
-            state.answer = state.answer ?? answer
-            return state.caller.take()
-        }
-        caller?.resume(returning: answer)
+/// Runs actions after a delay, at most 0.4 % late. Actions that are due at nearly the same time share one sleeping task: a
+/// task and a timer for each call would cost more than a refusal does.
+final class DeadlineTimer: Sendable {
+    struct Alarm {
+        fileprivate let slot: ContinuousClock.Instant
+        fileprivate let number: Int
     }
 
-    private func answer() async -> Answer {
-        await withCheckedContinuation { caller in
-            let answer = state.withLock { state in
-                if state.answer == nil { state.caller = caller }
-                return state.answer
+    private struct State {
+        var actions: [ContinuousClock.Instant: [Int: @Sendable () -> Void]] = [:]
+        /// For each delay.
+        var latestSlots: [Duration: ContinuousClock.Instant] = [:]
+        var count = 0
+    }
+
+    private let state = Mutex(State())
+
+    @discardableResult
+    func schedule(after delay: Duration, _ action: @escaping @Sendable () -> Void) -> Alarm {
+        state.withLock { state in
+            let due = ContinuousClock.now + delay
+            var slot = state.latestSlots[delay] ?? .now
+            if slot < due {
+                slot = due + delay / 256
+                state.latestSlots[delay] = slot
+                Task.detached { [weak self, slot] in
+                    try? await Task.sleep(until: slot, clock: .continuous)
+                    self?.fire(slot)
+                }
             }
-            if let answer { caller.resume(returning: answer) }
+            state.count += 1
+            state.actions[slot, default: [:]][state.count] = action
+            return Alarm(slot: slot, number: state.count)
         }
+    }
+
+    func cancel(_ alarm: Alarm) {
+        state.withLock { $0.actions[alarm.slot]?[alarm.number] = nil }
+    }
+
+    private func fire(_ slot: ContinuousClock.Instant) {
+        for action in (state.withLock { $0.actions.removeValue(forKey: slot) } ?? [:]).values { action() }
     }
 }
 

@@ -13,15 +13,18 @@ import ServiceLifecycle
 /// Hold, pay, confirm: nothing is locked while somebody pays, and a hold that is neither confirmed nor cancelled ends by
 /// itself. Every call may be cancelled and leaves no half effect; one that was cancelled, or whose answer got lost, may be
 /// repeated with the same key, and answers what it did the first time.
+///
+/// Make one service and share it: its concurrent calls for one item are committed together.
 public final class ReservationService: Service, Sendable {
-    let store: any ReservationStore
-    let configuration: Configuration
-    let observer: ReservationObserver
-    let reads: SharedReads
-    let newNames: NewNames
+    let caller: StoreCaller
+    let resolver: Resolver
+    let names: NameValidator
+    private let reserver: Reserver
+    private let requests: RequestBuilder
 
-    var limits: ReservationLimits { configuration.limits }
-    var reaper: Reaper { Reaper(store: store, observer: observer) }
+    var limits: ReservationLimits { caller.configuration.limits }
+    private var store: any ReservationStore { caller.store }
+    private var queue: QueueClient { QueueClient(caller: caller, reserver: reserver) }
 
     /// Makes a service. It does not bring the schema up to date: call ``ReservationStore/migrate()`` for that.
     ///
@@ -32,14 +35,18 @@ public final class ReservationService: Service, Sendable {
     ) throws(ReservationError) {
         try configuration.check()
         try configuration.check(store: store)
-        self.store = store
-        self.configuration = configuration
-        observer = ReservationObserver(logger: logger)
-        (reads, newNames) = (SharedReads(store: store), NewNames(store: store))
+        let telemetry = Telemetry(logger: logger, observer: configuration.observer)
+        caller = StoreCaller(store: store, configuration: configuration, telemetry: telemetry)
+        requests = RequestBuilder(configuration: configuration)
+        reserver = Reserver(caller: caller)
+        resolver = Resolver(caller: caller, alternatives: reserver.alternatives)
+        names = NameValidator(store: store)
     }
 
     /// For tests: how many callers wait for a read that has not begun.
-    package var waitingReaders: Int { reads.waitingCount }
+    package var waitingReaders: Int { reserver.soldOut.waitingCount }
+    /// For tests: how many callers wait for a batch that has not begun.
+    package var waitingWriters: Int { reserver.waitingCount + resolver.waitingCount }
 
     /// Changes and finds reservations.
     public var orders: Orders { Orders(service: self) }
@@ -72,39 +79,16 @@ public final class ReservationService: Service, Sendable {
     public func reserve(
         _ lines: [Line], for holder: String, ttl: Duration? = nil, key: String
     ) async throws(ReservationError) -> Reservation {
-        try await reserve(try claim(lines, for: holder, ttl: ttl, key: key))
+        let (claim, strategy) = try requests.claim(lines, for: holder, ttl: ttl, key: key)
+        return try await reserve(claim, by: strategy)
     }
 
-    func reserve(_ claim: Claim) async throws(ReservationError) -> Reservation {
-        let strategy = strategy(for: claim.cart)
-        return try await call("reserve", by: strategy, wait: strategy.longestWait) {
+    private func reserve(_ claim: Claim, by strategy: Strategy) async throws(ReservationError) -> Reservation {
+        try await caller.withDeadline("reserve", by: strategy, wait: strategy.longestWait) {
             () async throws(ReservationError) in
-            guard let line = strategy.line else {
-                return try await Reserving(claim: claim, strategy: strategy, service: self).run()
-            }
-            return try await self.reserve(claim, in: line, by: strategy)
+            guard let line = strategy.line else { return try await self.reserver.reserve(claim, by: strategy) }
+            return try await self.queue.reserve(claim, in: line, by: strategy)
         }
-    }
-
-    /// Checks a request and makes its claim.
-    func claim(
-        _ lines: [Line], for holder: String, ttl: Duration?, key: String
-    ) throws(ReservationError) -> Claim {
-        let cart = try Cart(merging: lines, limits: limits)
-        try limits.check(holder: holder, key: key)
-        // The `ttl` as asked for, without the default: that may change before the request is repeated.
-        let fingerprint = Fingerprint.of("reserve", cart, [Fingerprint.text(of: ttl)])
-        let ttl = ttl ?? configuration.hold
-        try limits.check(hold: ttl)
-        try configuration.checkLines(of: cart)
-        let strategy = strategy(for: cart)
-        if let most = strategy.implementation.maximumBuckets, cart.lines.count > most {
-            throw .tooManyBuckets(cart.lines.count, maximum: most, strategy: strategy.name)
-        }
-        return Claim(
-            id: .make(), holder: holder, cart: cart, ttl: ttl, totalHold: limits.maximumTotalHold,
-            maximumLiveHolds: limits.liveHoldsPerHolder,
-            request: RequestKey(caller: holder, key: key, operation: "reserve", fingerprint: fingerprint))
     }
 
     /// Sells what is held.
@@ -149,18 +133,12 @@ public final class ReservationService: Service, Sendable {
         try await resolve(.return, id, holder: holder, key: key)
     }
 
-    func resolve(
-        _ kind: Resolution.Kind, _ id: ReservationID, holder: String, key: String?, actor: String? = nil
+    private func resolve(
+        _ kind: Resolution.Kind, _ id: ReservationID, holder: String, key: String?
     ) async throws(ReservationError) -> Reservation {
         try limits.check(holder: holder, key: key)
-        let isReheld = kind == .confirm && configuration.lateConfirmation == .rehold
-        let request = key.map { RequestKey(caller: holder, key: $0, operation: kind.rawValue, about: [id.purchase]) }
-        return try await Resolving(operation: kind.rawValue, service: self).run(id) { (id) async throws(StoreError) in
-            try await self.store.resolve(
-                Resolution(
-                    id: id, holder: holder, kind: kind, replacement: isReheld ? id.replacement : nil,
-                    actor: actor ?? holder,
-                    request: request))
+        return try await caller.withDeadline(kind.rawValue) { () async throws(ReservationError) in
+            try await self.resolver.resolve(kind, id, holder: holder, key: key, actor: holder)
         }
     }
 
@@ -172,15 +150,12 @@ public final class ReservationService: Service, Sendable {
     public func extend(
         _ id: ReservationID, for holder: String, ttl: Duration? = nil, key: String? = nil
     ) async throws(ReservationError) -> Reservation {
-        try limits.check(holder: holder, key: key)
-        let request = key.map {
-            RequestKey(
-                caller: holder, key: $0, operation: "extend", about: [id.purchase], [Fingerprint.text(of: ttl)])
-        }
-        let ttl = ttl ?? configuration.hold
-        try limits.check(hold: ttl)
-        return try await Resolving(operation: "extend", service: self).run(id) { (id) async throws(StoreError) in
-            try await self.store.extend(HoldExtension(id: id, holder: holder, ttl: ttl, request: request))
+        let change = try requests.holdExtension(of: id, holder: holder, ttl: ttl, key: key)
+        return try await caller.withDeadline("extend") { () async throws(ReservationError) in
+            try await self.resolver.run("extend", on: id) { (id) async throws(StoreError) in
+                try await self.store.extend(
+                    HoldExtension(id: id, holder: holder, ttl: change.ttl, request: change.request))
+            }
         }
     }
 
@@ -194,9 +169,8 @@ public final class ReservationService: Service, Sendable {
     }
 
     func status(_ id: ReservationID, holder: String?) async throws(ReservationError) -> Reservation {
-        let found = try await query("status") { [store] () async throws(StoreError) -> Reservation? in
-            guard let found = try await store.reservation(id, holder: holder) else { return nil }
-            return try await store.successor(of: found) ?? found
+        let found = try await caller.withDeadline("status") { () async throws(ReservationError) in
+            try await self.resolver.find(id, holder: holder)
         }
         guard let found else { throw .notFound(attempts: 1) }
         return found
@@ -214,11 +188,44 @@ public final class ReservationService: Service, Sendable {
     ) async throws(ReservationError) -> [BucketState] {
         try limits.check(item: item)
         if let flaw = last?.flaw { throw .invalid("/after", flaw) }
-        return try await query("availability") { [store] () async throws(StoreError) in
+        return try await caller.query("availability") { [store] () async throws(StoreError) in
             try await pages(upTo: limit) { (before: BucketState?, count) async throws(StoreError) in
                 try await store.states(ofItem: item, after: before?.bucket ?? last, limit: count)
             }
         }
+    }
+
+    // MARK: For buyers in waiting lines
+
+    /// Asks for a reservation without waiting for its turn: where the strategy has a line, the answer is a ticket.
+    /// What is sold out is refused at once, without one.
+    ///
+    /// - Parameters: as for ``reserve(_:for:ttl:key:)``; the ticket is found again by the key.
+    /// - Throws: as ``reserve(_:for:ttl:key:)``, and ``ReservationError/Code/queueFull(waiting:)`` and
+    ///   ``ReservationError/Code/queueLimit(limit:current:)``, and ``ReservationError/Code/lineClosed``.
+    public func submit(
+        _ lines: [Line], for holder: String, ttl: Duration? = nil, key: String
+    ) async throws(ReservationError) -> Submission {
+        let (claim, strategy) = try requests.claim(lines, for: holder, ttl: ttl, key: key)
+        guard let line = strategy.line else { return .reserved(try await reserve(claim, by: strategy)) }
+        return try await queue.submit(claim, to: line, by: strategy)
+    }
+
+    /// The state of a ticket. Asking for it shows that the buyer is present: see ``WaitingLine/Configuration/silence``.
+    ///
+    /// - Throws: ``ReservationError/Code/notFound`` for a request that was never in a line, or whose answer was forgotten;
+    ///   ``ReservationError/Code/lineClosed`` for one that still waits, in a line that this service does not have.
+    public func ticket(_ key: String, for holder: String) async throws(ReservationError) -> TicketStatus {
+        try await queue.ticket(key, for: holder)
+    }
+
+    /// Leaves the line, unless the request was decided.
+    ///
+    /// - Returns: the reservation that was made before; `nil` when the place was given up, now or before.
+    /// - Throws: ``ReservationError/Code/notFound``; why there is no reservation, when that was decided before.
+    @discardableResult
+    public func withdraw(_ key: String, for holder: String) async throws(ReservationError) -> Reservation? {
+        try await queue.withdraw(key, for: holder)
     }
 
     // MARK: For operators
@@ -248,64 +255,9 @@ public final class ReservationService: Service, Sendable {
     public func restock(
         _ bucket: Bucket, by delta: Int, actor: String, key: String, of caller: String
     ) async throws(ReservationError) -> BucketState {
-        if let flaw = bucket.flaw { throw .invalid("/bucket", flaw) }
-        for name in [actor, caller] { try limits.check(actor: name, key: key) }
-        guard (-bucket.maximumCapacity...bucket.maximumCapacity).contains(delta) else {
-            throw .aboveMaximum(bucket)
-        }
-        return try await call("restock") { () async throws(ReservationError) in
-            try await self.stock(bucket, by: delta, actor: actor, key: key, of: caller)
-        }
-    }
-
-    private func stock(
-        _ bucket: Bucket, by delta: Int, actor: String, key: String, of caller: String
-    ) async throws(ReservationError) -> BucketState {
-        let start = ContinuousClock.now
-        if let flaw = try await asking({ () async throws(StoreError) in try await newNames.flaw(of: bucket) }) {
-            throw .invalid("/bucket", flaw)
-        }
-        let request = { (caller: String) in
-            RequestKey(
-                caller: caller, key: key, operation: "restock",
-                about: [bucket.kind.rawValue, bucket.item, bucket.label, bucket.night], ["\(delta)"])
-        }
-        if !caller.hasSameBytes(as: actor), let state = try await replay(request(actor), of: bucket) {
-            observer.replayed("restock", since: start)
-            return state
-        }
-        let change = StockChange(bucket: bucket, delta: delta, actor: actor, request: request(caller))
-        let ask = { () async throws(StoreError) in try await self.store.restock(change) }
-        var asked = try await changing(unless: \.isRefusal, ask)
-        // Holds whose time is up may still be counted.
-        if case .belowCommitments(let committed) = asked.answer, committed > 0 {
-            // Ask again even if no hold was ended here: another process may have ended them first.
-            _ = await reaper.reap([bucket])
-            asked = try await changing(unless: \.isRefusal, ask)
-        }
-        switch asked.answer {
-        case .done(let state):
-            observer.done("restock", since: start)
-            return state
-        case .replayed(let state):
-            observer.replayed("restock", since: start)
-            return state
-        case .belowCommitments(let committed):
-            throw .belowCommitments(bucket, committed: committed, attempts: asked.attempts)
-        case .aboveMaximum: throw .aboveMaximum(bucket, attempts: asked.attempts)
-        case .key(let problem): throw .keyProblem(problem, attempts: asked.attempts)
-        }
-    }
-
-    /// What a request has done before, if anything. Stores tell that only in answer to a change: this asks for one that none can make.
-    private func replay(_ request: RequestKey, of bucket: Bucket) async throws(ReservationError) -> BucketState? {
-        let change = StockChange(
-            bucket: bucket, delta: -bucket.maximumCapacity - 1, actor: request.caller, request: request)
-        switch try await asking({ () async throws(StoreError) in try await self.store.restock(change) }) {
-        case .replayed(let state): return state
-        case .key(let problem): throw .keyProblem(problem, attempts: 1)
-        case .done, .belowCommitments, .aboveMaximum: return nil
-        }
+        let change = try requests.stockChange(of: bucket, by: delta, actor: actor, key: key, of: caller)
+        let underActorsKey = try requests.stockChange(of: bucket, by: delta, actor: actor, key: key, of: actor)
+        return try await inventory.restock(change, orRepeat: underActorsKey)
     }
 
     /// The ledger, oldest first: the first `limit` (at least 1) entries whose ``LedgerEntry/sequence`` is greater than
@@ -318,7 +270,7 @@ public final class ReservationService: Service, Sendable {
         ofItem item: String? = nil, after sequence: Int64 = 0, limit: Int = 1_000
     ) async throws(ReservationError) -> [LedgerEntry] {
         if let item { try limits.check(item: item) }
-        return try await query("ledger") { [store] () async throws(StoreError) in
+        return try await caller.query("ledger") { [store] () async throws(StoreError) in
             try await pages(upTo: limit) { (before: LedgerEntry?, count) async throws(StoreError) in
                 try await store.ledger(ofItem: item, after: before?.sequence ?? sequence, limit: count)
             }
@@ -330,8 +282,8 @@ public final class ReservationService: Service, Sendable {
     /// Reads everything. On PostgreSQL, do not run it on the primary during a sale, for it slows down the claims of hot items:
     /// see `docs/stores.md`.
     public func audit() async throws(ReservationError) -> AuditReport {
-        let grace = configuration.sweepInterval * 3 + .seconds(5)
-        return try await query("audit", isLimited: false) { () async throws(StoreError) in
+        let grace = caller.configuration.sweepInterval * 3 + .seconds(5)
+        return try await caller.query("audit", isLimited: false) { () async throws(StoreError) in
             try await self.store.audit(grace: grace)
         }
     }
@@ -342,40 +294,13 @@ public final class ReservationService: Service, Sendable {
     /// buckets.
     @discardableResult
     public func sweep() async throws(ReservationError) -> Int {
-        try await call("sweep", isLimited: false, sweepBatches)
+        try await Sweeper(caller: caller).sweep()
     }
 
-    private func sweepBatches() async throws(ReservationError) -> Int {
-        var (total, limit) = (0, Self.sweepBatch)
-        while true {
-            var batch = limit
-            let ended: [Reservation]
-            do throws(ReservationError) {
-                ended = try await asking { () async throws(StoreError) in
-                    do throws(StoreError) {
-                        batch = limit
-                        return try await self.store.expire(nil, limit: batch)
-                    } catch {
-                        // Large carts may take longer than a statement may. The oldest come first: the same would fail again.
-                        if error.code == .busy { limit = max(limit / 2, 1) }
-                        throw error
-                    }
-                }
-            } catch {
-                guard error.code == .busy, limit > 1 else { throw error }
-                continue
-            }
-            total += ended.count
-            observer.expired(ended.count)
-            if ended.count < batch || Task.isCancelled { return total }
-            // It may only have been a row that somebody had locked.
-            limit = min(limit * 2, Self.sweepBatch)
-        }
-    }
-
-    static let sweepBatch = 200
-
-    func strategy(for cart: Cart) -> Strategy {
-        configuration.strategy(for: cart)
+    /// Ends holds whose time is up and forgets old answers, until the task is cancelled or the service group shuts down.
+    ///
+    /// A store that is away does not end it: the next round tries again.
+    public func run() async throws {
+        await Sweeper(caller: caller).run()
     }
 }

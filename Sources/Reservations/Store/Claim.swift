@@ -43,7 +43,7 @@ public struct Claim: Sendable, Hashable {
 /// How a store makes sure that a claim does not take more than there is. Every rule is safe with every other at the same
 /// time: the constraint of the row is below them all.
 public enum ClaimRule: Sendable, Hashable {
-    /// One conditional update for each bucket.
+    /// Checked and written in one transaction, which waits for the rows as long as the store's settings allow.
     case atomic
     /// Rows are locked first, for at most this long a wait, then read, decided upon and written.
     case pessimistic(lockTimeout: Duration)

@@ -47,6 +47,11 @@ public protocol ReservationStore: Sendable {
     /// now. None is always safe: the claim is then made. It is all that the default implementation answers.
     func shortages(for claims: [Claim]) async throws(StoreError) -> [[Shortage]]
 
+    /// Whether the store remembers a request with this caller and key, whatever it asked for. Changes nothing.
+    ///
+    /// The default implementation sends ``restock(_:)`` a change that no store can make, and sees whether the key is refused first.
+    func hasRequest(_ name: RequestName) async throws(StoreError) -> Bool
+
     /// How long a transaction may go on in the database after its call has thrown an error whose effect is unknown.
     ///
     /// The service treats a refusal as final only if it asked for it later than that: an earlier one may be outdated as
@@ -108,6 +113,16 @@ extension ReservationStore {
 
     /// None.
     public func shortages(for claims: [Claim]) async throws(StoreError) -> [[Shortage]] { claims.map { _ in [] } }
+
+    /// Asks by a change that no store can make.
+    public func hasRequest(_ name: RequestName) async throws(StoreError) -> Bool {
+        let bucket = Bucket.counted("key probe")
+        let request = RequestKey(caller: name.caller, key: name.key, operation: "restock", fingerprint: "none")
+        let change = StockChange(
+            bucket: bucket, delta: -bucket.maximumCapacity - 1, actor: name.caller, request: request)
+        if case .key = try await restock(change) { return true }
+        return false
+    }
 
     /// None.
     public func items(after last: String?, limit: Int) async throws(StoreError) -> [String] { [] }

@@ -3,17 +3,16 @@ import Synchronization
 
 /// Takes the distributed locks of all buckets first, and only then a database connection; the rows check the fencing token.
 ///
-/// Choose it with many servers, a small pool of connections, or a critical section that is slow: those who wait hold no
-/// connection. The lock gives efficiency and order. The row gives safety: a holder that was paused past its lease is refused
-/// by the fence, and if Redis forgets everything the constraint still counts.
-struct LockedStrategy: ReservationStrategy {
+/// A batch has one lease and one token. The lock gives efficiency and order. The row gives safety: a holder that was paused past
+/// its lease is refused by the fence, and if Redis forgets everything the constraint still counts.
+struct LockedStrategy: BatchingStrategy {
     let name = "locked"
     let locks: RedisLocks
     let options: Strategy.LockOptions
-    private let outage = Outage()
+    private let breaker = CircuitBreaker()
     private let known = KnownBuckets()
     /// Enough to keep the lock busy. The others hear that it is sold out without taking it.
-    private let turns = Turns(width: 32)
+    private let semaphore = BucketSemaphore(width: 32)
 
     init(locks: RedisLocks, options: Strategy.LockOptions) {
         self.locks = locks
@@ -22,104 +21,91 @@ struct LockedStrategy: ReservationStrategy {
 
     var maximumBuckets: Int? { locks.maximumNamesPerLock }
 
-    func claim(_ claim: Claim, in store: any ReservationStore) async -> StrategyResult {
-        guard await known.contains(claim.cart.buckets, in: store) else {
-            // The store refuses this. If a bucket is made just now, its row still decides.
-            return await AtomicStrategy().claim(claim, in: store)
+    func attempt(_ batch: ClaimBatch) async -> [StrategyResult] {
+        guard await known.contains(batch.buckets, in: batch.store) else {
+            // The store refuses a claim for an unknown bucket. If the bucket is made just now, its row still decides.
+            return batch.members.count == 1 ? await batch.send(by: .atomic) : batch.fail(with: .leftOutOfBatch)
         }
-        return await turns.run(claim, in: store) { await tries(claim, in: store) }
-    }
-
-    private func tries(_ claim: Claim, in store: any ReservationStore) async -> StrategyResult {
-        var attempts = 0
-        var staleFences = 0
-        while true {
-            var result: StrategyResult
-            switch await tryOnce(claim, in: store) {
-            case .noLock(let error) where mayFallBack && error.code == .unavailable:
-                result = await AtomicStrategy().claim(claim, in: store)
-                result.fellBack = true
-            case .noLock(let error):
-                result = StrategyResult(.failure(error), attempts: 0)
-            case .asked(let answer):
-                result = answer
+        return await semaphore.withPermit(for: batch) {
+            switch await tryOnce(batch) {
+            case .success(let results): return results
+            case .failure(let error) where mayFallBack && error.code == .unavailable:
+                var results = await batch.send(by: .atomic)
+                for index in results.indices { results[index].fellBack = true }
+                return results
+            case .failure(let error): return batch.fail(with: error)
             }
-            attempts += result.attempts
-            if case .success(.staleFence) = result.outcome {
-                // A bucket has seen a greater token. Try again with a new lease, and never without the token.
-                staleFences += 1
-                if staleFences < Self.maximumTries, await RetryDelay().wait(after: staleFences) { continue }
-            }
-            result.attempts = attempts
-            result.staleFences = staleFences
-            return result
         }
     }
 
-    private static let maximumTries = 3
+    /// After a stale fence, a bucket has seen a greater token: the claim goes again with a new lease, and never without one.
+    func retries(_ result: StrategyResult, tries: Int) -> Bool {
+        guard tries < Self.maximumTries else { return false }
+        if case .success(.staleFence) = result.outcome { return true }
+        return result.isRetryable
+    }
 
     private var mayFallBack: Bool { options.whenUnavailable == .fallback }
 
-    private final class Answer: Sendable {
-        let result = Mutex<StrategyResult?>(nil)
-    }
+    /// A failure means that there was no lock: `busy` when another holder has it, `unavailable` when Redis is away.
+    private typealias Try = Result<[StrategyResult], StoreError>
 
-    private enum Try {
-        /// The store was asked.
-        case asked(StrategyResult)
-        /// It was not, since there was no lock: `busy` when another holder has it, `unavailable` when Redis is away.
-        case noLock(StoreError)
-    }
-
-    private func tryOnce(_ claim: Claim, in store: any ReservationStore) async -> Try {
+    private func tryOnce(_ batch: ClaimBatch) async -> Try {
         // Without a fallback, every claim must wait for Redis.
-        guard mayFallBack else { return await tryWithLock(claim, in: store) }
-        return await outage.ask { await tryWithLock(claim, in: store) }
-            ?? .noLock(StoreError(.unavailable, "The lock's servers are away, as far as is known."))
+        guard mayFallBack else { return await tryWithLock(batch) }
+        return await breaker.run { await tryWithLock(batch) }
+            ?? .failure(StoreError(.unavailable, "The lock's servers are away, as far as is known."))
+    }
+
+    private final class Answers: Sendable {
+        let results = Mutex<[StrategyResult]?>(nil)
     }
 
     /// The transaction is committed when `withLock` releases: the next holder reads what was written.
-    private func tryWithLock(_ claim: Claim, in store: any ReservationStore) async -> Try {
-        let names = claim.cart.buckets.map { options.prefix + $0.lockName }
-        // The store's answer counts even if the lease was lost meanwhile: the row has checked the token.
-        let answer = Answer()
+    private func tryWithLock(_ batch: ClaimBatch) async -> Try {
+        let names = batch.buckets.map { options.prefix + $0.lockName }
+        // The store's answers count even if the lease was lost meanwhile: the rows have checked the token.
+        let answers = Answers()
         var lockError: (any Error)?
         do {
             try await locks.withLock(names, ttl: options.ttl, wait: options.wait) { lease in
-                outage.isOver()
-                let result = await RowRetry().run(claim, by: .fenced(token: lease.fencingToken), in: store)
-                answer.result.withLock { $0 = result }
+                breaker.close()
+                let results = await batch.send(by: .fenced(token: lease.fencingToken))
+                answers.results.withLock { $0 = results }
                 // Redis has lost its tokens: unless they are raised, every further try is refused.
-                if case .success(.staleFence(_, let seen)) = result.outcome {
-                    await locks.raiseTokens(of: lease, above: seen)
+                let fences = results.compactMap {
+                    if case .success(.staleFence(_, let seen)) = $0.outcome { seen } else { nil }
                 }
+                if let seen = fences.max() { await locks.raiseTokens(of: lease, above: seen) }
             }
         } catch {
             lockError = error
         }
-        guard let result = answer.result.withLock({ $0 }) else { return withoutLock(lockError) }
-        if case .failure(let error) = result.outcome, error.code == .cancelled, !Task.isCancelled {
-            // The lease was lost, and its loss cancelled the statement: not what the caller asked for.
-            let lost = StoreError(.busy, "The lock was lost before the store had answered.", effect: error.effect)
-            return .asked(StrategyResult(.failure(lost), attempts: result.attempts))
-        }
-        return .asked(result)
+        guard let results = answers.results.withLock({ $0 }) else { return .failure(withoutLock(lockError)) }
+        return .success(
+            zip(batch.members, results).map { member, result in
+                guard let error = result.error, error.code == .cancelled, !Task.isCancelled, !member.isCancelled else {
+                    return result
+                }
+                // The lease was lost, and its loss cancelled the statement: not what the caller asked for.
+                let lost = StoreError(.busy, "The lock was lost before the store had answered.", effect: error.effect)
+                return StrategyResult(.failure(lost), attempts: result.attempts)
+            })
     }
 
-    private func withoutLock(_ error: (any Error)?) -> Try {
+    private func withoutLock(_ error: (any Error)?) -> StoreError {
         guard let error = error as? LockError, error.code != .cancelled, !Task.isCancelled else {
-            return .noLock(StoreError(.cancelled, "The task was cancelled while it waited for the lock."))
+            return StoreError(.cancelled, "The task was cancelled while it waited for the lock.")
         }
         switch error.code {
         // Too many wait only because Redis does not answer.
-        case .overloaded where outage.isKnown: return .noLock(StoreError(.unavailable, error.message))
-        case .waitTimedOut, .overloaded:
-            return .noLock(StoreError(.busy, error.message))
+        case .overloaded where breaker.isOpen: return StoreError(.unavailable, error.message)
+        case .waitTimedOut, .overloaded: return StoreError(.busy, error.message)
         case .quorumUnreachable, .fencingUnavailable, .closed:
-            outage.begins()
-            return .noLock(StoreError(.unavailable, error.message))
-        case .reentrant, .notHeld: return .noLock(StoreError(.failed, error.message))
-        default: return .noLock(StoreError(error.code.leaseLossReason == nil ? .misconfigured : .busy, error.message))
+            breaker.open()
+            return StoreError(.unavailable, error.message)
+        case .reentrant, .notHeld: return StoreError(.failed, error.message)
+        default: return StoreError(error.code.leaseLossReason == nil ? .misconfigured : .busy, error.message)
         }
     }
 }
@@ -147,32 +133,32 @@ private final class KnownBuckets: Sendable {
 
 /// Tells all claims of a strategy that Redis is away. Otherwise each would find out only after its whole wait, and with
 /// many claims there would be more waiters than the client accepts.
-private final class Outage: Sendable {
+private final class CircuitBreaker: Sendable {
     private struct State {
-        var isKnown = false
-        var isAsked = false
+        var isOpen = false
+        var isProbing = false
     }
 
     private let state = Mutex(State())
 
-    /// Asks Redis; `nil` when it is away and another claim is asking it already.
-    func ask<Answer>(_ body: () async -> Answer) async -> Answer? {
-        let (mayAsk, isScout) = state.withLock { state in
-            guard state.isKnown else { return (true, false) }
-            defer { state.isAsked = true }
-            return (!state.isAsked, true)
+    /// Asks Redis; `nil` when it is away and another claim is probing it already.
+    func run<Answer>(_ body: () async -> Answer) async -> Answer? {
+        let (mayRun, isProbe) = state.withLock { state in
+            guard state.isOpen else { return (true, false) }
+            defer { state.isProbing = true }
+            return (!state.isProbing, true)
         }
-        guard mayAsk else { return nil }
-        defer { if isScout { state.withLock { $0.isAsked = false } } }
+        guard mayRun else { return nil }
+        defer { if isProbe { state.withLock { $0.isProbing = false } } }
         return await body()
     }
 
-    var isKnown: Bool { state.withLock { $0.isKnown } }
+    var isOpen: Bool { state.withLock { $0.isOpen } }
 
-    func begins() { state.withLock { $0.isKnown = true } }
+    func open() { state.withLock { $0.isOpen = true } }
 
     /// Somebody got a lock.
-    func isOver() { state.withLock { $0.isKnown = false } }
+    func close() { state.withLock { $0.isOpen = false } }
 }
 
 extension Bucket {

@@ -1,8 +1,7 @@
 /// A line for each item: requests are written down, wait for their turn, and are decided in batches by one owner.
 ///
-/// Choose it for a sale with a line: arrival order, a position and an estimate for everybody who waits, and the greatest
-/// throughput on one hot item, for one commit decides on hundreds of requests. It costs a moment when nobody else is there,
-/// and a Redis (or another queue) beside the store.
+/// It gives arrival order, and a position and an estimate for everybody who waits. It costs a second write for each request, and
+/// a Redis (or another queue) beside the store.
 struct QueuedStrategy: ReservationStrategy {
     static let name = "queued"
     let line: WaitingLine

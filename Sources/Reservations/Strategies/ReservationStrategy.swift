@@ -1,7 +1,8 @@
 /// How a claim is brought to the store: what is read before, what is locked, how often it is tried.
 ///
 /// No strategy can oversell, and all may be used on the same buckets at the same time: the store's rows decide. They differ
-/// in what they cost and whom they serve first; see `docs/reservations.md#strategies`.
+/// in what they cost and whom they serve first; see `docs/reservations.md#strategies`. A strategy of your own gets one claim at a
+/// time, in the caller's task.
 public protocol ReservationStrategy: Sendable {
     /// A constant word: for metrics, errors and operators.
     var name: String { get }
@@ -40,25 +41,15 @@ public struct StrategyResult: Sendable {
     public var staleFences = 0
     /// Whether it went on without the distributed lock, because Redis was away.
     public var fellBack = false
+    /// The fencing token under which the store gave its last answer; `nil` without a distributed lock.
+    public var fencingToken: Int64?
+    /// Whether one try has used up all the time, or all the repetitions, that the claim has.
+    var isExhausted = false
 
     /// Makes a result.
     public init(_ outcome: Result<ClaimOutcome, StoreError>, attempts: Int) {
         self.outcome = outcome
         self.attempts = attempts
-    }
-}
-
-extension ReservationStore {
-    /// Asks, and adds to `attempts` how often the database was asked.
-    func ask(_ claim: Claim, by rule: ClaimRule, _ attempts: inout Int) async -> Result<ClaimOutcome, StoreError> {
-        do throws(StoreError) {
-            let answer = try await attempt(claim, by: rule)
-            attempts += answer.attempts
-            return .success(answer.outcome)
-        } catch {
-            attempts += error.attempts
-            return .failure(error)
-        }
     }
 }
 

@@ -1,90 +1,73 @@
-/// One conditional update for each bucket: the default.
-///
-/// Choose it when in doubt. Claims on the same bucket queue for its row in the database, first come, first served. It costs
-/// a database connection for as long as the claim waits for its turn.
-struct AtomicStrategy: ReservationStrategy {
+/// Claims wait for their rows in the database, first come, first served: the default.
+struct AtomicStrategy: BatchingStrategy {
     let name = "atomic"
 
-    func claim(_ claim: Claim, in store: any ReservationStore) async -> StrategyResult {
-        await RowRetry().run(claim, by: .atomic, in: store)
+    func attempt(_ batch: ClaimBatch) async -> [StrategyResult] {
+        await batch.send(by: .atomic)
     }
 }
 
-/// Locks the rows first, reads them, decides, writes.
-///
-/// Choose it to set how long a claim may wait for its rows. They are locked for longer than an update alone would need, and
-/// so one hot item sells less.
-struct PessimisticStrategy: ReservationStrategy {
+/// The same with a limit of its own for the wait.
+struct PessimisticStrategy: BatchingStrategy {
     let name = "pessimistic"
     let lockTimeout: Duration
 
-    func claim(_ claim: Claim, in store: any ReservationStore) async -> StrategyResult {
-        await RowRetry().run(claim, by: .pessimistic(lockTimeout: lockTimeout), in: store)
+    func attempt(_ batch: ClaimBatch) async -> [StrategyResult] {
+        await batch.send(by: .pessimistic(lockTimeout: lockTimeout))
     }
 }
 
-/// Reads versions, decides, and writes only where nothing has changed since: the first to commit wins.
-///
-/// Choose it where conflicts are rare. When many processes want the same, most of the work is done in vain.
-struct OptimisticStrategy: ReservationStrategy {
+/// Reads versions, and writes only where nothing has changed since: the first to commit wins.
+struct OptimisticStrategy: BatchingStrategy {
     let name = "optimistic"
     let maximumAttempts: Int
-    /// Of several that have read one version, only one can win.
-    let turns = Turns(width: 1)
+    /// Of several batches that have read one version, only one can win.
+    private let semaphore = BucketSemaphore(width: 1)
 
-    func claim(_ claim: Claim, in store: any ReservationStore) async -> StrategyResult {
-        await turns.run(claim, in: store) { await tries(claim, in: store) }
+    init(maximumAttempts: Int) {
+        self.maximumAttempts = maximumAttempts
     }
 
-    private func tries(_ claim: Claim, in store: any ReservationStore) async -> StrategyResult {
-        var (attempts, rounds) = (0, 0)
-        while true {
-            rounds += 1
-            let states: [BucketState]
-            do throws(StoreError) {
-                states = try await store.states(of: claim.cart.buckets)
-            } catch {
-                return StrategyResult(.failure(error), attempts: attempts)
+    /// Conflicts are repeated with the permit kept. A claim that queued again could lose to every batch that passes it.
+    func attempt(_ batch: ClaimBatch) async -> [StrategyResult] {
+        await semaphore.withPermit(for: batch) {
+            var results = await compareAndWrite(batch)
+            for round in 1..<maximumAttempts {
+                let losers = results.indices.filter { results[$0].isConflict }
+                // A conflict or two may only be confirmations, and the others of this process are waiting.
+                guard !losers.isEmpty, await round < 3 ? true : RetryDelay().wait(after: round - 2) else { break }
+                var rest = batch
+                rest.members = losers.map { batch.members[$0] }
+                for (index, result) in zip(losers, await compareAndWrite(rest)) {
+                    results[index] = result.following(results[index])
+                }
             }
-            let versions = Dictionary(states.map { ($0.bucket, $0.version) }, uniquingKeysWith: { first, _ in first })
-            let outcome = await store.ask(claim, by: .optimistic(versions: versions), &attempts)
-            switch outcome {
-            case .success(.versionConflict): break
-            case .failure(let error) where error.code == .busy && error.effect == .none: break
-            default: return StrategyResult(outcome, attempts: attempts)
-            }
-            guard rounds < maximumAttempts else {
-                let exhausted = StoreError(
-                    .busy, "Others were faster \(rounds) times in a row; try again, or choose another strategy.")
-                return StrategyResult(.failure(exhausted), attempts: attempts)
-            }
-            // The others of this process wait meanwhile, and a conflict or two may only be confirmations.
-            if rounds > 2, await !RetryDelay().wait(after: rounds - 2) { return .cancelled(attempts: attempts) }
+            return results.map { $0.isConflict ? giveUp(after: $0) : $0 }
         }
     }
-}
 
-/// Repeats claims that the database gave up because of a deadlock with other statements, or a lock timeout.
-struct RowRetry {
-    var maximumAttempts = 3
+    func retries(_ result: StrategyResult, tries: Int) -> Bool {
+        result.isRetryable && tries < maximumAttempts
+    }
 
-    func run(_ claim: Claim, by rule: ClaimRule, in store: any ReservationStore) async -> StrategyResult {
-        var (attempts, rounds) = (0, 0)
-        while true {
-            rounds += 1
-            let outcome = await store.ask(claim, by: rule, &attempts)
-            guard case .failure(let error) = outcome, error.code == .busy, error.effect == .none,
-                rounds < maximumAttempts
-            else { return StrategyResult(outcome, attempts: attempts) }
-            guard await RetryDelay().wait(after: rounds) else { return .cancelled(attempts: attempts) }
+    private func compareAndWrite(_ batch: ClaimBatch) async -> [StrategyResult] {
+        do throws(StoreError) {
+            let versions = try await batch.store.states(of: batch.buckets).map { ($0.bucket, $0.version) }
+            return await batch.send(by: .optimistic(versions: Dictionary(versions) { first, _ in first }))
+        } catch {
+            return batch.fail(with: error)
         }
+    }
+
+    private func giveUp(after conflict: StrategyResult) -> StrategyResult {
+        guard !Task.isCancelled else { return StrategyResult(.cancelledBeforeSending).following(conflict) }
+        let advice = "Others were faster \(maximumAttempts) times in a row; try again, or choose another strategy."
+        var result = StrategyResult(.failure(StoreError(.busy, advice)), attempts: conflict.attempts)
+        result.isExhausted = true
+        return result
     }
 }
 
 extension StrategyResult {
-    static func cancelled(attempts: Int) -> StrategyResult {
-        StrategyResult(
-            .failure(StoreError(.cancelled, "The task was cancelled while it waited to try again.")), attempts: attempts
-        )
-    }
+    fileprivate var isConflict: Bool { if case .success(.versionConflict) = outcome { true } else { false } }
 }

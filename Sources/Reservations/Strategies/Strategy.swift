@@ -8,6 +8,8 @@ public struct Strategy: Sendable {
     let longestWait: Duration?
     /// Whether a claim costs so much that it pays to look for a shortage before each.
     let readsFirst: Bool
+    /// The implementation, if it takes batches.
+    let batching: (any BatchingStrategy)?
 
     /// A strategy of your own.
     public init(_ implementation: any ReservationStrategy) {
@@ -15,7 +17,10 @@ public struct Strategy: Sendable {
     }
 
     private init(_ implementation: any ReservationStrategy, longestWait: Duration?, readsFirst: Bool = false) {
-        (self.implementation, self.longestWait, self.readsFirst) = (implementation, longestWait, readsFirst)
+        self.implementation = implementation
+        self.longestWait = longestWait
+        self.readsFirst = readsFirst
+        batching = implementation as? any BatchingStrategy
     }
 
     var line: WaitingLine? { implementation.waitingLine }
@@ -23,7 +28,7 @@ public struct Strategy: Sendable {
     /// Its constant name.
     public var name: String { implementation.name }
 
-    /// One conditional update for each bucket, in one transaction: the default.
+    /// Checks and takes the units in one transaction, which waits for the rows in the database: the default.
     public static var atomic: Strategy { Strategy(AtomicStrategy(), longestWait: .zero) }
 
     /// Reads versions, and writes only where nothing has changed since. Claims of this process for one bucket take turns.

@@ -19,13 +19,17 @@ package struct Statement: Sendable {
     }
 
     /// A one-dimensional array, as PostgreSQL reads it.
-    package static func array(_ elements: [String]) -> String {
+    package static func array(_ elements: [String?]) -> String {
         // By bytes: whole batches go through here.
         var bytes: [UInt8] = []
-        bytes.reserveCapacity(elements.reduce(2) { $0 + $1.utf8.count + 3 })
+        bytes.reserveCapacity(elements.reduce(2) { $0 + ($1?.utf8.count ?? 2) + 3 })
         bytes.append(UInt8(ascii: "{"))
         for (index, element) in elements.enumerated() {
             if index > 0 { bytes.append(UInt8(ascii: ",")) }
+            guard let element else {
+                bytes += "NULL".utf8
+                continue
+            }
             bytes.append(UInt8(ascii: "\""))
             for byte in element.utf8 {
                 if byte == UInt8(ascii: "\"") || byte == UInt8(ascii: "\\") { bytes.append(UInt8(ascii: "\\")) }

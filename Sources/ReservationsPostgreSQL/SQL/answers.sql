@@ -1,5 +1,6 @@
 -- What the other functions answer.
 -- A statement ends with a semicolon before an empty line; a function's body has no empty lines.
+-- Functions that every sale calls are in PL/pgSQL, which keeps its plans. In LANGUAGE sql they are planned in each transaction.
 
 -- Microseconds since 1970, which a client turns into a date without rounding. STABLE as what it calls: else it is not inlined.
 CREATE OR REPLACE FUNCTION micros(t timestamptz) RETURNS bigint LANGUAGE sql STABLE AS $$
@@ -13,22 +14,39 @@ $$;
 
 -- A reservation as it stands now: an expired hold is over, even if nothing has recorded that yet. Uses
 -- clock_timestamp() and not now(): the transaction may have begun long ago, and waited for a lock.
-CREATE OR REPLACE FUNCTION reservation_json(p_id uuid) RETURNS text LANGUAGE sql VOLATILE AS $$
-    SELECT json_build_object(
-        'id', r.id, 'holder', r.holder, 'state', CASE WHEN o.is_over THEN 'expired' ELSE r.state END,
-        'expiresAt', micros(r.expires_at), 'hardDeadline', micros(r.hard_deadline), 'createdAt', micros(r.created_at),
-        'resolvedAt', micros(CASE WHEN o.is_over THEN r.expires_at ELSE r.resolved_at END),
-        'reference', r.reference, 'replaces', r.replaces, 'replacedBy', r.replaced_by,
-        'lines', (
-            SELECT json_agg(json_build_object(
-                'kind', b.kind, 'item', b.item, 'label', b.label, 'night', b.night, 'quantity', l.quantity))
-            FROM reservation_line l, LATERAL (SELECT * FROM bucket x WHERE x.id = l.bucket_id OFFSET 0) b
-            WHERE l.reservation_id = r.id
-        )
-    )::text
-    FROM reservation r,
-        LATERAL (SELECT r.state = 'held' AND r.expires_at <= clock_timestamp() AS is_over OFFSET 0) o
-    WHERE r.id = p_id
+CREATE OR REPLACE FUNCTION reservation_json(p_id uuid) RETURNS text LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan AS $$
+BEGIN
+    RETURN (
+        SELECT json_build_object(
+            'id', r.id, 'holder', r.holder, 'state', CASE WHEN o.is_over THEN 'expired' ELSE r.state END,
+            'expiresAt', micros(r.expires_at), 'hardDeadline', micros(r.hard_deadline), 'createdAt', micros(r.created_at),
+            'resolvedAt', micros(CASE WHEN o.is_over THEN r.expires_at ELSE r.resolved_at END),
+            'reference', r.reference, 'replaces', r.replaces, 'replacedBy', r.replaced_by,
+            'lines', (
+                SELECT json_agg(json_build_object(
+                    'kind', b.kind, 'item', b.item, 'label', b.label, 'night', b.night, 'quantity', l.quantity))
+                FROM reservation_line l, LATERAL (SELECT * FROM bucket x WHERE x.id = l.bucket_id OFFSET 0) b
+                WHERE l.reservation_id = r.id
+            )
+        )::text
+        FROM reservation r,
+            LATERAL (SELECT r.state = 'held' AND r.expires_at <= clock_timestamp() AS is_over OFFSET 0) o
+        WHERE r.id = p_id);
+END
+$$;
+
+-- The live holds of a holder.
+-- After a vacuum with nothing held, the planner takes `reservation_due` for empty, and would read all of it for each holder.
+-- An order that only `reservation_holds_of` has, with sorting switched off, leaves it no choice.
+CREATE OR REPLACE FUNCTION live_holds(p_holder text, p_moment timestamptz) RETURNS uuid[]
+    LANGUAGE plpgsql STABLE SET enable_sort = off SET plan_cache_mode = force_generic_plan AS $$
+BEGIN
+    RETURN ARRAY(
+        SELECT h.id FROM (
+            SELECT r.id, r.expires_at FROM reservation r
+            WHERE r.holder BETWEEN p_holder AND p_holder AND r.state = 'held' ORDER BY r.holder OFFSET 0
+        ) h WHERE h.expires_at > p_moment);
+END
 $$;
 
 -- Who has live holds on a bucket at a moment. If there are few, reads them all. If there are many, reads only the
@@ -52,9 +70,8 @@ BEGIN
         WHERE l.bucket_id = p_bucket AND l.state = 'held' AND r.state = 'held' AND r.expires_at > p_moment;
     ELSE
         SELECT coalesce(sum(l.quantity), 0) INTO own
-        FROM reservation r,
-            LATERAL (SELECT * FROM reservation_line x WHERE x.reservation_id = r.id AND x.bucket_id = p_bucket OFFSET 0) l
-        WHERE r.holder = p_holder AND r.state = 'held' AND r.expires_at > p_moment;
+        FROM unnest(live_holds(p_holder, p_moment)) AS r(id),
+            LATERAL (SELECT * FROM reservation_line x WHERE x.reservation_id = r.id AND x.bucket_id = p_bucket OFFSET 0) l;
         -- After a rush there may be many overdue ones. 1,000 are enough to see that there are some; the rest counts as others'.
         SELECT greatest(p_held - own - coalesce(sum(s.quantity), 0), 0) INTO others
         FROM (
@@ -75,21 +92,24 @@ $$;
 CREATE OR REPLACE FUNCTION shortages(
     p_holder text, p_kinds text[], p_items text[], p_labels text[], p_nights text[], p_quantities bigint[],
     p_moment timestamptz
-) RETURNS text LANGUAGE sql VOLATILE AS $$
-    SELECT json_agg(json_build_object(
-        'bucket', json_build_object('kind', l.kind, 'item', l.item, 'label', l.label, 'night', l.night),
-        'requested', l.quantity,
-        'counts', CASE WHEN b.id IS NOT NULL THEN json_build_array(b.capacity, b.held, b.sold, b.version, b.fence) END,
-        'own', coalesce(h.own, 0), 'others', coalesce(h.others, 0), 'next', micros(h.next_release), 'asOf', micros(p_moment)
-    ) ORDER BY l.position)::text
-    FROM unnest(p_kinds, p_items, p_labels, p_nights, p_quantities) WITH ORDINALITY
-        AS l(kind, item, label, night, quantity, position)
-    LEFT JOIN LATERAL (
-        SELECT * FROM bucket x
-        WHERE x.item = l.item AND x.label = l.label AND x.night = l.night AND x.kind = l.kind OFFSET 0
-    ) b ON true
-    LEFT JOIN LATERAL holds_on(b.id, b.held, p_holder, p_moment) h ON b.id IS NOT NULL
-    WHERE b.id IS NULL OR b.capacity - b.held - b.sold < l.quantity
+) RETURNS text LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan AS $$
+BEGIN
+    RETURN (
+        SELECT json_agg(json_build_object(
+            'bucket', json_build_object('kind', l.kind, 'item', l.item, 'label', l.label, 'night', l.night),
+            'requested', l.quantity,
+            'counts', CASE WHEN b.id IS NOT NULL THEN json_build_array(b.capacity, b.held, b.sold, b.version, b.fence) END,
+            'own', coalesce(h.own, 0), 'others', coalesce(h.others, 0), 'next', micros(h.next_release), 'asOf', micros(p_moment)
+        ) ORDER BY l.position)::text
+        FROM unnest(p_kinds, p_items, p_labels, p_nights, p_quantities) WITH ORDINALITY
+            AS l(kind, item, label, night, quantity, position)
+        LEFT JOIN LATERAL (
+            SELECT * FROM bucket x
+            WHERE x.item = l.item AND x.label = l.label AND x.night = l.night AND x.kind = l.kind OFFSET 0
+        ) b ON true
+        LEFT JOIN LATERAL holds_on(b.id, b.held, p_holder, p_moment) h ON b.id IS NOT NULL
+        WHERE b.id IS NULL OR b.capacity - b.held - b.sold < l.quantity);
+END
 $$;
 
 -- What is known of a key: 'replayed' with what was answered, 'reused' or 'inProgress'; NULL when it is new, or had no effect in

@@ -1,60 +1,5 @@
--- Holding a cart.
+-- Holding carts: one claim, or a batch of them, with their idempotency keys. admit.sql explains the arrays of a batch.
 -- A statement ends with a semicolon before an empty line; a function's body has no empty lines.
-
--- Why the cart cannot be held as the rows stand, in the order of the store's contract: the holder's limit, a stale fence, a
--- version that has changed, shortages. NULL when it can be held. Reads only.
-CREATE OR REPLACE FUNCTION claim_refusal(
-    p_id uuid, p_holder text, p_kinds text[], p_items text[], p_labels text[], p_nights text[], p_quantities bigint[],
-    p_limit bigint, p_token bigint, p_versions bigint[],
-    OUT outcome text, OUT answer text
-) LANGUAGE plpgsql AS $$
-DECLARE
-    moment CONSTANT timestamptz := clock_timestamp();
-BEGIN
-    IF p_limit IS NOT NULL THEN
-        SELECT count(*)::text INTO answer FROM reservation
-        WHERE holder = p_holder AND state = 'held' AND expires_at > moment AND id <> p_id;
-        IF answer::bigint >= p_limit THEN
-            outcome := 'holdLimit';
-            RETURN;
-        END IF;
-        answer := NULL;
-    END IF;
-    IF p_token IS NOT NULL THEN
-        SELECT json_build_object(
-            'bucket', json_build_object('kind', l.kind, 'item', l.item, 'label', l.label, 'night', l.night),
-            'seen', b.fence)::text
-        INTO answer
-        FROM unnest(p_kinds, p_items, p_labels, p_nights) WITH ORDINALITY AS l(kind, item, label, night, position),
-            LATERAL (
-                SELECT * FROM bucket x
-                WHERE x.item = l.item AND x.label = l.label AND x.night = l.night AND x.kind = l.kind OFFSET 0
-            ) b
-        WHERE b.fence > p_token
-        ORDER BY l.position LIMIT 1;
-        IF FOUND THEN
-            outcome := 'staleFence';
-            RETURN;
-        END IF;
-    END IF;
-    IF p_versions IS NOT NULL THEN
-        PERFORM FROM unnest(p_kinds, p_items, p_labels, p_nights, p_versions) AS l(kind, item, label, night, version)
-            LEFT JOIN LATERAL (
-                SELECT * FROM bucket x
-                WHERE x.item = l.item AND x.label = l.label AND x.night = l.night AND x.kind = l.kind OFFSET 0
-            ) b ON true
-        WHERE b.version IS DISTINCT FROM l.version;
-        IF FOUND THEN
-            outcome := 'versionConflict';
-            RETURN;
-        END IF;
-    END IF;
-    answer := shortages(p_holder, p_kinds, p_items, p_labels, p_nights, p_quantities, moment);
-    IF answer IS NOT NULL THEN
-        outcome := 'short';
-    END IF;
-END
-$$;
 
 -- What is known already: the request's answer, or a reservation with this id. No row when neither is.
 CREATE OR REPLACE FUNCTION known_claim(
@@ -87,15 +32,165 @@ BEGIN
 END
 $$;
 
--- One transaction by itself, in one round trip. All rules are this function; they differ in what they lock and compare:
---   atomic        the conditional update alone, when it is of one bucket
---   pessimistic   p_locks_first: the row is locked, read and then written; p_lock_timeout limits the wait
---   optimistic    p_versions: written only where nothing has changed since
---   fenced        p_token: written only where no greater token was, and leaves it there
--- Several buckets, and seats, are locked first under every rule, in the order of their ids: an UPDATE of several rows would lock them in
--- the order of its plan, and two carts would wait for each other.
--- Order of locks: the request, the holder, the reservation, buckets ascending.
--- Functions are called in assignments, not in queries: that spares them an executor each.
+-- Refuses the members whose carts are impossible, without locks and writes: thousands may ask for what is sold out.
+-- A member whose key or id is known stays undecided.
+CREATE OR REPLACE FUNCTION refuse_early(
+    p_ids uuid[], p_holders text[], p_limits bigint[], p_firsts int[], p_lasts int[],
+    p_callers text[], p_keys text[], p_operations text[], p_fingerprints text[],
+    p_kinds text[], p_items text[], p_labels text[], p_nights text[], p_quantities bigint[], p_versions bigint[],
+    p_is_possible boolean[], p_token bigint,
+    OUT outcomes text[], OUT answers text[]
+) LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan AS $$
+DECLARE
+    holds bigint[];
+    -- For each cart, at the index of its first line: the member whose answer is that of all holders without a hold.
+    common int[] := '{}';
+    is_common boolean;
+    refusal record;
+    known int;
+    a int;
+    z int;
+BEGIN
+    outcomes := array_fill(NULL::text, ARRAY[cardinality(p_ids)]);
+    answers := outcomes;
+    IF true = ALL (p_is_possible) THEN
+        RETURN;
+    END IF;
+    holds := (member_facts(p_ids, p_holders, false, clock_timestamp())).holds;
+    FOR m IN 1..cardinality(p_ids) LOOP
+        a := p_firsts[m];
+        z := p_lasts[m];
+        CONTINUE WHEN true = ALL (p_is_possible[a:z]);
+        is_common := holds[m] = 0 AND coalesce(p_limits[m], 1) > 0;
+        IF is_common AND common[a] IS NOT NULL THEN
+            outcomes[m] := outcomes[common[a]];
+            answers[m] := answers[common[a]];
+            CONTINUE;
+        END IF;
+        refusal := claim_refusal(
+            p_ids[m], CASE WHEN is_common THEN '' ELSE p_holders[m] END, p_kinds[a:z], p_items[a:z], p_labels[a:z], p_nights[a:z],
+            p_quantities[a:z], CASE WHEN NOT is_common THEN p_limits[m] END, p_token, p_versions[a:z]);
+        outcomes[m] := refusal.outcome;
+        answers[m] := refusal.answer;
+        common[a] := CASE WHEN is_common THEN m ELSE common[a] END;
+    END LOOP;
+    -- The keys last: a repetition of a request may have taken the last unit just now.
+    FOR known IN
+        SELECT m FROM generate_subscripts(p_ids, 1) m
+        WHERE EXISTS (SELECT FROM reservation r WHERE r.id = p_ids[m] OFFSET 0) OR EXISTS (
+            SELECT FROM request r WHERE r.caller = p_callers[m] AND r.key = p_keys[m] AND (
+                r.state = 'queued' OR r.reservation_id IS NOT NULL OR r.bucket_id IS NOT NULL
+                OR r.operation <> p_operations[m] OR r.fingerprint <> p_fingerprints[m]) OFFSET 0)
+    LOOP
+        outcomes[known] := NULL;
+        answers[known] := NULL;
+    END LOOP;
+END
+$$;
+
+-- Writes down the keys of these members before their effect, in one order, and locks the keys that exist already. Of members
+-- with the same key, only the first is in a result. Both are NULL if another transaction has kept a key for lock_timeout.
+CREATE OR REPLACE FUNCTION lock_requests(
+    p_members int[], p_ids uuid[], p_callers text[], p_keys text[], p_operations text[], p_fingerprints text[],
+    OUT written int[], OUT existing int[]
+) LANGUAGE plpgsql AS $$
+BEGIN
+    WITH keyed AS MATERIALIZED (
+        SELECT DISTINCT ON (1, 2) p_callers[m] COLLATE "C" AS caller, p_keys[m] COLLATE "C" AS key, m
+        FROM unnest(p_members) m WHERE p_keys[m] IS NOT NULL ORDER BY 1, 2, m
+    ), inserted AS (
+        INSERT INTO request AS r (caller, key, operation, fingerprint, state, reservation_id)
+        SELECT k.caller, k.key, p_operations[k.m], p_fingerprints[k.m], 'done', p_ids[k.m] FROM keyed k
+        ON CONFLICT (caller, key) DO UPDATE SET since = r.since WHERE false
+        RETURNING r.caller, r.key
+    )
+    SELECT coalesce(array_agg(k.m) FILTER (WHERE k.is_new), '{}'), coalesce(array_agg(k.m) FILTER (WHERE NOT k.is_new), '{}')
+    INTO written, existing
+    FROM (SELECT x.m, (x.caller, x.key) IN (SELECT i.caller, i.key FROM inserted i) AS is_new FROM keyed x OFFSET 0) k;
+EXCEPTION WHEN lock_not_available THEN
+    RETURN;
+END
+$$;
+
+-- One transaction by itself: an outcome and an answer for each member, and the time at which the holds begin. A member with the
+-- outcome 'again' has changed nothing, and asks by itself. The rules differ in what they pass:
+--   pessimistic   p_lock_timeout limits the wait for a lock
+--   optimistic    p_versions: a cart is held only if its buckets have not changed since they were read
+--   fenced        p_token: a cart is held only if its buckets have seen no greater token, and leaves this one there
+-- Order of locks: requests, holders, buckets. Functions are called in assignments, which spares them an executor each.
+CREATE OR REPLACE FUNCTION claim_batch(
+    p_ids uuid[], p_holders text[], p_ttls bigint[], p_totals bigint[], p_limits bigint[], p_firsts int[], p_lasts int[],
+    p_callers text[], p_keys text[], p_operations text[], p_fingerprints text[],
+    p_kinds text[], p_items text[], p_labels text[], p_nights text[], p_quantities bigint[], p_versions bigint[],
+    p_token bigint, p_lock_timeout text,
+    OUT outcomes text[], OUT answers text[], OUT created bigint
+) LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan AS $$
+DECLARE
+    is_alone CONSTANT boolean := cardinality(p_ids) = 1;
+    lines record;
+    keys record;
+    result record;
+    undecided int[];
+    -- The members whose key is that of a ticket that had no effect.
+    tickets int[] := '{}';
+    m int;
+BEGIN
+    IF p_lock_timeout IS NOT NULL THEN
+        PERFORM set_config('lock_timeout', p_lock_timeout, true);
+    END IF;
+    lines := look_up_lines(p_kinds, p_items, p_labels, p_nights, p_quantities, p_token, p_versions);
+    outcomes := array_fill(NULL::text, ARRAY[cardinality(p_ids)]);
+    answers := outcomes;
+    IF false = ANY (lines.is_possible) THEN
+        result := refuse_early(
+            p_ids, p_holders, p_limits, p_firsts, p_lasts, p_callers, p_keys, p_operations, p_fingerprints,
+            p_kinds, p_items, p_labels, p_nights, p_quantities, p_versions, lines.is_possible, p_token);
+        outcomes := result.outcomes;
+        answers := result.answers;
+    END IF;
+    undecided := array_positions(outcomes, NULL);
+    IF cardinality(undecided) = 0 THEN
+        RETURN;
+    END IF;
+    -- Only a member that has its key to itself is admitted.
+    keys := lock_requests(undecided, p_ids, p_callers, p_keys, p_operations, p_fingerprints);
+    FOREACH m IN ARRAY undecided LOOP
+        CONTINUE WHEN p_keys[m] IS NULL OR m = ANY (keys.written);
+        IF m = ANY (keys.existing) AND (known_request(p_callers[m], p_keys[m], p_operations[m], p_fingerprints[m])).outcome IS NULL THEN
+            tickets := tickets || m;
+        ELSE
+            outcomes[m] := CASE WHEN is_alone AND keys.written IS NULL THEN 'inProgress' ELSE 'again' END;
+        END IF;
+    END LOOP;
+    IF array_position(outcomes, NULL) IS NOT NULL THEN
+        result := admit(
+            p_ids, p_holders, p_ttls, p_totals, p_limits, p_firsts, p_lasts, p_kinds, p_items, p_labels, p_nights, p_quantities,
+            p_versions, lines.buckets, lines.allowances, p_token, is_alone, outcomes, answers);
+        outcomes := result.outcomes;
+        answers := result.answers;
+        created := micros(result.moment);
+    END IF;
+    IF 'held' = ALL (outcomes) AND tickets = '{}' THEN
+        RETURN;
+    END IF;
+    FOREACH m IN ARRAY undecided LOOP
+        -- The key of a member without an effect may be used again.
+        IF outcomes[m] = 'held' AND m = ANY (tickets) THEN
+            result := begin_request(p_callers[m], p_keys[m], p_operations[m], p_fingerprints[m], p_ids[m], NULL);
+        ELSIF outcomes[m] <> 'held' AND m = ANY (keys.written) THEN
+            DELETE FROM request r WHERE r.caller = p_callers[m] AND r.key = p_keys[m];
+        END IF;
+    END LOOP;
+    -- Repetitions, also those of another member.
+    FOREACH m IN ARRAY array_positions(outcomes, 'again') LOOP
+        result := known_claim(p_ids[m], p_holders[m], p_callers[m], p_keys[m], p_operations[m], p_fingerprints[m]);
+        outcomes[m] := coalesce(result.outcome, 'again');
+        answers[m] := result.answer;
+    END LOOP;
+END
+$$;
+
+-- One transaction by itself: a batch of one. It always locks first, whatever p_locks_first says. Times are in microseconds.
 CREATE OR REPLACE FUNCTION claim(
     p_id uuid, p_holder text, p_kinds text[], p_items text[], p_labels text[], p_nights text[], p_quantities bigint[],
     p_ttl bigint, p_total bigint, p_limit bigint,
@@ -104,197 +199,18 @@ CREATE OR REPLACE FUNCTION claim(
     OUT outcome text, OUT answer text, OUT created bigint, OUT expires bigint, OUT deadline bigint
 ) LANGUAGE plpgsql AS $$
 DECLARE
-    seen record;
-    refusal record;
     result record;
-    ticket request;
-    begun timestamptz;
-    late interval;
 BEGIN
-    IF p_lock_timeout IS NOT NULL THEN
-        PERFORM set_config('lock_timeout', p_lock_timeout, true);
+    result := claim_batch(
+        ARRAY[p_id], ARRAY[p_holder], ARRAY[p_ttl], ARRAY[p_total], ARRAY[p_limit], '{1}', ARRAY[cardinality(p_kinds)],
+        ARRAY[p_caller], ARRAY[p_key], ARRAY[p_operation], ARRAY[p_fingerprint],
+        p_kinds, p_items, p_labels, p_nights, p_quantities, p_versions, p_token, p_lock_timeout);
+    outcome := result.outcomes[1];
+    answer := result.answers[1];
+    IF outcome = 'held' THEN
+        created := result.created;
+        expires := created + least(p_ttl, p_total);
+        deadline := created + p_total;
     END IF;
-    -- Check without locks first: the ids, and whether a write can succeed. Most claims for a sold-out item end here,
-    -- and there may be thousands: they must write nothing.
-    IF cardinality(p_kinds) = 1 THEN
-        SELECT ARRAY[b.id] AS ids, p_quantities AS quantities, p_versions AS versions, ARRAY[b.kind = 'seat'] AS seats,
-            b.capacity - b.held - b.sold >= p_quantities[1] AND (p_token IS NULL OR b.fence <= p_token)
-                AND (p_versions IS NULL OR b.version IS NOT DISTINCT FROM p_versions[1]) AS is_possible,
-            EXISTS (SELECT FROM reservation_item i WHERE i.item = b.item AND i.is_restricted) AS is_restricted
-        INTO seen
-        FROM bucket b
-        WHERE b.item = p_items[1] AND b.label = p_labels[1] AND b.night = p_nights[1] AND b.kind = p_kinds[1];
-    ELSE
-        SELECT array_agg(b.id ORDER BY b.id) AS ids, array_agg(l.quantity ORDER BY b.id) AS quantities,
-            array_agg(l.version ORDER BY b.id) AS versions, array_agg(b.kind = 'seat' ORDER BY b.id) AS seats,
-            bool_and(b.id IS NOT NULL AND b.capacity - b.held - b.sold >= l.quantity
-                AND (p_token IS NULL OR b.fence <= p_token)
-                AND (p_versions IS NULL OR b.version IS NOT DISTINCT FROM l.version)) AS is_possible,
-            EXISTS (SELECT FROM reservation_item i WHERE i.item = ANY (p_items) AND i.is_restricted) AS is_restricted
-        INTO seen
-        FROM unnest(p_kinds, p_items, p_labels, p_nights, p_quantities, coalesce(p_versions, array[]::bigint[]))
-            AS l(kind, item, label, night, quantity, version)
-        LEFT JOIN LATERAL (
-            SELECT * FROM bucket x
-            WHERE x.item = l.item AND x.label = l.label AND x.night = l.night AND x.kind = l.kind OFFSET 0
-        ) b ON true;
-    END IF;
-    IF seen.is_possible IS NOT TRUE THEN
-        refusal := claim_refusal(
-            p_id, p_holder, p_kinds, p_items, p_labels, p_nights, p_quantities, p_limit, p_token, p_versions);
-        -- Only now: if a repetition of this request took the last unit, that is the answer, and not a shortage.
-        result := known_claim(p_id, p_holder, p_caller, p_key, p_operation, p_fingerprint);
-        -- 'again' when it has become possible between the two looks.
-        outcome := coalesce(result.outcome, refusal.outcome, 'again');
-        answer := CASE WHEN result.outcome IS NULL THEN refusal.answer ELSE result.answer END;
-        RETURN;
-    END IF;
-    IF p_key IS NOT NULL THEN
-        SELECT * INTO ticket FROM request r WHERE r.caller = p_caller AND r.key = p_key;
-        result := begin_request(p_caller, p_key, p_operation, p_fingerprint, p_id, NULL);
-        IF result.outcome <> 'new' THEN
-            outcome := result.outcome;
-            answer := reservation_json(result.reservation_answer);
-            RETURN;
-        END IF;
-    END IF;
-    IF seen.is_restricted THEN
-        PERFORM pg_advisory_xact_lock(holder_lock(p_holder));
-    END IF;
-    result := hold(p_id, p_holder, least(p_ttl, p_total), p_total, p_limit);
-    outcome := result.outcome;
-    answer := result.answer;
-    begun := result.begun;
-    IF seen.is_restricted AND outcome IS NULL THEN
-        answer := restriction(p_holder, seen.ids, seen.quantities, begun);
-        IF answer IS NOT NULL THEN
-            DELETE FROM reservation WHERE id = p_id;
-            outcome := 'short';
-        END IF;
-    END IF;
-    -- Seats are locked first: claims wait for the bucket's row, and not for the unique index of its line.
-    IF outcome IS NULL AND NOT take(
-        seen.ids, seen.quantities, seen.versions, seen.seats, p_id, p_holder,
-        begun + least(p_ttl, p_total) * interval '1 microsecond',
-        p_locks_first OR p_token IS NOT NULL OR cardinality(p_kinds) > 1 OR seen.seats[1], p_token, p_versions IS NOT NULL
-    ) THEN
-        DELETE FROM reservation WHERE id = p_id;
-        refusal := claim_refusal(
-            p_id, p_holder, p_kinds, p_items, p_labels, p_nights, p_quantities, p_limit, p_token, p_versions);
-        outcome := coalesce(refusal.outcome, 'again');
-        answer := refusal.answer;
-    END IF;
-    IF outcome IS NOT NULL THEN
-        -- What had no effect is not remembered: its key may be used again. What was in a line before keeps that answer.
-        IF ticket.state <> 'queued' THEN
-            UPDATE request r
-            SET state = ticket.state, reservation_id = ticket.reservation_id, claim = ticket.claim, answer = ticket.answer,
-                since = ticket.since
-            WHERE r.caller = p_caller AND r.key = p_key;
-        ELSIF p_key IS NOT NULL THEN
-            DELETE FROM request WHERE caller = p_caller AND key = p_key;
-        END IF;
-        RETURN;
-    END IF;
-    -- A hold begins when its rows are locked, so that waiting for them does not shorten it. A wait of less than 1 % of
-    -- the hold, and 50 ms, is ignored: a second write would keep others waiting.
-    late := clock_timestamp() - begun;
-    IF late > least(p_ttl / 100, p_total / 100, 50000) * interval '1 microsecond' THEN
-        begun := begun + late;
-        UPDATE reservation
-        SET created_at = begun, expires_at = expires_at + late, hard_deadline = hard_deadline + late WHERE id = p_id;
-    END IF;
-    outcome := 'held';
-    created := micros(begun);
-    expires := created + least(p_ttl, p_total);
-    deadline := created + p_total;
-END
-$$;
-
--- Inserts the reservation, unless it is known or its holder has too many. NULL when it did. Times in microseconds.
-CREATE OR REPLACE FUNCTION hold(
-    p_id uuid, p_holder text, p_ttl bigint, p_total bigint, p_limit bigint,
-    OUT outcome text, OUT answer text, OUT begun timestamptz
-) LANGUAGE plpgsql AS $$
-DECLARE
-    current bigint;
-    known record;
-BEGIN
-    -- The claims of one holder run one after the other, from the count to the commit: otherwise two of them could both
-    -- see room for one. The count is a statement of its own, so that its snapshot is taken after the lock.
-    IF p_limit IS NOT NULL THEN
-        PERFORM pg_advisory_xact_lock(holder_lock(p_holder));
-        begun := clock_timestamp();
-        SELECT count(*) INTO current FROM reservation
-        WHERE holder = p_holder AND state = 'held' AND expires_at > begun;
-        IF current >= p_limit THEN
-            -- An existing reservation needs no room.
-            known := known_claim(p_id, p_holder, NULL, NULL, NULL, NULL);
-            outcome := coalesce(known.outcome, 'holdLimit');
-            answer := coalesce(known.answer, current::text);
-            RETURN;
-        END IF;
-    END IF;
-    begun := coalesce(begun, clock_timestamp());
-    INSERT INTO reservation (id, holder, state, created_at, expires_at, hard_deadline)
-    VALUES (
-        p_id, p_holder, 'held', begun, begun + p_ttl * interval '1 microsecond', begun + p_total * interval '1 microsecond')
-    ON CONFLICT (id) DO NOTHING;
-    IF NOT FOUND THEN
-        known := known_claim(p_id, p_holder, NULL, NULL, NULL, NULL);
-        outcome := known.outcome;
-        answer := known.answer;
-    END IF;
-END
-$$;
-
--- Writes the lines and the ledger, and moves the counters of all buckets. False, with nothing written, when the rows, locked
--- before, do not allow it.
---
--- Several unnest() in one SELECT list run in step, without the copy that FROM makes.
--- The counters are the last to be written: other claims wait for this statement and the commit, and for nothing else.
--- FOR NO KEY UPDATE is what an UPDATE takes: it does not block foreign keys to the row.
-CREATE OR REPLACE FUNCTION take(
-    p_buckets bigint[], p_quantities bigint[], p_versions bigint[], p_seats boolean[], p_id uuid, p_holder text,
-    p_expires timestamptz, p_locks_first boolean, p_token bigint, p_compares boolean
-) RETURNS boolean LANGUAGE plpgsql AS $$
-DECLARE
-    moved bigint;
-BEGIN
-    IF p_locks_first THEN
-        PERFORM FROM bucket b WHERE b.id = ANY (p_buckets) ORDER BY b.id FOR NO KEY UPDATE;
-        -- A statement of its own, to see what earlier holders of the locks have committed.
-        SELECT count(*) INTO moved FROM bucket b
-        WHERE b.id = ANY (p_buckets)
-            AND b.held + b.sold + p_quantities[array_position(p_buckets, b.id)] <= b.capacity
-            AND (p_token IS NULL OR b.fence <= p_token)
-            AND (NOT p_compares OR b.version = p_versions[array_position(p_buckets, b.id)]);
-        IF moved < cardinality(p_buckets) THEN
-            RETURN false;
-        END IF;
-    END IF;
-    INSERT INTO reservation_line (reservation_id, bucket_id, quantity, exclusive, expires_at)
-    SELECT p_id, unnest(p_buckets), unnest(p_quantities), unnest(p_seats), p_expires;
-    INSERT INTO ledger (bucket_id, reservation_id, phase, kind, held_delta, fence, actor)
-    SELECT unnest(p_buckets), p_id, 1, 'hold', unnest(p_quantities), coalesce(p_token, 0), p_holder;
-    -- Without a token, do not even name the fence: its trigger would run, which costs 5 % of a claim.
-    IF p_token IS NULL THEN
-        UPDATE bucket b
-        SET held = b.held + p_quantities[array_position(p_buckets, b.id)], version = b.version + 1
-        WHERE b.id = ANY (p_buckets)
-            AND b.held + b.sold + p_quantities[array_position(p_buckets, b.id)] <= b.capacity
-            AND (NOT p_compares OR b.version = p_versions[array_position(p_buckets, b.id)]);
-    ELSE
-        -- The rows are locked, and were checked above.
-        UPDATE bucket b
-        SET held = b.held + p_quantities[array_position(p_buckets, b.id)], version = b.version + 1, fence = p_token
-        WHERE b.id = ANY (p_buckets);
-    END IF;
-    GET DIAGNOSTICS moved = ROW_COUNT;
-    IF moved < cardinality(p_buckets) THEN
-        -- The buckets have changed since the check. All of this is rolled back; the client asks again and locks first.
-        RAISE EXCEPTION 'the buckets have changed' USING ERRCODE = 'RS001';
-    END IF;
-    RETURN true;
 END
 $$;

@@ -12,7 +12,7 @@ END
 $$;
 
 -- The first line that its item's terms refuse, in the form of `shortages`; NULL when there is none. The caller has the holder's lock.
--- A negative quantity is given up at the same time. p_granted marks lines that the holder has got, and that are not written yet.
+-- A negative quantity is given up at the same time. p_granted is ignored: the parameters of a released function stay.
 CREATE OR REPLACE FUNCTION restriction(
     p_holder text, p_buckets bigint[], p_quantities bigint[], p_moment timestamptz, p_granted boolean[] DEFAULT NULL
 ) RETURNS text LANGUAGE plpgsql STABLE SET plan_cache_mode = force_generic_plan AS $$
@@ -22,21 +22,19 @@ DECLARE
 BEGIN
     FOR line IN
         SELECT DISTINCT ON (w.item) w.* FROM (
-            SELECT b.kind, b.item, b.label, b.night, t.quantity, t.is_granted, i.closed, i.buyer_limit,
-                sum(t.quantity) FILTER (WHERE t.is_granted IS NOT TRUE) OVER (PARTITION BY b.item) AS more,
-                sum(t.quantity) FILTER (WHERE t.is_granted) OVER (PARTITION BY b.item) AS granted
-            FROM unnest(p_buckets, p_quantities, p_granted) AS t(id, quantity, is_granted),
+            SELECT b.kind, b.item, b.label, b.night, t.quantity, i.closed, i.buyer_limit,
+                sum(t.quantity) OVER (PARTITION BY b.item) AS more
+            FROM unnest(p_buckets, p_quantities) AS t(id, quantity),
                 LATERAL (SELECT * FROM bucket x WHERE x.id = t.id OFFSET 0) b,
                 LATERAL (SELECT * FROM reservation_item x WHERE x.item = b.item AND x.is_restricted OFFSET 0) i
-        ) w WHERE w.quantity > 0 AND w.is_granted IS NOT TRUE ORDER BY w.item, w.label, w.night
+        ) w WHERE w.quantity > 0 ORDER BY w.item, w.label, w.night
     LOOP
-        SELECT coalesce(sum(l.quantity), 0) + coalesce(line.granted, 0) INTO has
+        SELECT coalesce(sum(l.quantity), 0) INTO has
         FROM (
-            (SELECT x.id, x.state, x.expires_at FROM reservation x WHERE x.holder = p_holder AND x.state = 'held' OFFSET 0)
-            UNION ALL SELECT x.id, x.state, x.expires_at FROM reservation x WHERE x.holder = p_holder AND x.state = 'confirmed'
+            SELECT unnest(live_holds(p_holder, p_moment)) AS id
+            UNION ALL SELECT x.id FROM reservation x WHERE x.holder = p_holder AND x.state = 'confirmed'
         ) r, LATERAL (SELECT * FROM reservation_line x WHERE x.reservation_id = r.id OFFSET 0) l
-        WHERE (r.state = 'confirmed' OR r.expires_at > p_moment)
-            AND (SELECT x.item FROM bucket x WHERE x.id = l.bucket_id) = line.item;
+        WHERE (SELECT x.item FROM bucket x WHERE x.id = l.bucket_id) = line.item;
         CONTINUE WHEN NOT line.closed AND (line.more <= 0 OR has + line.more <= line.buyer_limit);
         RETURN json_build_array(json_build_object(
             'bucket', json_build_object('kind', line.kind, 'item', line.item, 'label', line.label, 'night', line.night),

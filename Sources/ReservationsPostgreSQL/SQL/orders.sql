@@ -10,6 +10,7 @@ CREATE OR REPLACE FUNCTION replace_reservation(
     OUT outcome text, OUT answer text
 ) LANGUAGE plpgsql AS $$
 DECLARE
+    each_line CONSTANT int[] := ARRAY[cardinality(p_quantities)];
     prior reservation;
     had record;
     wanted record;
@@ -57,15 +58,17 @@ BEGIN
     END IF;
     UPDATE reservation
     SET state = CASE WHEN p_is_return THEN 'returned' ELSE 'cancelled' END, resolved_at = moment, replaced_by = p_new WHERE id = p_id;
-    PERFORM settle(ARRAY[p_id], had.ids, had.quantities, CASE WHEN p_is_return THEN 'return' ELSE 'cancel' END, p_actor);
+    PERFORM settle(ARRAY[p_id], had.ids, had.quantities, CASE WHEN p_is_return THEN 'return' ELSE 'cancel' END, ARRAY[p_actor]);
     -- By this the feed knows that the rest of a return was never held.
     deadline := least(prior.hard_deadline, CASE WHEN p_is_return THEN moment END);
     INSERT INTO reservation (id, holder, state, created_at, expires_at, hard_deadline, reference, replaces)
     VALUES (p_new, p_holder, 'held', moment, least(prior.expires_at, deadline), deadline, prior.reference, p_id);
-    PERFORM take(wanted.ids, p_quantities, NULL, wanted.seats, p_new, p_actor, least(prior.expires_at, deadline), false, NULL, false);
+    PERFORM take_units(
+        array_fill(p_new, each_line), array_fill(p_actor, each_line), array_fill(least(prior.expires_at, deadline), each_line),
+        wanted.ids, p_quantities, wanted.seats, NULL);
     IF p_is_return THEN
         UPDATE reservation SET state = 'confirmed', resolved_at = moment WHERE id = p_new;
-        PERFORM settle(ARRAY[p_new], wanted.ids, p_quantities, 'confirm', p_actor);
+        PERFORM settle(ARRAY[p_new], wanted.ids, p_quantities, 'confirm', ARRAY[p_actor]);
     END IF;
     answer := reservation_json(p_new);
 END

@@ -16,27 +16,29 @@ END
 $$;
 
 -- Moves the counters and lines of reservations that the caller has locked, with their buckets, and set to their new state.
+-- Each reservation has its actor.
 CREATE OR REPLACE FUNCTION settle(
-    p_reservations uuid[], p_buckets bigint[], p_quantities bigint[], p_kind text, p_actor text
-) RETURNS void LANGUAGE plpgsql AS $$
+    p_reservations uuid[], p_buckets bigint[], p_quantities bigint[], p_kind text, p_actors text[]
+) RETURNS void LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan AS $$
 DECLARE
+    units CONSTANT record := sum_by_bucket(p_buckets, p_quantities);
     moved bigint;
 BEGIN
     INSERT INTO ledger (bucket_id, reservation_id, phase, kind, held_delta, sold_delta, actor)
     SELECT l.bucket_id, l.reservation_id, CASE p_kind WHEN 'return' THEN 3 ELSE 2 END, p_kind,
         CASE p_kind WHEN 'return' THEN 0 ELSE -l.quantity END,
         CASE p_kind WHEN 'confirm' THEN l.quantity WHEN 'return' THEN -l.quantity ELSE 0 END,
-        p_actor
-    FROM reservation_line l WHERE l.reservation_id = ANY (p_reservations) AND l.state <> 'ended';
+        p_actors[n]
+    FROM generate_subscripts(p_reservations, 1) n,
+        LATERAL (SELECT * FROM reservation_line x WHERE x.reservation_id = p_reservations[n] OFFSET 0) l
+    WHERE l.state <> 'ended';
     UPDATE reservation_line SET state = CASE p_kind WHEN 'confirm' THEN 'sold' ELSE 'ended' END
     WHERE reservation_id = ANY (p_reservations) AND state <> 'ended';
-    -- Joined, not looked up in the arrays for each bucket: hundreds of large carts may end together.
     UPDATE bucket b
-    SET held = b.held - CASE p_kind WHEN 'return' THEN 0 ELSE u.quantity END,
-        sold = b.sold + CASE p_kind WHEN 'confirm' THEN u.quantity WHEN 'return' THEN -u.quantity ELSE 0 END,
+    SET held = b.held - CASE p_kind WHEN 'return' THEN 0 ELSE units.sums[width_bucket(b.id, units.ids)] END,
+        sold = b.sold + CASE p_kind WHEN 'confirm' THEN 1 WHEN 'return' THEN -1 ELSE 0 END * units.sums[width_bucket(b.id, units.ids)],
         version = b.version + 1
-    FROM unnest(p_buckets, p_quantities) AS u(id, quantity)
-    WHERE b.id = u.id;
+    WHERE b.id = ANY (units.ids);
     GET DIAGNOSTICS moved = ROW_COUNT;
     -- A bucket is gone, although triggers forbid that. Units may still be given back, but not sold.
     IF p_kind = 'confirm' AND moved IS DISTINCT FROM cardinality(p_buckets) THEN
@@ -94,7 +96,7 @@ BEGIN
         outcome := 'repeated';
     ELSIF p_kind = 'return' AND was = 'confirmed' OR p_kind <> 'return' AND was = 'held' THEN
         UPDATE reservation SET state = target, resolved_at = moment, reference = coalesce(reference, payment) WHERE id = p_id;
-        PERFORM settle(ARRAY[p_id], locked.buckets, locked.quantities, p_kind, p_actor);
+        PERFORM settle(ARRAY[p_id], locked.buckets, locked.quantities, p_kind, ARRAY[p_actor]);
         outcome := 'done';
     ELSIF p_kind = 'confirm' AND was = 'expired' AND p_replacement IS NOT NULL THEN
         SELECT r.outcome, r.answer INTO outcome, answer
@@ -139,7 +141,7 @@ BEGIN
     END IF;
     IF p_old.state = 'held' THEN
         UPDATE reservation SET state = 'expired', resolved_at = expires_at WHERE id = p_old.id;
-        PERFORM settle(ARRAY[p_old.id], p_buckets, p_quantities, 'expire', 'sweeper');
+        PERFORM settle(ARRAY[p_old.id], p_buckets, p_quantities, 'expire', ARRAY['sweeper']);
     END IF;
     SELECT coalesce(shortages(
         p_old.holder, array_agg(b.kind ORDER BY b.id), array_agg(b.item ORDER BY b.id), array_agg(b.label ORDER BY b.id),
@@ -272,7 +274,7 @@ BEGIN
     END IF;
     locked := lock_buckets(due);
     UPDATE reservation SET state = 'expired', resolved_at = expires_at WHERE id = ANY (due);
-    PERFORM settle(due, locked.buckets, locked.quantities, 'expire', 'sweeper');
+    PERFORM settle(due, locked.buckets, locked.quantities, 'expire', array_fill('sweeper'::text, ARRAY[cardinality(due)]));
     RETURN QUERY SELECT reservation_json(d.id) FROM unnest(due) WITH ORDINALITY AS d(id, position) ORDER BY d.position;
 END
 $$;

@@ -59,7 +59,10 @@ struct ProviderTests {
     @Test("behind a pooler in transaction mode, the store keeps its contract")
     func contract() async throws {
         try await withPooler(size: 3) { url in
-            for check in StoreConformance.storeChecks + StoreConformance.queueChecks {
+            for check in StoreConformance.storeChecks + StoreConformance.queueChecks
+                + StoreConformance.batchingStoreChecks
+                + StoreConformance.groupCommitChecks
+            {
                 await #expect(throws: Never.self, "\(check)") {
                     try await withStore(url: url) { try await check.run(Rig(PostgreSQLHarness(postgres: $0))) }
                 }

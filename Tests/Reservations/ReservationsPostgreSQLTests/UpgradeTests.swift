@@ -19,7 +19,7 @@ struct UpgradeTests {
                 digests.dropLast() == ["836f061b826695c209637605f615540f", "86a3e8bd1ae140d1234f75cb2652ea02"],
                 "Add a step, and its digest.")
             #expect(
-                (SchemaSource.revision, digests.last) == (3, "8146e48858be0ec1a46648aca1256ad3"),
+                (SchemaSource.revision, digests.last) == (4, "8f4fc71b5ebe504cf36a93f5dd103775"),
                 "Raise the revision, and write both here.")
         }
     }

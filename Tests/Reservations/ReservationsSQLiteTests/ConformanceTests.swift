@@ -34,6 +34,20 @@ struct ConformanceTests {
         }
     }
 
+    @Test("It keeps the contract of batches", arguments: StoreConformance.batchingStoreChecks)
+    func batches(check: ConformanceCheck) async {
+        await #expect(throws: Never.self) {
+            try await withRig { try await check.run($0) }
+        }
+    }
+
+    @Test("Group commit, for each strategy", arguments: StoreConformance.groupCommitChecks, TestedStrategy.allCases)
+    func groupCommit(check: ConformanceCheck, strategy: TestedStrategy) async {
+        await #expect(throws: Never.self) {
+            try await withRig(strategy) { try await check.run($0) }
+        }
+    }
+
     @Test("The failure catalogue of distributed locks", arguments: StoreConformance.lockChecks)
     func lockCatalogue(check: ConformanceCheck) async {
         await #expect(throws: Never.self) {

@@ -1,3 +1,5 @@
+import Metrics
+import MetricsTestKit
 import RedisLocksTesting
 import ReservationStoreConformance
 import Reservations
@@ -50,6 +52,44 @@ struct DeadlineTests {
         #expect(error?.code == .busy && error?.message.contains("`timeout`") == true)
         store.set(nil)
         #expect(try await store.ledger(ofItem: nil, after: 0, limit: 10).count == 2)
+    }
+
+    @Test("Callers whose batch waits for a lock leave without effect")
+    func batch() async throws {
+        let bed = try LockTestBed()
+        try await store.stock(shirt, 9)
+        bed.hold("rsv:shirt")
+        let service = try service(.locked(bed.locks), over: store)
+        let buyers = (1...8).map { number in
+            Task { try await refusalCode { try await service.reserve([Line(shirt)], for: "buyer \(number)") } }
+        }
+        for buyer in buyers { #expect(try await buyer.value == .busy) }
+        #expect(try await store.states(of: [shirt]).map(\.held) == [0])
+        await bed.shutdown()
+    }
+
+    @Test(
+        "A call that asks the store several things has one deadline, under its own name",
+        arguments: ["change", "partial-return"])
+    func severalSteps(operation: String) async throws {
+        var faults = InMemoryReservationStore.Faults()
+        faults.before = { _ in
+            await Self.hang()
+            return nil
+        }
+        store.set(faults)
+        let metrics = TestMetrics()
+        let orders = try withMetricsFactory(metrics) { try service(over: store) }.orders
+        let code = try await withMetricsFactory(metrics) {
+            try await refusalCode {
+                operation == "change"
+                    ? try await orders.change(.make(), to: [Line(shirt)], for: "ann", key: "k")
+                    : try await orders.giveBack([Line(shirt)], of: .make(), for: "ann", key: "k")
+            }
+        }
+        #expect(code == .busy)
+        let labels = [("operation", operation), ("outcome", "busy"), ("strategy", "")]
+        #expect(try metrics.expectCounter("reservations_outcomes_total", labels).totalValue == 1)
     }
 
     @Test("After an answer was lost, the outcome is unknown")

@@ -76,6 +76,43 @@ struct FlashSaleTests {
         #expect(store.claims.value - claims == (isRestocked ? 51 : 1))
     }
 
+    @Test("A claim for what is sold out asks the store once")
+    func doomedClaim() async throws {
+        let store = InMemoryReservationStore()
+        try await store.stock(shirt, 1)
+        _ = try await ReservationService(store: store).reserve([Line(shirt)], for: "ann")
+        let calls = Tally()
+        var faults = InMemoryReservationStore.Faults()
+        faults.before = { _ in
+            calls.add()
+            return nil
+        }
+        store.set(faults)
+        #expect(await buy(try ReservationService(store: store), as: "bob").value == "out-of-stock")
+        #expect(calls.value == 1)
+    }
+
+    @Test(
+        "Buyers who miss seats of one hall at once are each offered the free seats near their own",
+        arguments: [30, 5_000])
+    func alternatives(size: Int) async throws {
+        let store = InMemoryReservationStore()
+        let service = try ReservationService(store: store)
+        let seats = (0..<size).map { Bucket.seat("hall", "\(10_000 + $0)") }
+        let taken = [3, 15, 27]
+        try await service.inventory.set(
+            seats.indices.map { StockLevel(seats[$0], capacity: taken.contains($0) ? 0 : 1) }, actor: "stock")
+        await withDiscardingTaskGroup { group in
+            for index in (0..<30).map({ taken[$0 % 3] }) {
+                group.addTask {
+                    let code = try? await refusalCode { try await service.reserve([Line(seats[index])], for: "ann") }
+                    let offered = [-1, 1, -2, 2, -3].map { seats[index + $0] }
+                    #expect(code == .seatUnavailable(conflicts: [seats[index]], yours: [], alternatives: offered))
+                }
+            }
+        }
+    }
+
     @Test("Nobody takes a lock or joins a line to hear that it is sold out")
     func soldOut() async throws {
         let store = Counting()

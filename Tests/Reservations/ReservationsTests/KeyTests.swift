@@ -103,4 +103,14 @@ struct KeyTests {
         }
         #expect(try await service.availability(of: "shirt").first?.sold == 1)
     }
+
+    @Test("A store without a lookup of its own is asked for a key by a change that has no effect")
+    func defaultLookup() async throws {
+        let store = ScriptedStore { _, _, _ in nil }
+        try await store.stockShirts()
+        _ = try await ReservationService(store: store).reserve([Line(.counted("shirt"))], for: "ann", key: "click")
+        #expect(try await store.hasRequest(RequestName(caller: "ann", key: "click")))
+        #expect(try await !store.hasRequest(RequestName(caller: "ann", key: "other")))
+        #expect(try await store.ledger(ofItem: nil, after: 0, limit: 10).count == 2)
+    }
 }

@@ -99,8 +99,8 @@ struct SweeperRaceTests {
             bucket: shirt.bucket, requested: 1, state: shirt, heldByHolder: 0, heldByOthers: 0, nextReleaseAt: nil,
             asOf: Date(timeIntervalSince1970: 1_800_000_000))
         let start = ContinuousClock.now
-        var looks = Looks()
-        let answers = [0, 1, 6].map { looks.isWorthAnother(after: [shortage], at: start + .seconds($0)) }
+        var budget = RetryBudget()
+        let answers = [0, 1, 6].map { budget.allowsRetry(after: Refusal([shortage]), at: start + .seconds($0)) }
         #expect(answers == [true, true, false])
     }
 

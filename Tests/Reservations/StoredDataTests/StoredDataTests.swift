@@ -1,5 +1,6 @@
 import Foundation
 import Reservations
+import ReservationsPostgreSQL
 import TestSupport
 import Testing
 
@@ -21,7 +22,48 @@ struct StoredDataTests {
             let version = try await database.version()
             #expect("\(fixture)" == "\(fixture.kind)-\(version)")
             try await database.migrate()
+            if fixture.kind == .postgresql {
+                _ = try await database.select("DROP FUNCTION IF EXISTS \(Self.retiredFunctions)")
+            }
             expectSame(try await database.schema(), new, "the schema; change it by a new step")
+        }
+    }
+
+    /// A migration leaves these for the calls that are under way.
+    private static let retiredFunctions = """
+        hold, take, batch_states, batch_lines, batch_holders, turn_shortage, write_batch, settle(uuid[], bigint[], bigint[], text, text)
+        """
+
+    @Test("a confirmation that waits for its row while the functions are replaced still succeeds")
+    func callUnderWay() async throws {
+        try await withTemporaryDirectory { folder in
+            let database = try await PostgreSQLDatabase(folder: folder)
+            try await database.restore(from: "\(Fixture.home)/postgresql-7")
+            var configuration = PostgreSQLReservationStore.Configuration()
+            configuration.lockTimeout = .seconds(100)
+            configuration.statementTimeout = .seconds(120)
+            let url = try await PostgreSQLTestCluster.shared.value.url(user: "postgres", database: database.name)
+            let store = try PostgreSQLReservationStore(
+                url: url, configuration: configuration, settings: ["idle_in_transaction_session_timeout": "0"])
+            await #expect(throws: Never.self) {
+                let service = try ReservationService(store: store)
+                let hold = try await service.reserve([Line(Writer.shirt)], for: "ann", key: "click")
+                let payment = Resolution(id: hold.id, holder: "ann", kind: .confirm, actor: "ann")
+                let confirming = try await store.client.withTransaction { (transaction) async throws(DatabaseError) in
+                    _ = try await transaction.run("SELECT FROM bucket FOR NO KEY UPDATE")
+                    let confirming = Task { try await store.resolve(payment) }
+                    await #expect(throws: Never.self) {
+                        let waiters =
+                            "SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND datname = current_database()"
+                        try await waitUntil("it waits for its row") { try await store.client.query(waiters).count == 1 }
+                        try await store.migrate()
+                    }
+                    return confirming
+                }
+                let outcome = try await confirming.value
+                #expect(outcome == .done(try await service.status(hold.id, for: "ann")))
+            }
+            await store.close()
         }
     }
 

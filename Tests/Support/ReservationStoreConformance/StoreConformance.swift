@@ -20,6 +20,12 @@ package enum StoreConformance {
         catalogue + histories
     }
 
+    /// The contract of ``BatchingStore``.
+    package static var batchingStoreChecks: [ConformanceCheck] { BatchChecks.all }
+
+    /// The guarantees of a call that is committed with others, through the service: for each strategy.
+    package static var groupCommitChecks: [ConformanceCheck] { GroupCommitChecks.all }
+
     /// The part of the failure catalogue that is about distributed locks: for a strategy with ``Rig/locks``.
     package static var lockChecks: [ConformanceCheck] { lockCatalogue }
 }

@@ -18,6 +18,7 @@ import TestSupport
 /// decided LINE TOKEN FROM    it has decided on a batch of its line that was read from there
 /// rewinding LINE TOKEN       it is about to set its line back
 /// inside                     it has a lock, and is about to write under it
+/// batch KIND                 several claims or resolutions have gone to the store together
 /// stale                      a row has refused a write, for a greater token was there
 /// order JSON                 a regular's receipt
 /// broken SENTENCE            something that must never be
@@ -48,7 +49,7 @@ struct Buyer {
         }
         line = nil
         let inner = try await Self.store(at: options["store"] ?? "")
-        store = LateStore(inner: inner, mutant: options["mutant"].flatMap(Torture.Mutant.init))
+        store = LateStore(batching: inner, mutant: options["mutant"].flatMap(Torture.Mutant.init))
         var configuration = ReservationService.Configuration()
         configuration.limits.minimumHold = .seconds(1)
         configuration.limits.liveHoldsPerHolder = 2
@@ -57,7 +58,7 @@ struct Buyer {
         desk = try LibraryDesk(store: inner, strategy: configuration.strategy)
     }
 
-    private static func store(at place: String) async throws -> any ReservationStore {
+    private static func store(at place: String) async throws -> any BatchingStore {
         guard place.hasPrefix("postgresql:") else { return try await SQLiteReservationStore.open(place) }
         var pool = PostgreSQLReservationStore.Configuration()
         pool.maximumConnections = 2
@@ -82,9 +83,9 @@ struct Buyer {
         }
     }
 
-    /// Two buyers at a time in each process; more where they wait in lines. And one regular.
+    /// Enough buyers at a time for batches, and one regular.
     func run() async throws {
-        guard let line else { return await buy(lanes: 2) }
+        guard let line else { return await buy(lanes: 8) }
         try await line.running { await buy(lanes: 8) }
     }
 
@@ -187,33 +188,56 @@ enum TortureTimes {
 
 /// A store whose claims under a lock are on their way for a while, and cannot be called back: as though each had been sent
 /// just before its process stood still.
-private final class LateStore: StoreWrapper {
-    let inner: any ReservationStore
+private struct LateStore: StoreWrapper, BatchingStore {
+    let batching: any BatchingStore
     /// A mistake that the torture must find.
-    private let mutant: Torture.Mutant?
+    let mutant: Torture.Mutant?
 
-    init(inner: any ReservationStore, mutant: Torture.Mutant?) {
-        (self.inner, self.mutant) = (inner, mutant)
-    }
+    var inner: any ReservationStore { batching }
+    var maximumBatchSize: Int { batching.maximumBatchSize }
 
     func resolve(_ resolution: Resolution) async throws(StoreError) -> ResolutionOutcome {
         if mutant == .forgetful, Int.random(in: 0..<20) == 0 { return .notFound }
         return try await inner.resolve(resolution)
     }
 
+    func resolve(batch: [Resolution]) async throws(StoreError) -> [ResolutionOutcome?] {
+        say("batch resolutions")
+        return try await batching.resolve(batch: batch)
+    }
+
+    func buckets(of ids: [ReservationID]) async throws(StoreError) -> [[Bucket]] { try await batching.buckets(of: ids) }
+
     func claim(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimOutcome {
         if mutant == .failing, Int.random(in: 0..<20) == 0 { throw StoreError(.failed, "On purpose.") }
-        guard case .fenced = rule else { return try await inner.claim(claim, by: rule) }
-        let result = await Task { () -> Result<ClaimOutcome, StoreError> in
+        let outcome = try await late(under: rule) { () async throws(StoreError) in
+            try await inner.claim(claim, by: rule)
+        }
+        if case .staleFence = outcome { say("stale") }
+        return outcome
+    }
+
+    func attempt(batch: [Claim], by rule: ClaimRule) async throws(StoreError) -> [ClaimAnswer?] {
+        say("batch claims")
+        let answers = try await late(under: rule) { () async throws(StoreError) in
+            try await batching.attempt(batch: batch, by: rule)
+        }
+        for case .staleFence? in answers.map({ $0?.outcome }) { say("stale") }
+        return answers
+    }
+
+    private func late<Answer: Sendable>(
+        under rule: ClaimRule, _ write: @escaping @Sendable () async throws(StoreError) -> Answer
+    ) async throws(StoreError) -> Answer {
+        guard case .fenced = rule else { return try await write() }
+        return try await Task { () -> Result<Answer, StoreError> in
             say("inside")
             try? await Task.sleep(for: .milliseconds(.random(in: 5...25)))  // sleep: a slow critical section
             do throws(StoreError) {
-                return .success(try await inner.claim(claim, by: rule))
+                return .success(try await write())
             } catch {
                 return .failure(error)
             }
-        }.value
-        if case .success(.staleFence) = result { say("stale") }
-        return try result.get()
+        }.value.get()
     }
 }

@@ -186,7 +186,7 @@ struct Torture {
         guard elapsed > .seconds(seconds) else { return true }
         guard elapsed < .seconds(seconds + (mutant == nil ? 60 : 180)) else { return false }
         switch mutant {
-        case nil: return book.all.stale == 0 || !book.all.receipts.missing.isEmpty
+        case nil: return book.all.stale == 0 || lacksBatches || !book.all.receipts.missing.isEmpty
         // One may be a report that is still on its way.
         case .fence where isLine: return book.all.linesBroken.count < 2
         case .fence: return try await TortureVerdict.of(store, TortureBook.Contents(), items: 0).fencesBroken.isEmpty
@@ -194,6 +194,8 @@ struct Torture {
         case .failing, .forgetful: return book.all.broken.isEmpty
         }
     }
+
+    private var lacksBatches: Bool { !isLine && book.all.groupCommits.count < 2 }
 
     private static func onThread(_ body: @escaping @Sendable () throws -> Void) async throws {
         try await withCheckedThrowingContinuation { (continuation: CheckedContinuation<Void, any Error>) in
@@ -216,6 +218,7 @@ struct Torture {
         say(
             "purchases \(book.asked.count), held \(book.held.count), ended \(book.ended.count), sold units \(verdict.sold), ledger \(verdict.entries)"
         )
+        say("batches: \(list(book.groupCommits))")
         say("refused: \(list(book.refused))")
         say("repeated: \(list(book.retries))")
         let bad =
@@ -228,7 +231,7 @@ struct Torture {
                 + "writes past a greater token \(verdict.fencesBroken.count), stale fences refused \(book.stale)")
         let isWell =
             verdict.isClean && book.broken.isEmpty && book.linesBroken.isEmpty && book.deadlocks == 0 && book.stale > 0
-            && !book.held.isEmpty && orderFlaws.isEmpty
+            && !book.held.isEmpty && orderFlaws.isEmpty && !lacksBatches
         return isWell
     }
 }

@@ -11,6 +11,7 @@ final class TortureBook: Sendable {
         var asked: Set<String> = []
         var refused: [String: Int] = [:]
         var retries: [String: Int] = [:]
+        var groupCommits: [String: Int] = [:]
         var receipts = Receipts()
         var stale = 0
         var broken: [String] = []
@@ -69,6 +70,7 @@ final class TortureBook: Sendable {
                 }
                 contents.receipts.add(receipt)
             case ("retry", 2): contents.retries[words[1], default: 0] += 1
+            case ("batch", 2): contents.groupCommits[words[1], default: 0] += 1
             case ("stale", 1): contents.stale += 1
             case ("inside", 1): break
             case ("rewinding", 3):

@@ -1,5 +1,5 @@
 /// What only new buckets are held to: `H1 `, or `É1` in another spelling, would be a second seat that looks like the first.
-actor NewNames {
+actor NameValidator {
     /// A `Set` finds a `String` in whatever normalization.
     private struct Listing {
         var names: Set<String>

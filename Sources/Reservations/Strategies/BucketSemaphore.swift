@@ -1,24 +1,25 @@
 import DequeModule
 import Synchronization
 
-/// Lets only so many claims of a process try for a bucket at once; the others wait in the order of their arrival.
+/// Lets only so many batches of a process try for a bucket at once; the others wait in the order of their arrival.
 ///
-/// They need no turn to hear that it is sold out, nor that the store or the lock is not to be had.
-final class Turns: Sendable {
-    private enum News {
-        case turn
+/// A waiter needs no permit to hear that a bucket is sold out, or that the store or the lock is unavailable. That matters where
+/// each claim is a batch by itself, as it is before a user's own store.
+final class BucketSemaphore: Sendable {
+    private enum Event {
+        case permit
         case soldOut
         case failure(StoreError)
     }
 
     private final class Waiter: Sendable {
-        let (news, teller) = AsyncStream.makeStream(of: News.self)
+        let (events, continuation) = AsyncStream.makeStream(of: Event.self)
         let buckets: [Bucket]
-        /// It has looked for itself, and found that it is not sold out.
-        let hasLooked: Bool
+        let ignoresSoldOut: Bool
 
-        init(_ buckets: [Bucket], hasLooked: Bool) {
-            (self.buckets, self.hasLooked) = (buckets, hasLooked)
+        init(_ buckets: [Bucket], ignoresSoldOut: Bool) {
+            self.buckets = buckets
+            self.ignoresSoldOut = ignoresSoldOut
         }
     }
 
@@ -26,14 +27,14 @@ final class Turns: Sendable {
     private struct Queues {
         let width: Int
         private var queues: [Bucket: Deque<Waiter>] = [:]
-        /// Those in the queues whose turn has not come.
+        /// Those in the queues that have no permit yet.
         private var waiting: Set<ObjectIdentifier> = []
 
         init(width: Int) {
             self.width = width
         }
 
-        /// - Returns: whether it is its turn.
+        /// - Returns: whether it has a permit.
         mutating func join(_ waiter: Waiter) -> Bool {
             for bucket in waiter.buckets { queues[bucket, default: []].append(waiter) }
             if isAhead(waiter) { return true }
@@ -41,24 +42,24 @@ final class Turns: Sendable {
             return false
         }
 
-        /// Those that the news is for leave, too.
+        /// Those that an event is for leave, too.
         ///
         /// - Returns: whom to tell what.
-        mutating func leave(_ waiter: Waiter, telling news: [Bucket: News]) -> [(Waiter, News)] {
+        mutating func leave(_ waiter: Waiter, telling events: [Bucket: Event]) -> [(Waiter, Event)] {
             remove(waiter)
-            var told: [(Waiter, News)] = []
-            for (bucket, news) in news {
+            var told: [(Waiter, Event)] = []
+            for (bucket, event) in events {
                 for other in queues[bucket] ?? [] where waiting.contains(ObjectIdentifier(other)) {
-                    if case .soldOut = news, other.hasLooked { continue }
+                    if case .soldOut = event, other.ignoresSoldOut { continue }
                     remove(other)
-                    told.append((other, news))
+                    told.append((other, event))
                 }
             }
             for bucket in Set(waiter.buckets + told.flatMap(\.0.buckets)) {
                 for next in queues[bucket, default: []].prefix(width)
                 where waiting.contains(ObjectIdentifier(next)) && isAhead(next) {
                     waiting.remove(ObjectIdentifier(next))
-                    told.append((next, .turn))
+                    told.append((next, .permit))
                 }
             }
             return told
@@ -85,61 +86,61 @@ final class Turns: Sendable {
         queues = Mutex(Queues(width: width))
     }
 
-    func run(_ claim: Claim, in store: any ReservationStore, _ body: () async -> StrategyResult) async -> StrategyResult
-    {
-        var hasLooked = false
+    func withPermit(for batch: ClaimBatch, _ body: () async -> [StrategyResult]) async -> [StrategyResult] {
+        let buckets = batch.buckets
+        // The claims of a larger batch learn of a shortage in one statement anyway.
+        var ignoresSoldOut = batch.members.count > 1
         while true {
-            // A claim that was not made by the service may name a bucket twice.
-            let waiter = Waiter(Array(Set(claim.cart.buckets)), hasLooked: hasLooked)
+            let waiter = Waiter(buckets, ignoresSoldOut: ignoresSoldOut)
             switch await wait(waiter) {
-            case .turn:
-                let result = await body()
-                leave(waiter, telling: Self.news(of: result, for: waiter.buckets))
-                return result
-            case .failure(let error): return StrategyResult(.failure(error), attempts: 0)
+            case .permit:
+                let results = await body()
+                leave(waiter, telling: results.last.map { Self.events(after: $0, for: buckets) } ?? [:])
+                return results
+            case .failure(let error): return batch.fail(with: error)
             case .soldOut:
-                if let result = await Self.look(for: claim, in: store) { return result }
-                hasLooked = true
+                if let result = await Self.refusal(of: batch.members[0].request, in: batch.store) { return [result] }
+                ignoresSoldOut = true
             }
         }
     }
 
-    private func wait(_ waiter: Waiter) async -> News {
-        if queues.withLock({ $0.join(waiter) }) { return .turn }
-        for await news in waiter.news { return news }
+    private func wait(_ waiter: Waiter) async -> Event {
+        if queues.withLock({ $0.join(waiter) }) { return .permit }
+        for await event in waiter.events { return event }
         leave(waiter, telling: [:])
         return .failure(StoreError(.cancelled, "The task was cancelled while it waited for its turn.", attempts: 0))
     }
 
-    private func leave(_ waiter: Waiter, telling news: [Bucket: News]) {
-        for (other, news) in queues.withLock({ $0.leave(waiter, telling: news) }) { other.teller.yield(news) }
+    private func leave(_ waiter: Waiter, telling events: [Bucket: Event]) {
+        for (other, event) in queues.withLock({ $0.leave(waiter, telling: events) }) { other.continuation.yield(event) }
     }
 
     /// What those who wait would find out, one after the other.
-    private static func news(of result: StrategyResult, for buckets: [Bucket]) -> [Bucket: News] {
-        var news: [Bucket: News] = [:]
+    private static func events(after result: StrategyResult, for buckets: [Bucket]) -> [Bucket: Event] {
+        var events: [Bucket: Event] = [:]
         switch result.outcome {
         case .success(.short(let shortages)):
             for short in shortages where short.state?.available == 0 && !short.countsOverdue && short.restriction == nil
             {
-                news[short.bucket] = .soldOut
+                events[short.bucket] = .soldOut
             }
         case .failure(let error):
             // Of a cart it is not known which lock was busy.
             let isLockBusy = error.code == .busy && result.attempts == 0 && buckets.count == 1
             guard isLockBusy || error.code == .unavailable else { break }
-            for bucket in buckets { news[bucket] = .failure(StoreError(error.code, error.message, attempts: 0)) }
+            for bucket in buckets { events[bucket] = .failure(StoreError(error.code, error.message, attempts: 0)) }
         case .success: break
         }
-        return news
+        return events
     }
 
-    private static func look(for claim: Claim, in store: any ReservationStore) async -> StrategyResult? {
+    private static func refusal(of claim: Claim, in store: any ReservationStore) async -> StrategyResult? {
         do throws(StoreError) {
             let refusal = ClaimOutcome(final: try await store.shortages(for: [claim]).first ?? [])
             return refusal.map { StrategyResult(.success($0), attempts: 1) }
         } catch {
-            return error.code == .busy ? nil : StrategyResult(.failure(error), attempts: error.attempts)
+            return error.code == .busy ? nil : StrategyResult(error)
         }
     }
 }

@@ -1,35 +1,28 @@
-extension ReservationService {
-    /// Asks for a reservation without waiting for its turn: where the strategy has a line, the answer is a ticket.
-    /// What is sold out is refused at once, without one.
-    ///
-    /// - Parameters: as for ``reserve(_:for:ttl:key:)``; the ticket is found again by the key.
-    /// - Throws: as ``reserve(_:for:ttl:key:)``, and ``ReservationError/Code/queueFull(waiting:)`` and
-    ///   ``ReservationError/Code/queueLimit(limit:current:)``, and ``ReservationError/Code/lineClosed``.
-    public func submit(
-        _ lines: [Line], for holder: String, ttl: Duration? = nil, key: String
-    ) async throws(ReservationError) -> Submission {
-        let claim = try claim(lines, for: holder, ttl: ttl, key: key)
-        let strategy = strategy(for: claim.cart)
-        guard let line = strategy.line else { return .reserved(try await reserve(claim)) }
-        return try await call("reserve", by: strategy) { () async throws(ReservationError) in
-            try await self.enter(claim, line, by: strategy, until: nil).submission
+/// Brings requests into waiting lines, waits for their turns, and takes them out again.
+struct QueueClient: Sendable {
+    let caller: StoreCaller
+    let reserver: Reserver
+
+    func submit(_ claim: Claim, to line: WaitingLine, by strategy: Strategy) async throws(ReservationError)
+        -> Submission
+    {
+        try await caller.withDeadline("reserve", by: strategy) { () async throws(ReservationError) in
+            try await enter(claim, line, by: strategy, until: nil).submission
         }
     }
 
-    /// The state of a ticket. Asking for it shows that the buyer is present: see ``WaitingLine/Configuration/silence``.
-    ///
-    /// - Throws: ``ReservationError/Code/notFound`` for a request that was never in a line, or whose answer was forgotten;
-    ///   ``ReservationError/Code/lineClosed`` for one that still waits, in a line that this service does not have.
-    public func ticket(_ key: String, for holder: String) async throws(ReservationError) -> TicketStatus {
-        try limits.check(holder: holder, key: key)
+    func ticket(_ key: String, for holder: String) async throws(ReservationError) -> TicketStatus {
+        try caller.configuration.limits.check(holder: holder, key: key)
         let name = RequestName(caller: holder, key: key)
-        let status = try await call("ticket") { () async throws(ReservationError) in try await self.status(of: name) }
+        let status = try await caller.withDeadline("ticket") { () async throws(ReservationError) in
+            try await self.status(of: name)
+        }
         guard let status else { throw .notFound(attempts: 1) }
         return status
     }
 
     private func status(of name: RequestName) async throws(ReservationError) -> TicketStatus? {
-        let found = try await asking { () async throws(StoreError) in
+        let found = try await caller.withRetry { () async throws(StoreError) in
             try await queueingStore?.requests([name]).first.flatMap { $0 }
         }
         guard let found else { return nil }
@@ -39,15 +32,10 @@ extension ReservationService {
         return .waiting(ticket(found.partition, found.number, name, line, seats: found.seats))
     }
 
-    /// Leaves the line, unless the request was decided.
-    ///
-    /// - Returns: the reservation that was made before; `nil` when the place was given up, now or before.
-    /// - Throws: ``ReservationError/Code/notFound``; why there is no reservation, when that was decided before.
-    @discardableResult
-    public func withdraw(_ key: String, for holder: String) async throws(ReservationError) -> Reservation? {
-        try limits.check(holder: holder, key: key)
+    func withdraw(_ key: String, for holder: String) async throws(ReservationError) -> Reservation? {
+        try caller.configuration.limits.check(holder: holder, key: key)
         let name = RequestName(caller: holder, key: key)
-        return try await call("withdraw") { () async throws(ReservationError) in
+        return try await caller.withDeadline("withdraw") { () async throws(ReservationError) in
             try await self.withdraw(name) { () async throws(StoreError) in
                 try await self.queueingStore?.withdraw(name, asker: nil)
             }
@@ -57,7 +45,7 @@ extension ReservationService {
     private func withdraw(
         _ name: RequestName, _ body: () async throws(StoreError) -> QueuedRequest?
     ) async throws(ReservationError) -> Reservation? {
-        guard let found = try await asking(body) else { throw .notFound(attempts: 1) }
+        guard let found = try await caller.withRetry(body) else { throw .notFound(attempts: 1) }
         guard found.state != .waiting else { throw .waitsElsewhere }
         // Answer tasks of this process that wait for this request now, not when its number is served.
         for line in waitingLines where line.hasPartition(found.partition) {
@@ -66,8 +54,6 @@ extension ReservationService {
         if case .withdrawn = found.state { return nil }
         return try await result(of: found.state, seats: found.seats).get()
     }
-
-    // MARK: Within
 
     /// Waits for its turn. A caller that stops waiting gives up its place.
     func reserve(_ claim: Claim, in line: WaitingLine, by strategy: Strategy) async throws(ReservationError)
@@ -79,7 +65,7 @@ extension ReservationService {
         case .reserved(let reservation): return reservation
         case .queued(let ticket):
             let reservation = try await wait(on: entered.news, ticket)
-            observer.reserved(reservation, by: strategy, attempts: 1, since: start)
+            caller.telemetry.reserved(reservation, by: strategy, attempts: 1, since: start)
             return reservation
         }
     }
@@ -111,19 +97,19 @@ extension ReservationService {
     private func stopWaiting(
         _ ticket: Ticket, because reason: ReservationError
     ) async throws(ReservationError) -> Reservation {
-        // The withdrawal needs a task of its own, since this one is cancelled. Wait for it only for `patience`; it
+        // The withdrawal needs a task of its own, since this one is cancelled. Wait for it only for a moment; it
         // continues after that.
-        let (answers, teller) = AsyncStream.makeStream(of: QueuedRequest?.self)
+        let (answers, continuation) = AsyncStream.makeStream(of: QueuedRequest?.self)
         Task {
-            defer { teller.finish() }
-            let found = try await asking { () async throws(StoreError) in
+            defer { continuation.finish() }
+            let found = try await caller.withRetry { () async throws(StoreError) in
                 try await ticket.line.leave(ticket)
             }
-            teller.yield(found)
+            continuation.yield(found)
         }
         let alarm = Task {
-            try await Task.sleep(for: Self.patience)
-            teller.finish()
+            try await Task.sleep(for: Self.withdrawalTimeout)
+            continuation.finish()
         }
         let answer = await Task { await answers.first { _ in true } }.value
         alarm.cancel()
@@ -133,12 +119,12 @@ extension ReservationService {
                 retryAfter: RetryAdvice.busy(attempts: 1))
         }
         if request?.state == .waiting { throw .waitsElsewhere }
-        guard case .decided(let outcome)? = request?.state, !outcome.isRefusal else { throw reason }
+        guard case .decided(let outcome)? = request?.state, outcome.refusal == nil else { throw reason }
         return try await result(of: .decided(outcome), seats: ticket.seats).get()
     }
 
     /// How long a cancelled caller waits for the outcome of its withdrawal.
-    private static let patience: Duration = .seconds(2)
+    private static let withdrawalTimeout: Duration = .seconds(2)
 
     private func leave(_ ticket: Ticket) async throws(ReservationError) -> Reservation? {
         try await withdraw(ticket.name) { () async throws(StoreError) in try await ticket.line.leave(ticket) }
@@ -161,11 +147,12 @@ extension ReservationService {
         _ claim: Claim, _ line: WaitingLine, by strategy: Strategy, until limit: ContinuousClock.Instant?
     ) async throws(ReservationError) -> (submission: Submission, news: AsyncStream<TicketNews>?) {
         guard line.isRunning else { throw .lineClosed(hasEnded: line.board.isClosed) }
-        let (start, seats) = (ContinuousClock.now, claim.cart.seats)
+        let start = ContinuousClock.now
+        let seats = claim.cart.seats
         let entered: (partition: Int, asker: Int64, outcome: IntakeOutcome, news: AsyncStream<TicketNews>?)
         do throws(StoreError) {
-            if let refusal = try await reads.refusal(of: claim) {
-                entered = (0, 0, .decided(refusal), nil)
+            if let refusal = await reserver.readRefusal(of: claim, by: strategy) {
+                entered = (0, 0, .decided(try refusal.outcome.get()), nil)
             } else {
                 entered = try await line.enter(claim, until: limit)
             }
@@ -175,11 +162,12 @@ extension ReservationService {
         switch entered.outcome {
         case .waiting(let number):
             var ticket = ticket(entered.partition, number, claim.name, line, seats: seats)
-            (ticket.wanted, ticket.asker) = (TicketBoard.Wanted(claim), entered.asker)
+            ticket.wanted = TicketBoard.Wanted(claim)
+            ticket.asker = entered.asker
             return (.queued(ticket), entered.news)
         case .decided(let outcome):
             let reservation = try await result(of: .decided(outcome), seats: seats).get()
-            observer.replayed("reserve", by: strategy, since: start)
+            caller.telemetry.replayed("reserve", by: strategy, since: start)
             return (.reserved(reservation), nil)
         case .key(let problem): throw .keyProblem(problem, attempts: 1)
         case .full(let waiting):
@@ -194,15 +182,15 @@ extension ReservationService {
     {
         Ticket(
             holder: name.caller, key: name.key, standing: line.board.standing(of: number, in: partition),
-            partition: partition, number: number, seats: seats, line: line, service: self)
+            partition: partition, number: number, seats: seats, line: line, client: self)
     }
 
     private var waitingLines: [WaitingLine] {
-        ([configuration.strategy] + configuration.strategies.values).compactMap(\.line)
+        ([caller.configuration.strategy] + caller.configuration.strategies.values).compactMap(\.line)
     }
 
     /// Also without a line here: the request may be in one that the item had under another configuration.
-    var queueingStore: (any QueueingReservationStore)? { store as? any QueueingReservationStore }
+    private var queueingStore: (any QueueingReservationStore)? { caller.store as? any QueueingReservationStore }
 
     /// What became of a request in a line.
     func result(of state: QueuedRequest.State, seats: [Bucket]) async -> Result<Reservation, ReservationError> {
@@ -210,7 +198,8 @@ extension ReservationService {
             switch state {
             case .decided(let outcome):
                 return .success(
-                    try await reservation(from: outcome, seats: seats, strategy: QueuedStrategy.name, attempts: 1))
+                    try await reserver.reservation(
+                        from: outcome, seats: seats, strategy: QueuedStrategy.name, attempts: 1))
             case .waiting: throw .busy(attempts: 1, strategy: QueuedStrategy.name)
             case .withdrawn: throw .withdrawn
             case .skipped: throw .turnMissed

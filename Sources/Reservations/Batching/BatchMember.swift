@@ -1,0 +1,74 @@
+import Synchronization
+
+/// One call in a batch.
+final class BatchMember<Request: Sendable>: Sendable {
+    let request: Request
+    private let state = Mutex((isSent: false, isCancelled: false))
+
+    init(_ request: Request) {
+        self.request = request
+    }
+
+    var isCancelled: Bool { state.withLock { $0.isCancelled } }
+
+    /// Call this before a write. From then on a cancelled caller waits for the answer, because the write may take effect.
+    ///
+    /// - Returns: `false` if the caller was cancelled: leave its request out.
+    func markSent() -> Bool {
+        state.withLock { state in
+            if !state.isCancelled { state.isSent = true }
+            return !state.isCancelled
+        }
+    }
+
+    /// - Returns: whether the caller may leave at once.
+    func cancel() -> Bool {
+        state.withLock { state in
+            state.isCancelled = true
+            return !state.isSent
+        }
+    }
+}
+
+extension Array {
+    /// Writes the requests of the members that are not cancelled, by `one` or by `many`. Returns a result for each member.
+    func send<Request, Answer>(
+        one: (Request) async throws(StoreError) -> Answer, many: ([Request]) async throws(StoreError) -> [Answer?]
+    ) async -> [Result<Answer, StoreError>] where Element == BatchMember<Request> {
+        let sent = indices.filter { self[$0].markSent() }
+        var results = [Result<Answer, StoreError>](repeating: .failure(.cancelledBeforeSending), count: count)
+        do throws(StoreError) {
+            let requests = sent.map { self[$0].request }
+            var answers: [Answer?] = []
+            if requests.count == 1 { answers = [try await one(requests[0])] }
+            if requests.count > 1 { answers = try await many(requests) }
+            for (index, answer) in zip(sent, answers) {
+                results[index] = answer.map { .success($0) } ?? .failure(.leftOutOfBatch)
+            }
+        } catch {
+            for index in sent { results[index] = .failure(error) }
+        }
+        return results
+    }
+
+    /// One read for all members, which may leave at any time. Where `body` returns too few lists, the rest are empty.
+    func read<Request, Value>(
+        _ body: ([Request]) async throws(StoreError) -> [[Value]]
+    ) async -> [Result<[Value], StoreError>] where Element == BatchMember<Request> {
+        do throws(StoreError) {
+            var answers = try await body(map(\.request))[...]
+            return map { _ in .success(answers.popFirst() ?? []) }
+        } catch {
+            return map { _ in .failure(error) }
+        }
+    }
+}
+
+extension StoreError {
+    static var cancelledBeforeSending: StoreError {
+        StoreError(.cancelled, "The task was cancelled; nothing was changed.", attempts: 0)
+    }
+
+    /// No caller gets this error: it makes the member go alone.
+    static var leftOutOfBatch: StoreError { StoreError(.failed, "The request cannot be decided in a batch.") }
+}

@@ -1,0 +1,19 @@
+/// A store that decides several calls in one transaction.
+///
+/// Only the library's own stores conform. A wrapper must see every call, so it gets them one by one.
+package protocol BatchingStore: ReservationStore {
+    /// How many calls it takes at once. With 1, it gets no batches.
+    var maximumBatchSize: Int { get }
+
+    /// Decides the claims in their order, each as ``ReservationStore/attempt(_:by:)`` would. The versions of
+    /// ``ClaimRule/optimistic(versions:)`` are compared once, before the first claim.
+    ///
+    /// - Returns: `nil` for a claim that has changed nothing, and must be made by itself.
+    func attempt(batch: [Claim], by rule: ClaimRule) async throws(StoreError) -> [ClaimAnswer?]
+
+    /// The same for confirmations, or for cancellations; a batch never has both.
+    func resolve(batch: [Resolution]) async throws(StoreError) -> [ResolutionOutcome?]
+
+    /// The buckets of each reservation, sorted; none for an unknown id.
+    func buckets(of ids: [ReservationID]) async throws(StoreError) -> [[Bucket]]
+}

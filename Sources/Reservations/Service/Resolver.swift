@@ -1,0 +1,77 @@
+/// Finds, ends, extends and changes reservations: from the store's outcome to the caller's answer. Its callers set the deadline.
+final class Resolver: Sendable {
+    private let caller: StoreCaller
+    private let alternatives: SeatAlternatives
+    /// `nil` for a store that takes no batches.
+    private let batcher: ResolutionBatcher?
+
+    init(caller: StoreCaller, alternatives: SeatAlternatives) {
+        self.caller = caller
+        self.alternatives = alternatives
+        batcher = (caller.store as? any BatchingStore).map(ResolutionBatcher.init)
+    }
+
+    var waitingCount: Int { batcher?.waitingCount ?? 0 }
+
+    /// The reservation, or the one that a late confirmation made in its place. Anybody's when `holder` is `nil`.
+    func find(_ id: ReservationID, holder: String?) async throws(ReservationError) -> Reservation? {
+        let found = try await caller.withRetry { () async throws(StoreError) in
+            try await caller.store.reservation(id, holder: holder)
+        }
+        guard let found else { return nil }
+        return try await caller.successor(of: found) ?? found
+    }
+
+    func existing(_ id: ReservationID, holder: String?) async throws(ReservationError) -> Reservation {
+        guard let found = try await find(id, holder: holder) else { throw .notFound(attempts: 1) }
+        return found
+    }
+
+    func resolve(
+        _ kind: Resolution.Kind, _ id: ReservationID, holder: String, key: String?, actor: String
+    ) async throws(ReservationError) -> Reservation {
+        let builder = RequestBuilder(configuration: caller.configuration)
+        var grouping = Grouping.byItem
+        return try await run(kind.rawValue, on: id) { (id) async throws(StoreError) in
+            let resolution = builder.resolution(kind, of: id, holder: holder, key: key, actor: actor)
+            guard let batcher else { return try await caller.store.resolve(resolution) }
+            return try await batcher.resolve(resolution, grouping: &grouping)
+        }
+    }
+
+    /// - Parameter seats: those that a change asks for. Alternatives are offered for them.
+    func run(
+        _ operation: String, on id: ReservationID, seats: [Bucket] = [],
+        _ body: (ReservationID) async throws(StoreError) -> ResolutionOutcome
+    ) async throws(ReservationError) -> Reservation {
+        let start = ContinuousClock.now
+        var retry = caller.makeRetry()
+        var outcome = try await retry.call(refusal: \.refusal) { () async throws(StoreError) in try await body(id) }
+        // The hold may have been replaced by a late confirmation whose answer got lost: go on with the new one.
+        if case .conflict(let found) = outcome, let successor = try await caller.successor(of: found) {
+            outcome = try await retry.call(refusal: \.refusal) { () async throws(StoreError) in
+                try await body(successor.id)
+            }
+        }
+        let attempts = retry.attempts
+        switch outcome {
+        case .done(let reservation):
+            caller.telemetry.resolved(operation, reservation, since: start)
+            return reservation
+        // After a lost answer, this request may have extended the hold to its hard deadline itself: that is a success.
+        case .extensionLimit(let reservation) where retry.wasInDoubt, .repeated(let reservation):
+            caller.telemetry.replayed(operation, since: start)
+            return reservation
+        case .conflict(let reservation): throw .conflict(reservation, operation, attempts: attempts)
+        case .extensionLimit(let reservation):
+            throw ReservationError(
+                .extensionLimit(hardDeadline: reservation.hardDeadline),
+                "Reservation \(reservation.id) is held for as long as it may be.", attempts: attempts)
+        case .short(let shortages):
+            let others = seats.isEmpty ? [] : await alternatives.find(for: shortages, asked: seats)
+            throw .shortage(shortages, alternatives: others, attempts: attempts)
+        case .notFound: throw .notFound(attempts: attempts)
+        case .key(let problem): throw .keyProblem(problem, attempts: attempts)
+        }
+    }
+}

@@ -1,0 +1,65 @@
+/// Finds free seats near those that are taken. Callers who ask about one item at the same time share their reads.
+struct SeatAlternatives: Sendable {
+    /// How many free seats are offered.
+    private static let maximum = 5
+    /// How many neighbours of a seat are looked at, on either side.
+    private static let reach = 100
+
+    private let store: any ReservationStore
+    private let batcher = Batcher<Bucket, Bucket, Result<[Bucket], StoreError>>(width: 1)
+
+    init(store: any ReservationStore) {
+        self.store = store
+    }
+
+    /// Empty if the store fails: a refusal is complete without alternatives.
+    ///
+    /// - Parameter asked: the buckets of the request, which are not offered again.
+    func find(for shortages: [Shortage], asked: [Bucket]) async -> [Bucket] {
+        guard let wanted = shortages.first?.bucket, shortages.allSatisfy({ $0.bucket.kind == .seat }) else { return [] }
+        let answer = await batcher.submit(wanted, key: .counted(wanted.item)) { await $0.read(freeNeighbours) }
+        guard let free = try? answer?.get(), !free.isEmpty else { return [] }
+        let asked = Set(asked + shortages.map(\.bucket))
+        let place = SeatPlace(wanted.label)
+        let byDistance = free.filter { !asked.contains($0) }.map { ($0, SeatPlace($0.label).distance(to: place)) }
+            .sorted { ($0.1, $0.0) < ($1.1, $1.0) }
+        return byDistance.prefix(Self.maximum).map(\.0)
+    }
+
+    /// Reads the whole item if it has no more buckets than the neighbourhoods of these seats have together.
+    private func freeNeighbours(of seats: [Bucket]) async throws(StoreError) -> [[Bucket]] {
+        let distinct = Set(seats)
+        let limit = distinct.count * 2 * Self.reach
+        var all = distinct.count > 1 ? try await store.states(ofItem: seats[0].item, after: nil, limit: limit) : []
+        if all.count == limit { all = [] }
+        all.removeAll { $0.bucket.kind != .seat }
+        var free: [Bucket: [Bucket]] = [:]
+        for index in all.indices where distinct.contains(all[index].bucket) {
+            let neighbours = all[max(index - Self.reach, 0)..<min(index + Self.reach + 1, all.count)]
+            free[all[index].bucket] = neighbours.filter { $0.available > 0 }.map(\.bucket)
+        }
+        for seat in distinct where free[seat] == nil {
+            free[seat] = try await store.neighbours(of: seat, limit: Self.reach).filter { $0.available > 0 }.map(
+                \.bucket)
+        }
+        return seats.map { free[$0] ?? [] }
+    }
+}
+
+/// A seat's label, taken apart: `Block 2-14` is number 14 in row `Block 2-`.
+struct SeatPlace {
+    let row: Substring
+    let number: Int?
+
+    init(_ label: String) {
+        let digits = label.reversed().prefix(9).prefix { $0.isASCII && $0.isNumber }.count
+        row = label.dropLast(digits)
+        number = Int(label.suffix(digits))
+    }
+
+    /// Seats of the same row by their number; other rows are farther than any of them.
+    func distance(to other: SeatPlace) -> Int {
+        guard row == other.row, let number, let wanted = other.number else { return .max }
+        return abs(number - wanted)
+    }
+}

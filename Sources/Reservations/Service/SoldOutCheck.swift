@@ -1,0 +1,51 @@
+import Synchronization
+
+/// Tells buyers that a cart is sold out, with one read for all who ask about an item at the same time.
+///
+/// A caller never gets a read that is under way, only the next: so the refusal is true at a moment of its call, and whatever was
+/// done under its key before is found.
+final class SoldOutCheck: Sendable {
+    /// Buyers may make up names. Then it begins anew.
+    private static let maximumRemembered = 100_000
+
+    private let store: any ReservationStore
+    private let batcher = Batcher<Bucket, Claim, Result<[Shortage], StoreError>>(width: 1)
+    /// Buckets that were short when a claim last asked.
+    private let short = Mutex<Set<Bucket>>([])
+
+    init(store: any ReservationStore) {
+        self.store = store
+    }
+
+    var waitingCount: Int { batcher.waitingCount }
+
+    /// Whether a read is likely to spare the claim.
+    func expectsShortage(of cart: Cart) -> Bool {
+        short.withLock { short in cart.lines.contains { short.contains($0.bucket) } }
+    }
+
+    func note(_ outcome: ClaimOutcome) {
+        short.withLock { short in
+            if short.count > Self.maximumRemembered { short = [] }
+            if case .short(let shortages) = outcome {
+                short.formUnion(shortages.filter { $0.restriction == nil }.map(\.bucket))
+            }
+            if case .held(let reservation) = outcome { short.subtract(reservation.lines.map(\.bucket)) }
+        }
+    }
+
+    /// `nil` when the claim has to be made.
+    func refusal(of claim: Claim) async -> StrategyResult? {
+        guard let item = claim.cart.lines.first?.bucket.item else { return nil }
+        let answer = await batcher.submit(claim, key: .counted(item), limits: BatchLimits(members: 500)) { [store] in
+            await $0.read(store.shortages)
+        }
+        switch answer {
+        case .success(let shortages)?:
+            return ClaimOutcome(final: shortages).map { StrategyResult(.success($0), attempts: 1) }
+        // Claims try again when the store is busy.
+        case .failure(let error)?: return error.code == .busy ? nil : StrategyResult(error)
+        case nil: return StrategyResult(.cancelledBeforeSending)
+        }
+    }
+}

@@ -1,0 +1,75 @@
+/// The way from a call of the public API to the store: it owns the call's deadline and its retries.
+final class StoreCaller: Sendable {
+    let store: any ReservationStore
+    let configuration: ReservationService.Configuration
+    let telemetry: Telemetry
+    private let reaper: Reaper
+    private let timer = DeadlineTimer()
+
+    init(store: any ReservationStore, configuration: ReservationService.Configuration, telemetry: Telemetry) {
+        self.store = store
+        self.configuration = configuration
+        self.telemetry = telemetry
+        reaper = Reaper(store: store, telemetry: telemetry)
+    }
+
+    /// A call of the public API: it has one deadline, and its error is logged and counted.
+    ///
+    /// - Parameters:
+    ///   - wait: how long it was told to wait for one thing; `nil` if that is not known.
+    ///   - isLimited: `false` for work that grows with the store.
+    func withDeadline<Value: Sendable>(
+        _ operation: String, by strategy: Strategy? = nil, wait: Duration? = .zero, isLimited: Bool = true,
+        _ body: @escaping @Sendable () async throws(ReservationError) -> Value
+    ) async throws(ReservationError) -> Value {
+        let start = ContinuousClock.now
+        let usual = max(.seconds(20), configuration.settlingPatience, store.settlingTime)
+        let limit = configuration.timeout ?? wait.map { max($0, usual) + .seconds(10) }
+        do throws(ReservationError) {
+            guard isLimited, let limit else { return try await body() }
+            return try await Deadline.run(within: limit, on: timer, body)
+        } catch {
+            telemetry.refused(operation, error, by: strategy, since: start)
+            throw error
+        }
+    }
+
+    /// For a request that may be refused, or whose attempts are reported.
+    func makeRetry() -> Retry {
+        Retry(
+            settlingTime: store.settlingTime, maximumSettlingWait: configuration.settlingPatience, maximumRounds: 5,
+            reaper: reaper)
+    }
+
+    /// Calls the store, and again if it was busy or the answer got lost. So `body` must be safe to repeat.
+    func withRetry<Answer>(_ body: () async throws(StoreError) -> Answer) async throws(ReservationError) -> Answer {
+        var retry = makeRetry()
+        return try await retry.call(body)
+    }
+
+    /// A call of the public API that asks the store one thing.
+    func query<Answer: Sendable>(
+        _ operation: String, isLimited: Bool = true, _ body: @escaping @Sendable () async throws(StoreError) -> Answer
+    ) async throws(ReservationError) -> Answer {
+        try await withDeadline(operation, isLimited: isLimited) { () async throws(ReservationError) in
+            try await self.withRetry(body)
+        }
+    }
+
+    /// The store, for what not every store can do.
+    func store<Store>(as type: Store.Type) throws(ReservationError) -> Store {
+        guard let store = store as? Store else {
+            throw ReservationError(
+                .misconfigured, "The store, or a wrapper around it, must conform to `\(type)` for this.")
+        }
+        return store
+    }
+
+    /// The reservation that a late confirmation made in place of an expired hold; `nil` if there is none.
+    func successor(of hold: Reservation) async throws(ReservationError) -> Reservation? {
+        guard hold.state == .expired else { return nil }
+        return try await withRetry { () async throws(StoreError) in
+            try await store.reservation(hold.id.replacement, holder: hold.holder)
+        }
+    }
+}

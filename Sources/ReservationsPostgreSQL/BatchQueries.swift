@@ -1,0 +1,168 @@
+import Reservations
+import Synchronization
+
+/// The statements that decide or read for many calls at once.
+///
+/// Their functions are missing until the schema's owner has migrated. The store then goes on with single calls.
+final class BatchQueries: Sendable {
+    /// How soon the functions are tried again.
+    private static let recheckInterval: Duration = .seconds(10)
+
+    private let client: PostgreSQLClient
+    private let missingSince = Mutex<ContinuousClock.Instant?>(nil)
+
+    init(client: PostgreSQLClient) {
+        self.client = client
+    }
+
+    var areAvailable: Bool { missingSince.withLock { $0.map { .now - $0 > Self.recheckInterval } ?? true } }
+
+    func didMigrate() {
+        missingSince.withLock { $0 = nil }
+    }
+
+    func claim(_ claims: [Claim], by rule: ClaimRule) async throws(StoreError) -> [ClaimAnswer?] {
+        let batch = try BatchArrays(claims)
+        let options = RuleParameters(rule, buckets: batch.buckets)
+        let times = [
+            Statement.array(claims.map { Answers.microseconds(in: $0.ttl) }),
+            Statement.array(claims.map { Answers.microseconds(in: $0.totalHold) }),
+        ]
+        let rows = try await query(
+            """
+            SELECT unnest(outcomes), unnest(answers), created
+            FROM claim_batch($1, $2, $15, $16, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $17, $18, $19)
+            """, batch.parameters + times + [options.versions, options.token, options.lockTimeout])
+        guard let rows else { return claims.map { _ in nil } }
+        guard rows.count == claims.count else { throw .nonsense }
+        var refusals = ShortageDecoder()
+        return try claims.indices.map { (row) throws(StoreError) in
+            switch rows[row, 0] {
+            case "again": return nil
+            case "short": return ClaimAnswer(.short(try refusals.decode(rows[row, 1])), attempts: 1)
+            default:
+                return ClaimAnswer(
+                    try Answers.outcome(of: claims[row], rows[row, 0], rows[row, 1], created: rows[row, 2]), attempts: 1
+                )
+            }
+        }
+    }
+
+    func shortages(for claims: [Claim]) async throws(StoreError) -> [[Shortage]] {
+        guard areAvailable, !claims.isEmpty, let batch = try? BatchArrays(claims) else { return claims.map { _ in [] } }
+        let rows = try await query(
+            """
+            SELECT CASE t.outcome WHEN 'short' THEN t.answer END
+            FROM look_up_lines($10, $11, $12, $13, $14, NULL, NULL) l,
+                refuse_early($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, NULL, l.is_possible, NULL) r,
+                unnest(r.outcomes, r.answers) AS t(outcome, answer)
+            """, batch.parameters, mayCommit: false)
+        var refusals = ShortageDecoder()
+        return try claims.indices.map { (row) throws(StoreError) in
+            guard let answer = rows?[row, 0] else { return [] }
+            return try refusals.decode(answer)
+        }
+    }
+
+    func resolve(_ resolutions: [Resolution]) async throws(StoreError) -> [ResolutionOutcome?] {
+        let rows = try await query(
+            "SELECT place, answer FROM resolve_batch($1, $2, $3, $4, $5, $6, $7, $8)",
+            [
+                resolutions.first?.kind.rawValue, Statement.array(resolutions.map(\.id.description)),
+                Statement.array(resolutions.map(\.holder)), Statement.array(resolutions.map(\.actor)),
+            ] + BatchArrays.keys(resolutions.map(\.request)), isUrgent: true)
+        var outcomes: [ResolutionOutcome?] = resolutions.map { _ in nil }
+        for row in 0..<(rows?.count ?? 0) {
+            let index = Int(clamping: try Answers.number(rows?[row, 0]) - 1)
+            guard outcomes.indices.contains(index) else { throw .nonsense }
+            outcomes[index] = .done(try Answers.reservation(rows?[row, 1]))
+        }
+        return outcomes
+    }
+
+    func buckets(of ids: [ReservationID]) async throws(StoreError) -> [[Bucket]] {
+        let rows = try await query(
+            """
+            SELECT b.kind, b.item, b.label, b.night, t.place FROM unnest($1::uuid[]) WITH ORDINALITY AS t(id, place),
+                LATERAL (SELECT * FROM reservation_line x WHERE x.reservation_id = t.id OFFSET 0) l,
+                LATERAL (SELECT * FROM bucket x WHERE x.id = l.bucket_id OFFSET 0) b
+            """, [Statement.array(ids.map(\.description))], mayCommit: false, isUrgent: true)
+        guard let rows else { throw .nonsense }
+        var buckets: [[Bucket]] = ids.map { _ in [] }
+        for row in 0..<rows.count {
+            buckets[Int(try Answers.number(rows[row, 4])) - 1].append(try Answers.bucket(rows[row]))
+        }
+        return buckets.map { $0.sorted() }
+    }
+
+    /// `nil` if the statement had no effect, and single calls can do its work.
+    private func query(
+        _ sql: String, _ parameters: [String?], mayCommit: Bool = true, isUrgent: Bool = false
+    ) async throws(StoreError) -> Rows? {
+        do throws(DatabaseError) {
+            return try await client.query(sql, parameters, mayCommit: mayCommit, isUrgent: isUrgent)
+        } catch {
+            guard !error.effectIsUnknown else { throw StoreError(error) }
+            switch error.sqlState {
+            case "42883":  // An undefined function.
+                missingSince.withLock { $0 = .now }
+                return nil
+            case "53200": return nil  // The table of locks is full.
+            default: throw StoreError(error)
+            }
+        }
+    }
+}
+
+/// Claims as the parallel arrays of `admit.sql`.
+private struct BatchArrays {
+    /// Those of the lines. Equal carts are sent once.
+    let buckets: [Bucket]
+    /// Ids, holders, limits, firsts, lasts, the four of the keys, the four of the buckets, and quantities.
+    let parameters: [String?]
+
+    init(_ claims: [Claim]) throws(StoreError) {
+        var lines: [Line] = []
+        var starts: [Cart: Int] = [:]
+        var firsts: [Int] = []
+        for claim in claims {
+            let first = starts[claim.cart] ?? lines.count + 1
+            if first > lines.count {
+                try claim.cart.checkDistinct()
+                starts[claim.cart] = first
+                lines += claim.cart.lines
+            }
+            firsts.append(first)
+        }
+        buckets = lines.map(\.bucket)
+        let members: [String?] = [
+            Statement.array(claims.map(\.id.description)), Statement.array(claims.map(\.holder)),
+            Statement.array(claims.map { $0.maximumLiveHolds.map(Int64.init) }), Statement.array(firsts),
+            Statement.array(zip(firsts, claims).map { $0 + $1.cart.lines.count - 1 }),
+        ]
+        parameters =
+            members + Self.keys(claims.map(\.request)) + BucketArrays(buckets).parameters + [
+                Statement.array(lines.map(\.quantity))
+            ]
+    }
+
+    static func keys(_ requests: [RequestKey?]) -> [String?] {
+        [
+            Statement.array(requests.map { $0?.caller }), Statement.array(requests.map { $0?.key }),
+            Statement.array(requests.map { $0?.operation }), Statement.array(requests.map { $0?.fingerprint }),
+        ]
+    }
+}
+
+/// Decodes a text once if it comes several times in a row: when an item is sold out, many are told the same.
+private struct ShortageDecoder {
+    private var latest: (json: String, shortages: [Shortage])?
+
+    mutating func decode(_ json: String?) throws(StoreError) -> [Shortage] {
+        guard let json else { throw .nonsense }
+        if let latest, latest.json.hasSameBytes(as: json) { return latest.shortages }
+        let shortages = try Answers.shortages(json)
+        latest = (json, shortages)
+        return shortages
+    }
+}

@@ -1,0 +1,74 @@
+-- Writing holds.
+-- A statement ends with a semicolon before an empty line; a function's body has no empty lines.
+
+-- The distinct buckets in ascending order, each with the sum of its quantities. An UPDATE finds a sum by `width_bucket`, which is
+-- a binary search. It does not join them: a plan that was made for few buckets would go on reading all of them.
+CREATE OR REPLACE FUNCTION sum_by_bucket(p_buckets bigint[], p_quantities bigint[], OUT ids bigint[], OUT sums bigint[])
+    LANGUAGE plpgsql IMMUTABLE AS $$
+BEGIN
+    ids := p_buckets;
+    sums := p_quantities;
+    IF cardinality(p_buckets) > 1 THEN
+        SELECT array_agg(s.id), array_agg(s.sum) INTO ids, sums
+        FROM (SELECT p_buckets[n] AS id, sum(p_quantities[n]) FROM generate_subscripts(p_buckets, 1) n GROUP BY 1 ORDER BY 1) s;
+    END IF;
+END
+$$;
+
+-- Makes the reservations of these members.
+CREATE OR REPLACE FUNCTION write_holds(
+    p_members int[], p_ids uuid[], p_holders text[], p_ttls bigint[], p_totals bigint[], p_firsts int[], p_lasts int[],
+    p_kinds text[], p_buckets bigint[], p_quantities bigint[], p_token bigint, p_moment timestamptz
+) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+    member int;
+    expires timestamptz;
+    -- An element for each line of each member.
+    ids uuid[] := '{}';
+    holders text[] := '{}';
+    ends timestamptz[] := '{}';
+    buckets bigint[] := '{}';
+    quantities bigint[] := '{}';
+    seats boolean[] := '{}';
+BEGIN
+    INSERT INTO reservation (id, holder, state, created_at, expires_at, hard_deadline)
+    SELECT p_ids[m], p_holders[m], 'held', p_moment, p_moment + least(p_ttls[m], p_totals[m]) * interval '1 microsecond',
+        p_moment + p_totals[m] * interval '1 microsecond'
+    FROM (SELECT unnest(p_members) AS m) t;
+    FOREACH member IN ARRAY p_members LOOP
+        expires := p_moment + least(p_ttls[member], p_totals[member]) * interval '1 microsecond';
+        FOR line IN p_firsts[member]..p_lasts[member] LOOP
+            ids := array_append(ids, p_ids[member]);
+            holders := array_append(holders, p_holders[member]);
+            ends := array_append(ends, expires);
+            buckets := array_append(buckets, p_buckets[line]);
+            quantities := array_append(quantities, p_quantities[line]);
+            seats := array_append(seats, p_kinds[line] = 'seat');
+        END LOOP;
+    END LOOP;
+    PERFORM take_units(ids, holders, ends, buckets, quantities, seats, p_token);
+END
+$$;
+
+-- Writes the lines of new reservations and their ledger entries, and changes each bucket once. The caller has locked the buckets.
+-- Each array has an element for each line. Several unnest() in one SELECT list run in step, without the copy that FROM makes.
+CREATE OR REPLACE FUNCTION take_units(
+    p_ids uuid[], p_actors text[], p_ends timestamptz[], p_buckets bigint[], p_quantities bigint[], p_seats boolean[], p_token bigint
+) RETURNS void LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan AS $$
+DECLARE
+    taken CONSTANT record := sum_by_bucket(p_buckets, p_quantities);
+BEGIN
+    INSERT INTO reservation_line (reservation_id, bucket_id, quantity, exclusive, expires_at)
+    SELECT unnest(p_ids), unnest(p_buckets), unnest(p_quantities), unnest(p_seats), unnest(p_ends);
+    INSERT INTO ledger (bucket_id, reservation_id, phase, kind, held_delta, fence, actor)
+    SELECT unnest(p_buckets), unnest(p_ids), 1, 'hold', unnest(p_quantities), coalesce(p_token, 0), unnest(p_actors);
+    -- Without a token, do not even name the fence: its trigger would run, which costs 5 % of a single claim.
+    IF p_token IS NULL THEN
+        UPDATE bucket b SET held = b.held + taken.sums[width_bucket(b.id, taken.ids)], version = b.version + 1
+        WHERE b.id = ANY (taken.ids);
+    ELSE
+        UPDATE bucket b SET held = b.held + taken.sums[width_bucket(b.id, taken.ids)], version = b.version + 1, fence = p_token
+        WHERE b.id = ANY (taken.ids);
+    END IF;
+END
+$$;

@@ -1,0 +1,141 @@
+import Reservations
+import Synchronization
+
+/// Stands before a store, and passes batches on. A test sees each write, and can hold it up or make it fail.
+package final class BatchProbe: StoreWrapper, BatchingStore {
+    package typealias Hook = @Sendable (_ holders: [String], _ buckets: [Bucket]) async -> StoreError?
+
+    private let batching: any BatchingStore
+    private let before: Hook
+    private let after: Hook
+    private let sizes = Mutex<[Int]>([])
+
+    /// - Parameter after: its error comes although the write has taken effect.
+    package init(_ store: any BatchingStore, before: @escaping Hook, after: @escaping Hook = { _, _ in nil }) {
+        batching = store
+        self.before = before
+        self.after = after
+    }
+
+    package var inner: any ReservationStore { batching }
+    package var maximumBatchSize: Int { batching.maximumBatchSize }
+    package var settlingTime: Duration { .zero }
+    /// How many calls each write had.
+    package var writes: [Int] { sizes.withLock { $0 } }
+
+    package func claim(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimOutcome {
+        try await write([claim.holder], claim.cart.buckets) { () async throws(StoreError) in
+            try await inner.claim(claim, by: rule)
+        }
+    }
+
+    package func attempt(batch: [Claim], by rule: ClaimRule) async throws(StoreError) -> [ClaimAnswer?] {
+        try await write(batch.map(\.holder), batch.flatMap(\.cart.buckets)) { () async throws(StoreError) in
+            try await batching.attempt(batch: batch, by: rule)
+        }
+    }
+
+    package func resolve(_ resolution: Resolution) async throws(StoreError) -> ResolutionOutcome {
+        try await write([resolution.actor], buckets(of: [resolution.id])[0]) { () async throws(StoreError) in
+            try await inner.resolve(resolution)
+        }
+    }
+
+    package func resolve(batch: [Resolution]) async throws(StoreError) -> [ResolutionOutcome?] {
+        try await write(batch.map(\.actor), buckets(of: batch.map(\.id)).flatMap(\.self)) {
+            () async throws(StoreError) in
+            try await batching.resolve(batch: batch)
+        }
+    }
+
+    package func buckets(of ids: [ReservationID]) async throws(StoreError) -> [[Bucket]] {
+        try await batching.buckets(of: ids)
+    }
+
+    private func write<Answer>(
+        _ holders: [String], _ buckets: [Bucket], _ body: () async throws(StoreError) -> Answer
+    ) async throws(StoreError) -> Answer {
+        sizes.withLock { $0.append(holders.count) }
+        if let error = await before(holders, buckets) { throw error }
+        let answer = try await body()
+        if let error = await after(holders, buckets) { throw error }
+        return answer
+    }
+}
+
+/// Buyers who are certain to form one batch: they come while the write of the holder `first` is held up.
+package struct Crowd: Sendable {
+    package typealias Buyer = Task<Result<Reservation, ReservationError>, Never>
+
+    package let probe: BatchProbe
+    package let service: ReservationService
+    private let gate = Gate()
+    private let rig: Rig
+
+    package init(
+        _ rig: Rig, before: @escaping BatchProbe.Hook = { _, _ in nil },
+        after: @escaping BatchProbe.Hook = { _, _ in nil },
+        configure change: (inout ReservationService.Configuration) -> Void = { _ in }
+    ) throws {
+        self.rig = rig
+        probe = BatchProbe(
+            try rig.batchingStore,
+            before: { [gate] holders, buckets in
+                guard holders == ["first"] else { return await before(holders, buckets) }
+                await gate.wait()
+                return nil
+            }, after: after)
+        service = try rig.service(over: probe) {
+            $0.timeout = .seconds(200)
+            change(&$0)
+        }
+    }
+
+    /// Returns when the first buyer's write is held up.
+    package func block(_ buckets: Bucket...) async throws -> Buyer {
+        let writes = probe.writes.count
+        let first = buy(buckets.map { Line($0) }, as: "first")
+        try await wait("the first is sent") { probe.writes.count > writes }
+        return first
+    }
+
+    package func buy(_ lines: [Line], as holder: String, key: String = "click") -> Buyer {
+        start { () async throws(ReservationError) in try await service.reserve(lines, for: holder, key: key) }
+    }
+
+    package func start(_ call: @escaping @Sendable () async throws(ReservationError) -> Reservation) -> Buyer {
+        Task {
+            do throws(ReservationError) {
+                return .success(try await call())
+            } catch {
+                return .failure(error)
+            }
+        }
+    }
+
+    /// Lets the first go on when so many wait.
+    package func release(whenWaiting count: Int) async throws {
+        defer { gate.open() }
+        try await wait("\(count) wait") { service.waitingWriters == count }
+    }
+
+    package func wait(_ what: String, until condition: () -> Bool) async throws {
+        let end = ContinuousClock.now + rig.patience
+        while !condition() {
+            try check(.now < end, "Waited in vain until \(what).")
+            try await Task.sleep(for: .milliseconds(2))  // sleep: the pace of looking
+        }
+    }
+
+    /// The state of each buyer's reservation, or the code of the error.
+    package func answers(_ buyers: [Buyer]) async -> [String] {
+        var answers: [String] = []
+        for buyer in buyers {
+            switch await buyer.value {
+            case .success(let reservation): answers.append(reservation.state.rawValue)
+            case .failure(let error): answers.append(error.code.name)
+            }
+        }
+        return answers
+    }
+}

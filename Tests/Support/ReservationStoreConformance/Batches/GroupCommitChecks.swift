@@ -1,0 +1,189 @@
+import Reservations
+import Synchronization
+
+/// Each guarantee of a single call, for a member of a batch.
+enum GroupCommitChecks {
+    static let all = [
+        ConformanceCheck("Those who wait for an item go in one write, and nothing is oversold", oneWrite),
+        ConformanceCheck("Double clicks and the limit of holds count within a batch", keysAndLimits),
+        ConformanceCheck("A caller who is cancelled before its batch is sent leaves without effect", cancelledBefore),
+        ConformanceCheck("A caller who is cancelled afterwards gets its answer, as all others do", cancelledAfter),
+        ConformanceCheck("A batch whose answer is lost is found done", lostAnswer),
+        ConformanceCheck("One bad member fails nobody else", badMember),
+        ConformanceCheck("A blocked bucket fails no cart without it", blockedBucket),
+        ConformanceCheck("A seat that is held up delays no other seat of its hall", otherSeats),
+        ConformanceCheck("A batch gets the units of holds whose time is up", expiredHolds),
+        ConformanceCheck("Confirmations of an item go in one write, and pass those of a blocked item", confirmations),
+        ConformanceCheck("The observer hears each member in the member's own context", observer),
+    ]
+
+    private static func counts(_ answers: [String]) -> [String: Int] {
+        Dictionary(answers.map { ($0, 1) }, uniquingKeysWith: +)
+    }
+
+    private static func oneWrite(_ rig: Rig) async throws {
+        let shirt = try await rig.stock(.counted("shirt"), 21)
+        let crowd = try Crowd(rig)
+        let buyers = [try await crowd.block(shirt)] + (1...30).map { crowd.buy([Line(shirt)], as: "buyer \($0)") }
+        try await crowd.release(whenWaiting: 30)
+        try same(counts(await crowd.answers(buyers)), ["held": 21, "out-of-stock": 10], "The answers")
+        try same(crowd.probe.writes, [1, 30], "The writes")
+        let tokens = Set(try await rig.store.ledger(ofItem: nil, after: 0, limit: 100).map(\.fence)).subtracting([0])
+        try same(tokens.count, rig.strategy.name == "locked" ? 2 : 0, "Fencing tokens")
+    }
+
+    private static func keysAndLimits(_ rig: Rig) async throws {
+        let shirt = try await rig.stock(.counted("shirt"), 50)
+        let crowd = try Crowd(rig, configure: { $0.limits.liveHoldsPerHolder = 2 })
+        _ = try await crowd.block(shirt)
+        let clicks = (1...4).map { _ in crowd.buy([Line(shirt)], as: "ann") }
+        let hoarder = (1...5).map { crowd.buy([Line(shirt)], as: "bob", key: "\($0)") }
+        try await crowd.release(whenWaiting: 9)
+        var ids: Set<ReservationID> = []
+        for click in clicks { ids.insert(try await click.value.get().id) }
+        try same(ids.count, 1, "Ann's reservations")
+        try same(counts(await crowd.answers(hoarder)), ["held": 2, "hold-limit": 3], "Bob's answers")
+        try await rig.expect(shirt, held: 4)
+    }
+
+    private static func cancelledBefore(_ rig: Rig) async throws {
+        let shirt = try await rig.stock(.counted("shirt"), 9)
+        let crowd = try Crowd(rig)
+        _ = try await crowd.block(shirt)
+        let buyers = ["ann", "bob", "cid"].map { crowd.buy([Line(shirt)], as: $0) }
+        try await crowd.wait("all wait") { crowd.service.waitingWriters == 3 }
+        buyers[1].cancel()
+        try same(await crowd.answers([buyers[1]]), ["cancelled"], "Bob's answer")
+        try await crowd.release(whenWaiting: 2)
+        try same(await crowd.answers(buyers), ["held", "cancelled", "held"], "The answers")
+        try await rig.expect(shirt, held: 3)
+    }
+
+    private static func cancelledAfter(_ rig: Rig) async throws {
+        let shirt = try await rig.stock(.counted("shirt"), 9)
+        let gate = Gate()
+        defer { gate.open() }
+        let crowd = try Crowd(
+            rig,
+            before: { _, _ in
+                await gate.wait()
+                return nil
+            })
+        _ = try await crowd.block(shirt)
+        let buyers = ["ann", "bob", "cid"].map { crowd.buy([Line(shirt)], as: $0) }
+        try await crowd.release(whenWaiting: 3)
+        try await crowd.wait("the batch is sent") { crowd.probe.writes == [1, 3] }
+        buyers[0].cancel()
+        buyers[1].cancel()
+        gate.open()
+        try same(await crowd.answers(buyers), ["held", "held", "held"], "The answers")
+    }
+
+    private static func lostAnswer(_ rig: Rig) async throws {
+        let shirt = try await rig.stock(.counted("shirt"), 5)
+        let batches = Tally()
+        let crowd = try Crowd(
+            rig,
+            after: { holders, _ in
+                holders.count > 1 && batches.add() == 1 ? StoreError(.unavailable, "Injected.", effect: .unknown) : nil
+            })
+        _ = try await crowd.block(shirt)
+        let buyers = (1...6).map { crowd.buy([Line(shirt)], as: "buyer \($0)") }
+        try await crowd.release(whenWaiting: 6)
+        try same(counts(await crowd.answers(buyers)), ["held": 4, "out-of-stock": 2], "The answers")
+        try await rig.expect(shirt, held: 5)
+    }
+
+    private static func badMember(_ rig: Rig) async throws {
+        let shirt = try await rig.stock(.counted("shirt"), 9)
+        let crowd = try Crowd(
+            rig, before: { holders, _ in holders.contains("bad") ? StoreError(.failed, "Injected.") : nil })
+        _ = try await crowd.block(shirt)
+        let buyers = ["ann", "bad", "cid"].map { crowd.buy([Line(shirt)], as: $0) }
+        try await crowd.release(whenWaiting: 3)
+        try same(await crowd.answers(buyers), ["held", "failed", "held"], "The answers")
+    }
+
+    private static func blockedBucket(_ rig: Rig) async throws {
+        let a = try await rig.stock(.counted("a"), 9)
+        let b = try await rig.stock(.counted("b"), 9)
+        // The optimistic strategy of the rigs tries a hundred times.
+        var rig = rig
+        if rig.strategy.name == "optimistic" { rig.strategy = .optimistic(attempts: 1) }
+        let crowd = try Crowd(
+            rig, before: { _, buckets in buckets.contains(b) ? StoreError(.busy, "A lock timeout.") : nil })
+        _ = try await crowd.block(a)
+        let buyers = (0..<6).map { crowd.buy($0 < 4 ? [Line(a)] : [Line(a), Line(b)], as: "buyer \($0)") }
+        try await crowd.release(whenWaiting: 6)
+        try same(await crowd.answers(buyers), ["held", "held", "held", "held", "busy", "busy"], "The answers")
+    }
+
+    private static func otherSeats(_ rig: Rig) async throws {
+        var seats: [Bucket] = []
+        for number in 0..<40 { seats.append(try await rig.stock(.seat("hall", "A\(number)"), 1)) }
+        let crowd = try Crowd(rig)
+        let first = try await crowd.block(seats[0])
+        let rival = crowd.buy([Line(seats[0])], as: "rival")
+        let buyers = seats.dropFirst().map { crowd.buy([Line($0)], as: $0.label) }
+        try same(counts(await crowd.answers(buyers)), ["held": 39], "The other seats")
+        try await crowd.release(whenWaiting: 1)
+        try same(await crowd.answers([first, rival]), ["held", "seat-unavailable"], "The first seat")
+    }
+
+    private static func expiredHolds(_ rig: Rig) async throws {
+        let shirt = try await rig.stock(.counted("shirt"), 4)
+        try await rig.harness.age(try await rig.hold([Line(shirt, quantity: 3)]).id, by: .seconds(700))
+        let crowd = try Crowd(rig)
+        _ = try await crowd.block(shirt)
+        let buyers = (1...5).map { crowd.buy([Line(shirt)], as: "buyer \($0)") }
+        try await crowd.release(whenWaiting: 5)
+        try same(counts(await crowd.answers(buyers)), ["held": 3, "out-of-stock": 2], "The answers")
+    }
+
+    private static func confirmations(_ rig: Rig) async throws {
+        let shirt = try await rig.stock(.counted("shirt"), 50)
+        let cap = try await rig.stock(.counted("cap"), 50)
+        let crowd = try Crowd(rig)
+        let confirm = { (bucket: Bucket, holder: String) in
+            let hold = try await rig.hold([Line(bucket)], by: holder)
+            return crowd.start { () async throws(ReservationError) in
+                try await crowd.service.confirm(hold.id, for: holder, key: "payment")
+            }
+        }
+        // Two go straight to the store, and the third is a batch of one.
+        var buyers: [Crowd.Buyer] = []
+        for count in 1...3 {
+            buyers.append(try await confirm(shirt, "first"))
+            try await crowd.wait("it is sent") { crowd.probe.writes.count == count }
+        }
+        for number in 1...10 { buyers.append(try await confirm(shirt, "buyer \(number)")) }
+        try same(await crowd.answers([try await confirm(cap, "zoe")]), ["confirmed"], "Another item")
+        try await crowd.release(whenWaiting: 10)
+        try same(counts(await crowd.answers(buyers)), ["confirmed": 13], "The answers")
+        try same(crowd.probe.writes, [1, 1, 1, 1, 10], "The writes")
+        try await rig.expect(shirt, held: 0, sold: 13)
+    }
+
+    private final class Listener: ReservationObserver {
+        @TaskLocal static var buyer = ""
+        let tokens = Mutex<[String: Int64]>([:])
+
+        func didClaim(_ claim: Claim, result: StrategyResult, duration: Duration) {
+            if claim.holder == Self.buyer { tokens.withLock { $0[claim.holder] = result.fencingToken ?? 0 } }
+        }
+    }
+
+    private static func observer(_ rig: Rig) async throws {
+        let shirt = try await rig.stock(.counted("shirt"), 9)
+        let listener = Listener()
+        let crowd = try Crowd(rig, configure: { $0.observer = listener })
+        _ = try await crowd.block(shirt)
+        let buyers = ["ann", "bob"].map { holder in
+            Listener.$buyer.withValue(holder) { crowd.buy([Line(shirt)], as: holder) }
+        }
+        try await crowd.release(whenWaiting: 2)
+        try same(await crowd.answers(buyers), ["held", "held"], "The answers")
+        let token = try await rig.state(of: shirt).fence
+        try same(listener.tokens.withLock { $0 }, ["ann": token, "bob": token], "What the observer has heard")
+    }
+}

@@ -37,7 +37,7 @@ unit_phases() {
     $phase cli examples 'redislock without servers' \
         patient_tests --package-path Examples --filter '\.(Argument|DurationArgument|Supervision)Tests/'
     $phase service examples 'the service without servers' \
-        patient_tests --package-path Examples --filter '\.(StockFile|ReservationExport|ReleasedColumn|Part|Tally)Tests/'
+        patient_tests --package-path Examples --filter '\.(StockFile|ReservationExport|ReleasedColumn|Part|Backlog)Tests/'
     $phase bench benchmarks 'the harness without servers' \
         patient_tests --package-path Benchmarks --filter '\.(Report|Sample|Statistics|ReleasedBench)Tests/'
     $phase docs root 'the manual' scripts/check-readme

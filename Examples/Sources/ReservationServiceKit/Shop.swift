@@ -7,21 +7,22 @@ import Reservations
 /// Everything that the routes share.
 package final class Shop: Sendable {
     package let settings: ServiceSettings
-    package let store: WatchedStore
+    package let store: any ShopStore
     let offer: Offer
     let catalogueWatch: CatalogueWatch
     let stock: StockReader
     package let locks: RedisLocks
     package let line: WaitingLine
     let queue: RedisStreamQueue
-    package let tally = Tally()
+    package let observer = ShopObserver()
     package let registry: PrometheusRegistry
     package let hub: ItemHub
     let lineHub: LineHub
     let lineWatch: LineWatch
     let lineCheck: LineCheck
     package let admission: Admissions
-    /// The guarantee check. It reads everything, and PostgreSQL sells more slowly meanwhile.
+    package let backlog: Backlog
+    /// The audit reads everything, and PostgreSQL sells more slowly meanwhile. So it runs on request only.
     let auditor: SharedReading<(report: AuditReport, at: Date)>
     let rushDesk: RushDesk
     let logger: Logger
@@ -32,13 +33,14 @@ package final class Shop: Sendable {
         logger: Logger
     ) throws {
         self.settings = settings
-        self.store = WatchedStore(store, tally: tally)
+        self.store = store
         self.locks = locks
         self.registry = registry
         self.logger = logger
         queue = try Self.makeQueue(settings, logger)
-        line = try Self.makeLine(settings, self.store, queue, locks, logger)
-        let offer = try Offer(settings: settings, store: self.store, locks: locks, line: line, logger: logger)
+        line = try Self.makeLine(settings, store, queue, locks, observer, logger)
+        let offer = try Offer(
+            settings: settings, store: store, locks: locks, line: line, observer: observer, logger: logger)
         self.offer = offer
         catalogueWatch = CatalogueWatch(offer: offer)
         stock = StockReader(offer: offer)
@@ -46,8 +48,9 @@ package final class Shop: Sendable {
         hub = ItemHub(stock: stock, limits: settings.limits, room: room)
         lineHub = LineHub(limits: settings.limits, room: room)
         lineWatch = LineWatch(line: line)
-        lineCheck = LineCheck(settings: settings, store: self.store, locks: locks, logger: logger)
+        lineCheck = LineCheck(settings: settings, store: store, locks: locks, logger: logger)
         admission = Admissions(size: settings.limits.requests)
+        backlog = Backlog(maximumWait: settings.limits.maximumWait)
         auditor = SharedReading(keeps: { _ in true }, read: { (try await offer.service.audit(), Date()) })
         rushDesk = RushDesk()
     }
@@ -62,7 +65,7 @@ package final class Shop: Sendable {
             throw Failure(.usage, "--item-strategy names \(unknown), which is not in the catalogue")
         }
         if settings.stocksCatalogue { try await catalogue.stock(service) }
-        await store.readClock()
+        await observer.clock.read(from: store)
     }
 
     static func makeQueue(_ settings: ServiceSettings, _ logger: Logger) throws -> RedisStreamQueue {
@@ -85,8 +88,8 @@ package final class Shop: Sendable {
     }
 
     private static func makeLine(
-        _ settings: ServiceSettings, _ store: WatchedStore, _ queue: RedisStreamQueue, _ locks: RedisLocks,
-        _ logger: Logger
+        _ settings: ServiceSettings, _ store: any ShopStore, _ queue: RedisStreamQueue, _ locks: RedisLocks,
+        _ observer: ShopObserver, _ logger: Logger
     ) throws -> WaitingLine {
         var configuration = WaitingLine.Configuration()
         configuration.partitions = settings.linePartitions
@@ -96,6 +99,7 @@ package final class Shop: Sendable {
         configuration.maximumWaiting = settings.limits.waitingInLine
         configuration.maximumWaitingPerCaller = settings.limits.waitingRequests
         configuration.silence = settings.limits.lineSilence
+        configuration.observer = observer
         return try WaitingLine(
             store: store, queue: queue, locks: locks, configuration: configuration, logger: logger)
     }
@@ -117,7 +121,7 @@ package final class Shop: Sendable {
     /// - Parameter caller: `nil` for those who see everybody's. Only buyers are not told the holder.
     func json(_ reservation: Reservation, for caller: Caller?) -> JSON {
         reservation.json(
-            strategy: strategyName(of: reservation.lines.first?.bucket.item ?? ""), now: store.clock.now,
+            strategy: strategyName(of: reservation.lines.first?.bucket.item ?? ""), now: observer.clock.now,
             showsHolder: caller?.isBackend ?? true)
     }
 

@@ -185,6 +185,14 @@ struct ServeOptions: ParsableArguments {
     var maximumRequests = ServiceSettings.Limits().requests
 
     @Option(
+        help: ArgumentHelp(
+            """
+            In a crowd, requests for a hold get 503 with Retry-After while an earlier one for the same seat, night or \
+            item has been waiting for longer than this; default 1s.
+            """, valueName: "duration"), transform: duration)
+    var maximumWait: Duration?
+
+    @Option(
         help: """
             Requests per second that one caller may send. This does not stop abuse: anybody can pose as many callers. \
             So also limit addresses in the proxy.
@@ -203,6 +211,9 @@ struct ServeOptions: ParsableArguments {
         guard (1...1_024).contains(linePartitions) else { throw ValidationError("--line-partitions is from 1 to 1024") }
         guard trustedProxies ?? 0 >= 0 else { throw ValidationError("--trusted-proxies must be at least 0") }
         guard maximumRequests >= 1 else { throw ValidationError("--maximum-requests must be at least 1") }
+        guard maximumWait ?? .seconds(1) >= .milliseconds(1) else {
+            throw ValidationError("--maximum-wait must be at least 1ms")
+        }
         // The time until the next request may come must be one that can be told.
         guard rate >= 0.001 else { throw ValidationError("--rate must be at least 0.001") }
     }
@@ -223,6 +234,7 @@ struct ServeOptions: ParsableArguments {
         settings.isBehindTLS = behindTls
         settings.trustedProxies = trustedProxies
         settings.limits.requests = maximumRequests
+        if let maximumWait { settings.limits.maximumWait = maximumWait }
         settings.limits.requestsPerSecond = rate
         settings.limits.burst = max(60, rate * 3)
         return settings

@@ -361,6 +361,7 @@ class Operating(BrowserCase):
         expect(page.locator("#login-error")).to_contain_text("token is wrong")
         page.get_by_label("Token").fill(ADMIN)
         page.get_by_role("button", name="Enter").click()
+        page.get_by_role("button", name="Audit now").click()
         expect(page.locator("#invariant-text")).to_have_text("None broken")
         self.assertNotIn(ADMIN, page.url)
         page.get_by_label("Units").fill("20")
@@ -379,7 +380,7 @@ class Operating(BrowserCase):
         page.reload()
         page.get_by_label("Token").fill(ADMIN)
         page.get_by_role("button", name="Enter").click()
-        expect(page.locator("#invariant-text")).to_have_text("None broken")
+        expect(page.locator("#items tr").first).to_be_visible()
 
     def test_operator_without_administration(self):
         page = self.open("/operator#wrong")

@@ -152,7 +152,7 @@ struct BuyingTests {
             let id = try #require(try await service.seat("F1", as: buyer, ttl: 180).id)
             // As if the store had answered that it is a minute later there.
             let now = Date()
-            service.shop.store.clock.note(now + 60, askedAt: now, answeredAt: now)
+            service.shop.observer.clock.note(now + 60, askedAt: now, answeredAt: now)
             let found = try await service.send(.GET, "/v1/reservations/\(id)", as: buyer)
             #expect(found.state == "held")
             #expect(try #require(found.json["expiresInSeconds"] as? Double) <= 120)

@@ -48,7 +48,10 @@ struct FrontTests {
             let id = try #require(try await service.hold(Self.poster, as: buyer).id)
             try await service.shop.admission.newcomers.inside {
                 let refused = try await service.hold(Self.poster, as: Buyer())
-                #expect(refused.status == 503 && refused.code == "overloaded" && refused.header("Retry-After") == "1")
+                #expect(refused.status == 503 && refused.code == "overloaded")
+                var waits: Set<String?> = []
+                for _ in 0..<40 { waits.insert(try await service.hold(Self.poster, as: Buyer()).header("Retry-After")) }
+                #expect(waits.count > 1 && waits.isSubset(of: ["1", "2", "3", "4", "5"]))
                 for path in ["/healthz", "/readyz", "/metrics", "/"] {
                     #expect(try await service.send(.GET, path).status == 200)
                 }
@@ -59,6 +62,37 @@ struct FrontTests {
             }
             #expect(try await service.send(.GET, "/v1/items/poster").json["available"] as? Int == 23)
             #expect(try await events.next() != nil)
+        }
+    }
+
+    @Test("Behind a crowd that has waited for too long, a buyer gets 503 for that item alone")
+    func backlog() async throws {
+        let arrival = ContinuousClock.now - .seconds(600)
+        try await TestService.with { service in
+            func whileWaiting(_ count: Int) async throws {
+                guard count > 0 else {
+                    let refused = try await service.hold(Self.poster, as: Buyer())
+                    #expect(
+                        refused.status == 503 && refused.code == "overloaded" && refused.header("Retry-After") != nil)
+                    #expect(try await service.seat("A1", as: Buyer()).status == 201)
+                    return
+                }
+                try await service.shop.backlog.admit(.counted("poster"), at: arrival) {
+                    try await whileWaiting(count - 1)
+                }
+            }
+            try await whileWaiting(Backlog.smallestCrowd)
+            #expect(try await service.hold(Self.poster, as: Buyer()).status == 201)
+        }
+    }
+
+    @Test("The operator's view starts no audit, and shows the latest that was requested")
+    func auditOnRequest() async throws {
+        try await TestService.with { service in
+            for _ in 0..<20 { #expect(try await service.admin(.GET, "/v1/admin/overview").json["invariants"] == nil) }
+            let time = try #require(try await service.admin(.GET, "/v1/admin/invariants").json["checkedAt"] as? String)
+            let shown = try await service.admin(.GET, "/v1/admin/overview").json["invariants"] as? [String: Any]
+            #expect(shown?["checkedAt"] as? String == time)
         }
     }
 

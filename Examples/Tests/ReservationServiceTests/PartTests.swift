@@ -62,13 +62,16 @@ struct PartTests {
     @Test("The store's clock is known from its answers, however far it is from ours")
     func storeClock() async throws {
         let start = Date(timeIntervalSince1970: 1_000_000)
-        let store = WatchedStore(InMemoryReservationStore(now: { start }), tally: Tally())
-        let service = try ReservationService(store: store)
+        let observer = ShopObserver()
+        var configuration = ReservationService.Configuration()
+        configuration.observer = observer
+        let service = try ReservationService(
+            store: InMemoryReservationStore(now: { start }), configuration: configuration)
         await #expect(throws: ReservationError.self) {
             try await service.reserve([Line(.counted("x"))], for: "ann", key: "click")
         }
         // Within the hour that this test does not take; by our own clock it is half a century later.
-        #expect(abs(store.clock.now.timeIntervalSince(start)) < 3_600)
+        #expect(abs(observer.clock.now.timeIntervalSince(start)) < 3_600)
 
         let clock = StoreClock()
         let noon = Date()

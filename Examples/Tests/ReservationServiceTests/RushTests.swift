@@ -21,7 +21,7 @@ struct RushTests {
             // Who was answered when all was over, on a slow machine, has no latency.
             #expect(result.accepted.count + result.rejected.count + result.answeredLate == 60)
             #expect(result.confirmedByRepetition == 10)
-            #expect(service.shop.tally.counts(of: plan.item).held == 10)
+            #expect(service.shop.observer.counters.counts(of: plan.item).held == 10)
         }
     }
 

@@ -17,6 +17,8 @@ struct Chaos {
     /// Locks of claims and of lines live for 5 s: whoever stands still for this long has lost them.
     private static let pause: Duration = .seconds(6.5)
 
+    private static let burst = 24
+
     /// Returns what is wrong; nothing when all is well.
     func run() async throws -> [String] {
         try await ChaosRedis.with(topology) { redis in
@@ -49,6 +51,7 @@ struct Chaos {
         let backend = Backend(urls: processes.map(\.url), adminToken: Self.token)
         var flaws = try await Trade(backend: backend, store: store).run { try await rush(on: processes, redis) }
         flaws += try await Self.audit(store)
+        flaws += try await checkBatches(store)
         for process in processes where !flaws.isEmpty {
             Console.print("\(process.name) says:\n\(process.log.suffix(4_000))")
         }
@@ -79,6 +82,8 @@ struct Chaos {
     private func plan(for strategy: StrategyName, at urls: [String]) -> RushPlan {
         var plan = RushPlan(urls: urls, item: "drop-\(strategy.rawValue)")
         plan.buyers = max(1, Int(seconds * buyersPerSecond))
+        // Eight for each process, which then has batches.
+        plan.burst = Self.burst
         // Too few for all, and what is cancelled or expires is wanted again.
         plan.units = max(1, plan.buyers / 5)
         (plan.seconds, plan.duplicatePercent) = (seconds, 20)
@@ -114,6 +119,20 @@ struct Chaos {
             }
         }
         return flaws
+    }
+
+    /// The holds of a batch begin in the same microsecond.
+    private func checkBatches(_ store: any ReservationStore) async throws -> [String] {
+        let items = strategies.filter { $0 != .queued }.map { "drop-\($0.rawValue)" }
+        let orders = try ReservationService(store: store).orders
+        var batches = 0
+        for item in items {
+            let holds = try await orders.find(ReservationQuery(item: item), limit: 1_000).reservations
+            batches += Dictionary(grouping: holds, by: \.createdAt).values.count { $0.count > 1 }
+        }
+        Console.print("batches among the latest holds: \(batches)")
+        let isCrowd = !items.isEmpty && seconds * buyersPerSecond >= Double(4 * Self.burst)
+        return isCrowd && batches == 0 ? ["no holds were committed together"] : []
     }
 
     private static func audit(_ store: any QueueingReservationStore) async throws -> [String] {

@@ -90,6 +90,16 @@ $('login').addEventListener('submit', event => {
   session.token = $('token').value.trim();
   look();
 });
+$('audit').addEventListener('click', async () => {
+  $('audit').disabled = true;
+  $('audit-note').textContent = t.auditNote;
+  try {
+    paintInvariants(await admin('GET', 'invariants'));
+  } catch (error) {
+    $('audit-note').textContent = explain(error);
+  }
+  $('audit').disabled = false;
+});
 $('rush').addEventListener('submit', async event => {
   event.preventDefault();
   $('rush-error').textContent = '';

@@ -32,8 +32,7 @@ package struct PausedHolder: Sendable {
     }
 
     package func run() async throws {
-        let tally = Tally()
-        let store = PausingStore(WatchedStore(try await StoreChoice.open(store, schema: schema), tally: tally))
+        let store = PausingStore(try await StoreChoice.open(store, schema: schema))
         var configuration = nodes.configuration()
         configuration.clientName = "paused-holder"
         try await RedisLocks.with(nodes.lockNodes, configuration: configuration) { locks in
@@ -42,6 +41,7 @@ package struct PausedHolder: Sendable {
             options.prefix = prefix
             var settings = ReservationService.Configuration()
             settings.strategy = .locked(locks, options: options)
+            settings.observer = ShopObserver()
             let service = try ReservationService(store: store, configuration: settings)
             let notes = RequestNotes()
             let holder = "drill-\(UUID().uuidString)"
@@ -49,7 +49,7 @@ package struct PausedHolder: Sendable {
                 try await service.reserve([Line(.counted(item))], for: holder, key: "drill")
             }
             _ = try await service.cancel(held.id, for: holder)
-            Console.print("HELD \(notes.values.fencingToken ?? 0) \(tally.counts(of: item).staleFences)")
+            Console.print("HELD \(notes.values.fencingToken ?? 0) \(notes.values.staleFences)")
         }
         await store.store.close()
     }
@@ -57,10 +57,10 @@ package struct PausedHolder: Sendable {
 
 /// Stops the whole process before its first claim is written.
 private final class PausingStore: ReservationStore, Sendable {
-    let store: WatchedStore
+    let store: any ReservationStore
     private let hasPaused = Once()
 
-    init(_ store: WatchedStore) { self.store = store }
+    init(_ store: any ReservationStore) { self.store = store }
 
     var settlingTime: Duration { store.settlingTime }
 
@@ -72,14 +72,11 @@ private final class PausingStore: ReservationStore, Sendable {
         // In a task of its own: the lock client cancels ours when the lease is lost, and this holder must write
         // nonetheless.
         let store = store
-        let notes = RequestNotes.current
-        let result = await Task {
-            await RequestNotes.$current.withValue(notes) { () async -> Result<ClaimOutcome, StoreError> in
-                do throws(StoreError) {
-                    return .success(try await store.claim(claim, by: rule))
-                } catch {
-                    return .failure(error)
-                }
+        let result = await Task { () async -> Result<ClaimOutcome, StoreError> in
+            do throws(StoreError) {
+                return .success(try await store.claim(claim, by: rule))
+            } catch {
+                return .failure(error)
             }
         }.value
         return try result.get()

@@ -77,7 +77,7 @@ package struct StaleFenceDrill: Sendable {
         }.closureResult
         // The holder is a process of this service: what its rows refused is counted with ours.
         Counter(label: "reservations_stale_fences_total").increment(by: report.refused)
-        shop.tally.count(item) { $0.staleFences += report.refused }
+        shop.observer.counters.count(item) { $0.staleFences += report.refused }
         return report
     }
 

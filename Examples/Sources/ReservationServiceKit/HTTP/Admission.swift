@@ -18,7 +18,7 @@ package final class Admission: Sendable {
     package func inside<Result>(_ body: () async throws -> Result) async throws -> Result {
         let isIn = change(by: 1) <= size
         defer { change(by: -1) }
-        guard isIn else { throw Self.full }
+        guard isIn else { throw Problem.overloaded }
         return try await Self.$current.withValue(self, operation: body)
     }
 
@@ -27,7 +27,7 @@ package final class Admission: Sendable {
         guard let current else { return await body() }
         current.change(by: -1)
         let result = await body()
-        guard current.change(by: 1) <= current.size else { throw full }
+        guard current.change(by: 1) <= current.size else { throw .overloaded }
         return result
     }
 
@@ -38,8 +38,6 @@ package final class Admission: Sendable {
             return taken
         }
     }
-
-    private static var full: Problem { Problem(.overloaded, retryAfter: .seconds(1)) }
 }
 
 /// Places apart, so that those who want a hold cannot shut out those who have one, and long polls take no buyer's.

@@ -167,7 +167,7 @@ extension Request {
     ) async throws -> Body {
         let bytes = try await received(upTo: limit)
         if bytes.readableBytes == 0, orEmpty { return try JSONDecoder().decode(type, from: Data("{}".utf8)) }
-        guard headers[.contentType]?.lowercased().hasPrefix("application/json") == true else {
+        guard headers[.contentType]?.hasPrefix(ignoringCase: "application/json") == true else {
             throw Problem(.unsupportedMediaType)
         }
         do {

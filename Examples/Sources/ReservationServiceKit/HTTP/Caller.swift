@@ -28,8 +28,19 @@ package struct Caller: Sendable, Hashable {
         (holder, isBackend) = (user, true)
     }
 
+    /// The prefix, and 32 bytes in Base64. Clients that make their own may use either alphabet, with or without padding.
     private static func isSecret(_ text: some StringProtocol) -> Bool {
-        text.hasPrefix(prefix) && bytes(text.dropFirst(prefix.count))?.count == secretBytes
+        let bytes = Array(text.utf8)
+        guard bytes.starts(with: prefix.utf8) else { return false }
+        let digits = bytes.dropFirst(prefix.utf8.count).dropLast(bytes.last == UInt8(ascii: "=") ? 1 : 0)
+        return digits.count == (secretBytes * 8 + 5) / 6 && digits.allSatisfy(isBase64Digit)
+    }
+
+    private static func isBase64Digit(_ byte: UInt8) -> Bool {
+        switch Unicode.Scalar(byte) {
+        case "A"..."Z", "a"..."z", "0"..."9", "-", "_", "+", "/": true
+        default: false
+        }
     }
 
     /// A new secret.
@@ -37,13 +48,15 @@ package struct Caller: Sendable, Hashable {
         // The system's generator: nobody can guess what it gives.
         // Eight bytes at a time, for each draw is a system call.
         let bytes = (0..<secretBytes / 8).map { _ in UInt64.random(in: .min ... .max) }.withUnsafeBytes { Data($0) }
-        let text = bytes.base64EncodedString().map { $0 == "+" ? "-" : $0 == "/" ? "_" : $0 }
-        return prefix + String(text).trimmingCharacters(in: CharacterSet(charactersIn: "="))
+        let digits = bytes.base64EncodedData().prefix { $0 != UInt8(ascii: "=") }.map {
+            $0 == UInt8(ascii: "+") ? UInt8(ascii: "-") : $0 == UInt8(ascii: "/") ? UInt8(ascii: "_") : $0
+        }
+        return prefix + String(decoding: digits, as: UTF8.self)
     }
 
     /// The caller of a request: its bearer token, else its cookie.
-    package init?(_ headers: HTTPFields, isBehindTLS: Bool) {
-        if let token = Bearer.token(of: headers) {
+    init?(token: Substring?, _ headers: HTTPFields, isBehindTLS: Bool) {
+        if let token {
             self.init(secret: token)
         } else if let secret = Self.keptSecret(headers, isBehindTLS: isBehindTLS) {
             self.init(secret: secret)
@@ -68,11 +81,6 @@ package struct Caller: Sendable, Hashable {
         return nil
     }
 
-    private static func bytes(_ text: some StringProtocol) -> Data? {
-        let plain = String(text.map { $0 == "-" ? "+" : $0 == "_" ? "/" : $0 })
-        return Data(base64Encoded: plain + String(repeating: "=", count: (4 - plain.count % 4) % 4))
-    }
-
     /// The field that makes a browser keep the secret. No script sees it.
     ///
     /// From other sites, browsers send it only when a link is followed (`SameSite=Lax`). So buyers are recognized when
@@ -87,12 +95,23 @@ package struct Caller: Sendable, Hashable {
 /// `Authorization: Bearer ...`
 package enum Bearer {
     package static func token(of headers: HTTPFields) -> Substring? {
-        guard let field = headers[.authorization], field.lowercased().hasPrefix("bearer ") else { return nil }
-        return field.dropFirst("bearer ".count).drop(while: \.isWhitespace)
+        guard let field = headers[.authorization], field.hasPrefix(ignoringCase: "bearer ") else { return nil }
+        return Substring(field.utf8.dropFirst("bearer ".utf8.count)).drop(while: \.isWhitespace)
     }
 
     /// Whether these are the same, in a time that does not tell where they differ.
     package static func matches(_ token: some StringProtocol, _ expected: String) -> Bool {
         zip(digest(of: token), digest(of: expected)).reduce(0) { $0 | ($1.0 ^ $1.1) } == 0
+    }
+}
+
+extension String {
+    /// For words of HTTP. `lowercased()` knows all of Unicode, and takes long.
+    ///
+    /// - Parameter prefix: in lower-case ASCII.
+    func hasPrefix(ignoringCase prefix: String) -> Bool {
+        utf8.starts(with: prefix.utf8) { byte, lower in
+            (0x41...0x5A).contains(byte) ? byte | 0x20 == lower : byte == lower
+        }
     }
 }

@@ -16,7 +16,7 @@ struct Credentials: Sendable {
         if let token, let backendToken, Bearer.matches(token, backendToken) {
             isBackend = true
             caller = Self.user(headers[values: .onBehalfOf])
-        } else if let buyer = Caller(headers, isBehindTLS: isBehindTLS) {
+        } else if let buyer = Caller(token: token, headers, isBehindTLS: isBehindTLS) {
             caller = headers.contains(.onBehalfOf) ? .failure(Problem(.forbidden)) : .success(buyer)
         }
     }

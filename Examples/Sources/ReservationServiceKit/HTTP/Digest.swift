@@ -20,5 +20,12 @@ func digest(of secret: some StringProtocol) -> [UInt8] {
 
 /// The first 128 bits, in hexadecimal digits.
 func shortDigest(of text: some StringProtocol) -> String {
-    digest(of: text).prefix(16).map { String($0 >> 4, radix: 16) + String($0 & 15, radix: 16) }.joined()
+    let bytes = digest(of: text)
+    return String(unsafeUninitializedCapacity: 32) { digits in
+        for index in 0..<32 {
+            let value = index.isMultiple(of: 2) ? bytes[index / 2] >> 4 : bytes[index / 2] & 15
+            digits[index] = value + (value < 10 ? UInt8(ascii: "0") : UInt8(ascii: "a") - 10)
+        }
+        return 32
+    }
 }

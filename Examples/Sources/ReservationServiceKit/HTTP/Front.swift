@@ -1,7 +1,6 @@
 import HTTPTypes
 import Hummingbird
 import Logging
-import Metrics
 import Reservations
 
 /// What every request goes through, whatever it asks for: who asks, in which language, how often, for how long; and what
@@ -14,9 +13,10 @@ package struct Front<Inner: HTTPResponder>: HTTPResponder where Inner.Context ==
     let isBehindTLS: Bool
     /// How many stand in front: then the client's address is in `X-Forwarded-For`, and not the peer's.
     let proxies: Int
-    let requestTime: Duration
+    let timeout: RequestTimeout
     let offer: Offer
     let logger: Logger
+    let metrics = RequestMetrics()
 
     package func respond(to request: Request, context: ShopContext) async throws -> Response {
         let start = ContinuousClock.now
@@ -80,32 +80,8 @@ package struct Front<Inner: HTTPResponder>: HTTPResponder where Inner.Context ==
         }
     }
 
-    /// Cancels the handler when its time is up, and waits for its answer: nothing is left half done.
     private func limited(_ request: Request, _ context: ShopContext) async throws -> Response {
-        try await withThrowingTaskGroup(of: Response?.self) { group in
-            // Before the crowd that is only parsed and sent away: this one may get a lock or a turn that others wait for.
-            group.addTask(priority: .high) { try await inner.respond(to: request, context: context) }
-            group.addTask {
-                try? await Task.sleep(for: requestTime)
-                return nil
-            }
-            var isLate = false
-            while let result = await group.nextResult() {
-                switch result {
-                case .success(let response?):
-                    group.cancelAll()
-                    return response
-                case .success(nil):
-                    isLate = true
-                    group.cancelAll()
-                case .failure(let error):
-                    group.cancelAll()
-                    if isLate { throw Problem(.timedOut, retryAfter: .seconds(1)) }
-                    throw error
-                }
-            }
-            throw Problem(.timedOut, retryAfter: .seconds(1))
-        }
+        try await timeout.run { [inner] in try await inner.respond(to: request, context: context) }
     }
 
     private func problem(for error: any Error) -> Problem {
@@ -155,12 +131,9 @@ package struct Front<Inner: HTTPResponder>: HTTPResponder where Inner.Context ==
     ) {
         // The pattern, not the path: that has ids in it.
         let route = context.endpointPath ?? "none"
-        let labels = [
-            ("method", request.method.rawValue), ("route", route), ("status", String(response.status.code)),
-        ]
-        Counter(label: "http_requests_total", dimensions: labels).increment()
-        Metrics.Timer(label: "http_request_seconds", dimensions: [("route", route)]).record(duration: duration)
-        guard !["/metrics", "/healthz", "/readyz"].contains(route) else { return }
+        metrics.record(method: request.method, route: route, status: response.status.code, duration: duration)
+        let level: Logger.Level = request.method == .get ? .debug : .info
+        guard level >= context.logger.logLevel, !["/metrics", "/healthz", "/readyz"].contains(route) else { return }
         var metadata: Logger.Metadata = [
             "method": "\(request.method.rawValue)", "route": "\(route)", "status": "\(response.status.code)",
             "milliseconds": "\(Int(duration / .milliseconds(1)))",
@@ -168,8 +141,7 @@ package struct Front<Inner: HTTPResponder>: HTTPResponder where Inner.Context ==
         if let token = notes.fencingToken, !notes.isReplayed { metadata["fence"] = "\(token)" }
         if notes.claims > 1 { metadata["claims"] = "\(notes.claims)" }
         if notes.staleFences > 0 { metadata["stale_fences"] = "\(notes.staleFences)" }
-        context.logger.log(
-            level: request.method == .get ? .debug : .info, "Request answered", metadata: metadata)
+        context.logger.log(level: level, "Request answered", metadata: metadata)
     }
 }
 

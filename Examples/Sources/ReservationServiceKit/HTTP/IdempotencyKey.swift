@@ -47,12 +47,8 @@ struct IdempotencyKey {
     func text(for use: Use, in shop: Shop) async throws -> String {
         guard let bare else { return sent }
         guard sent.utf8.count <= ReservationLimits().textLength else { return bare }
-        // Not the watched one: this is no buyer's claim.
-        let store = shop.store.store
         do throws(StoreError) {
-            let names = storedNames(for: use)
-            if case .reserve = use, try await store.requests(names).contains(where: { $0 != nil }) { return sent }
-            for name in names where try await Self.isUsed(name, in: store) { return sent }
+            for name in storedNames(for: use) where try await shop.store.hasRequest(name) { return sent }
             return bare
         } catch {
             throw ReservationError(reading: error)
@@ -84,23 +80,10 @@ struct IdempotencyKey {
         }
         return min("\(id)", UUID(uuid: other).uuidString.lowercased())
     }
-
-    /// Stores tell that only in answer to a request. They look at the key first, and this one asks for what does not exist.
-    private static func isUsed(_ name: RequestName, in store: any ReservationStore) async throws(StoreError) -> Bool {
-        let id = ReservationID.make()
-        guard let cart = try? Cart(merging: [Line(.counted("\(id)"))], limits: ReservationLimits()) else {
-            preconditionFailure("an id is a name that an item may have")
-        }
-        let claim = Claim(
-            id: id, holder: name.caller, cart: cart, ttl: .seconds(1), totalHold: .seconds(1), maximumLiveHolds: nil,
-            request: RequestKey(caller: name.caller, key: name.key, operation: "reserve", fingerprint: "none"))
-        if case .key = try await store.claim(claim, by: .atomic) { return true }
-        return false
-    }
 }
 
 extension Request {
-    var idempotencyKey: IdempotencyKey? { headers[.idempotencyKey].map(IdempotencyKey.init) }
+    var idempotencyKey: IdempotencyKey? { headers[.idempotencyKey].map { IdempotencyKey($0) } }
 
     var requiredKey: IdempotencyKey {
         get throws {

@@ -64,8 +64,10 @@ package struct Problem: Error, Sendable {
 
     /// The code in words, the same in every language: for logs and people who debug.
     static func title(of code: String) -> String {
-        let words = code.split(separator: "-").joined(separator: " ")
-        return words.prefix(1).uppercased() + words.dropFirst()
+        var bytes = code.utf8.map { $0 == UInt8(ascii: "-") ? UInt8(ascii: " ") : $0 }
+        // Codes are in lower-case ASCII.
+        if !bytes.isEmpty { bytes[0] &= ~0x20 }
+        return String(decoding: bytes, as: UTF8.self)
     }
 }
 
@@ -96,6 +98,11 @@ extension Problem {
             code: own.rawValue, status: status, isRetryable: isRetryable, retryAfter: retryAfter, members: members
         ) { language in language == .korean ? own.korean : own.english }
     }
+}
+
+extension Problem {
+    /// Each caller is told another time, so that those who are refused together do not return together.
+    static var overloaded: Problem { Problem(.overloaded, retryAfter: .seconds(Int.random(in: 1...5))) }
 }
 
 extension Problem.Own {

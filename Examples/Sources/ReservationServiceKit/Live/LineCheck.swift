@@ -19,7 +19,7 @@ actor LineCheck: Service {
     }
 
     private let settings: ServiceSettings
-    private let store: WatchedStore
+    private let store: any ShopStore
     private let locks: RedisLocks
     private let logger: Logger
     private var marks: [Int: Mark] = [:]
@@ -31,7 +31,7 @@ actor LineCheck: Service {
     /// How long the owner may take; the start is delayed by this after a crash.
     private static let patience: Duration = .seconds(3)
 
-    init(settings: ServiceSettings, store: WatchedStore, locks: RedisLocks, logger: Logger) {
+    init(settings: ServiceSettings, store: any ShopStore, locks: RedisLocks, logger: Logger) {
         (self.settings, self.store, self.locks, self.logger) = (settings, store, locks, logger)
         doubtful = Set(0..<settings.linePartitions)
     }

@@ -9,7 +9,7 @@ struct OperatorView {
         var items: [JSON] = []
         var (held, retries) = (0, 0)
         for snapshot in try await shop.stock.snapshots(of: shop.catalogue.items) {
-            let counts = shop.tally.counts(of: snapshot.item.id)
+            let counts = shop.observer.counters.counts(of: snapshot.item.id)
             held += counts.held
             retries += counts.retries
             items.append(
@@ -19,7 +19,7 @@ struct OperatorView {
                         ("retries", .int(counts.retries)), ("staleFences", .int(counts.staleFences)),
                     ]))
         }
-        let audit = await shop.auditor.recent()
+        let audit = await shop.auditor.last
         let lines = try await shop.lineWatch.lags().map { lag in
             JSON.object([
                 ("line", .int(lag.line)), ("waiting", .int(lag.waiting)), ("oldestSeconds", .int(lag.oldestSeconds)),

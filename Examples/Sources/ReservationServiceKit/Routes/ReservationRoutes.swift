@@ -71,11 +71,12 @@ struct ReservationRoutes {
             throw Problem(.lineClosed, retryAfter: .seconds(1))
         }
         let key = try await sent.text(for: .reserve(holder: caller.holder), in: shop)
-        switch try await shop.service.submit(lines, for: caller.holder, ttl: ttl, key: key) {
+        let submission = try await shop.backlog.admit(lines.first?.bucket) {
+            try await shop.service.submit(lines, for: caller.holder, ttl: ttl, key: key)
+        }
+        switch submission {
         case .queued(let ticket): return RequestRoutes(shop: shop).accepted(ticket)
         case .reserved(let reservation):
-            // A repetition: the request was decided in its line before.
-            RequestNotes.current?.note { if $0.claims == 0 { $0.isReplayed = true } }
             return .json(
                 shop.json(reservation, for: caller), status: .created,
                 headers: [.location: "/v1/reservations/\(reservation.id)"])

@@ -68,7 +68,8 @@ package struct Rush: Sendable {
     private func letBuyersIn(_ client: RushClient, from start: ContinuousClock.Instant) async {
         await withDiscardingTaskGroup { buyers in
             for number in 0..<plan.buyers {
-                let came = start + .seconds(plan.seconds * Double(number) / Double(max(1, plan.buyers)))
+                let came =
+                    start + .seconds(plan.seconds * Double(number - number % plan.burst) / Double(max(1, plan.buyers)))
                 if came > .now { try? await Task.sleep(until: came, clock: .continuous) }
                 guard !Task.isCancelled else { return }
                 var buyer = RushBuyer(number: number, client: client, plan: plan, book: book, came: came)

@@ -9,6 +9,8 @@ package struct RushPlan: Sendable {
     package var buyers = 20_000
     /// Over how long they come.
     package var seconds = 10.0
+    /// How many come at the same moment.
+    package var burst = 1
     /// How many of 100 send their request twice: half of them at once, the others when they have been answered.
     package var duplicatePercent = 5.0
     /// 40 of 100 confirm, 30 cancel and 30 let their hold end; else all confirm.

@@ -11,18 +11,22 @@ final class Offer: Sendable {
         var service: ReservationService
     }
 
-    let store: WatchedStore
+    let store: any ShopStore
     private let defaultStrategy: StrategyName
     private let chosenStrategies: [String: StrategyName]
     private let makeService: @Sendable (Catalogue) throws -> ReservationService
     private let state: Mutex<State>
 
-    init(settings: ServiceSettings, store: WatchedStore, locks: RedisLocks, line: WaitingLine, logger: Logger) throws {
+    init(
+        settings: ServiceSettings, store: any ShopStore, locks: RedisLocks, line: WaitingLine, observer: ShopObserver,
+        logger: Logger
+    ) throws {
         // Made once, for they know whose turn it is.
         let strategies = Dictionary(
             uniqueKeysWithValues: StrategyName.allCases.map { ($0, Self.strategy($0, settings, locks, line)) })
         let makeService = { @Sendable (catalogue: Catalogue) throws -> ReservationService in
             var configuration = settings.reservations
+            configuration.observer = observer
             if let strategy = strategies[settings.strategy] { configuration.strategy = strategy }
             for item in catalogue.items { configuration.strategies[item.id] = item.strategy.flatMap { strategies[$0] } }
             return try ReservationService(store: store, configuration: configuration, logger: logger)

@@ -2,7 +2,8 @@
 actor SharedReading<Value: Sendable> {
     private let read: @Sendable () async throws -> Value
     private let keeps: @Sendable (Value) -> Bool
-    private var last: Value?
+    /// The value of the latest read, if it is kept.
+    private(set) var last: Value?
     private var running: Task<Value, any Error>?
     /// Of the last one, whether or not it came to an end.
     private var begun: ContinuousClock.Instant?
@@ -33,13 +34,6 @@ actor SharedReading<Value: Sendable> {
         guard let last, let begun else { return try await fresh() }
         if running == nil, ContinuousClock.now - begun < took * 5 { return last }
         return try await Self.value(of: running ?? begin())
-    }
-
-    /// The kept value, without waiting. Begins another read now and then, for a twentieth of the time at most.
-    func recent() -> Value? {
-        let isDue = begun.map { ContinuousClock.now - $0 > max(.seconds(5), took * 20) } ?? true
-        if isDue, running == nil { _ = begin() }
-        return last
     }
 
     /// The read goes on when whoever waits for it is cancelled, but the wait ends.

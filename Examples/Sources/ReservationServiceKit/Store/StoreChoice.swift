@@ -6,6 +6,9 @@ import Reservations
 import ReservationsPostgreSQL
 import ReservationsSQLite
 
+/// All that the service needs of a store.
+package typealias ShopStore = QueueingReservationStore & OrderStore & InventoryStore
+
 /// Opens the store that an argument names.
 package enum StoreChoice {
     /// - Parameter createsFile: whether SQLite may make a file that does not exist. For who only reads, that is a mistyped path.

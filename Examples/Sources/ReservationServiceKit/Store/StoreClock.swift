@@ -19,6 +19,18 @@ package final class StoreClock: Sendable {
         let (least, most) = (time.timeIntervalSince(answeredAt), time.timeIntervalSince(askedAt))
         difference.withLock { $0 = min(max($0, least), most) }
     }
+
+    /// Reads the clock before there is any reservation: the shortage of an unknown item tells the time. If the store is away, a
+    /// later answer tells it.
+    func read(from store: any ReservationStore) async {
+        let id = ReservationID.make()
+        guard let cart = try? Cart(merging: [Line(.counted("\(id)"))], limits: ReservationLimits()) else { return }
+        let claim = Claim(
+            id: id, holder: "service", cart: cart, ttl: .zero, totalHold: .zero, maximumLiveHolds: nil, request: nil)
+        let asked = Date()
+        guard let shortage = try? await store.shortages(for: [claim]).first?.first else { return }
+        note(shortage.asOf, askedAt: asked, answeredAt: Date())
+    }
 }
 
 extension ClaimOutcome {
@@ -29,14 +41,5 @@ extension ClaimOutcome {
         case .short(let shortages): shortages.first?.asOf
         default: nil
         }
-    }
-}
-
-extension WatchedStore {
-    /// Reads the clock before there is any reservation: a claim for an unknown item is refused, leaves nothing behind,
-    /// and tells the time. If the store is away, a later answer tells it.
-    func readClock() async {
-        _ = try? await ReservationService(store: self).reserve(
-            [Line(.counted("the store's clock"))], for: "service", key: UUID().uuidString)
     }
 }

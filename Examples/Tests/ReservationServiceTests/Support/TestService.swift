@@ -64,6 +64,7 @@ struct TestService: Sendable {
         settings.nodes.nodeTimeout = .milliseconds(1_600)
         settings.nodes.connectTimeout = .seconds(20)
         settings.limits.requestTime = .seconds(120)
+        settings.limits.maximumWait = .seconds(120)
         adjust(&settings)
         let server = Server(settings: settings, registry: registry, logger: logger)
         let http = WebClient()

@@ -1,0 +1,50 @@
+import Reservations
+import Synchronization
+
+/// How often things happened to each item in this process, for the operator's view.
+package final class ItemCounters: Sendable {
+    package struct Counts: Sendable {
+        package var held = 0
+        package var refused = 0
+        /// Claims that had to be made again: somebody was faster, or the row was busy.
+        package var retries = 0
+        package var staleFences = 0
+    }
+
+    private static let maximumItems = 10_000
+    /// A limit, since requests that are withdrawn, or that another process decides, are never removed here.
+    private static let maximumQueued = 200_000
+
+    private let items = Mutex<[String: Counts]>([:])
+    /// The items of requests that wait in lines: verdicts name only the request.
+    private let queued = Mutex<[RequestName: String]>([:])
+
+    package init() {}
+
+    func remember(_ claims: [Claim]) {
+        queued.withLock { queued in
+            if queued.count >= Self.maximumQueued { queued = [:] }
+            for claim in claims {
+                guard let request = claim.request else { continue }
+                queued[RequestName(caller: request.caller, key: request.key)] = claim.cart.lines.first?.bucket.item
+            }
+        }
+    }
+
+    func count(_ verdicts: [BatchOutcome.Verdict]) {
+        for verdict in verdicts {
+            guard let item = queued.withLock({ $0.removeValue(forKey: verdict.request) }) else { continue }
+            count(item) { if verdict.kind == .held { $0.held += 1 } else { $0.refused += 1 } }
+        }
+    }
+
+    package func counts(of item: String) -> Counts { items.withLock { $0[item] ?? Counts() } }
+
+    package func count(_ item: String, _ change: (inout Counts) -> Void) {
+        items.withLock { items in
+            // Buyers may ask for names that they make up.
+            guard items[item] != nil || items.count < Self.maximumItems else { return }
+            change(&items[item, default: Counts()])
+        }
+    }
+}

@@ -87,8 +87,8 @@ final class BatchQueries: Sendable {
                 LATERAL (SELECT * FROM reservation_line x WHERE x.reservation_id = t.id OFFSET 0) l,
                 LATERAL (SELECT * FROM bucket x WHERE x.id = l.bucket_id OFFSET 0) b
             """, [Statement.array(ids.map(\.description))], mayCommit: false, isUrgent: true)
-        guard let rows else { throw .nonsense }
         var buckets: [[Bucket]] = ids.map { _ in [] }
+        guard let rows else { return buckets }
         for row in 0..<rows.count {
             buckets[Int(try Answers.number(rows[row, 4])) - 1].append(try Answers.bucket(rows[row]))
         }

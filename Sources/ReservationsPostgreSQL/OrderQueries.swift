@@ -20,12 +20,12 @@ struct OrderQueries {
     func reservations(
         matching query: ReservationQuery, after last: ReservationID?, limit: Int
     ) async throws(StoreError) -> [Reservation] {
-        // Holds have an index of their own.
+        // Holds have an index of their own. `live_holds` explains the order, and why sorting is switched off.
         let source =
             query.holder == nil
             ? "reservation"
             : """
-            (SELECT * FROM reservation WHERE holder = $1 AND state = 'held'
+            ((SELECT * FROM reservation WHERE holder BETWEEN $1 AND $1 AND state = 'held' ORDER BY holder OFFSET 0)
                 UNION ALL SELECT * FROM reservation WHERE holder = $1 AND state <> 'held' OFFSET 0)
             """
         // Not prepared: each plan drops the conditions that are not given.
@@ -42,10 +42,11 @@ struct OrderQueries {
             ) s ORDER BY s.id DESC
             """, [query.holder, query.reference, query.item, last?.description, Answers.limit(limit)], isPrepared: false
         )
+        let settings = query.holder == nil ? [] : [Statement("SELECT set_config('enable_sort', 'off', true)")]
         let results = try await store.asking { () async throws(DatabaseError) in
-            try await store.client.run([statement], mayCommit: false)
+            try await store.client.run(settings + [statement], mayCommit: false)
         }
-        return try results.flatMap(\.values).map(Answers.reservation)
+        return try (results.last?.values ?? []).map(Answers.reservation)
     }
 
     func events(after cursor: Int64, limit: Int) async throws(StoreError) -> EventPage {

@@ -52,7 +52,7 @@ package struct ServiceSettings: Sendable {
         package var connections = 8_192
         /// How many requests may be under way: a second's worth of a flash sale. As many again for existing reservations and operators.
         package var requests = 2_048
-        /// In a crowd, new requests for a bucket are refused while an earlier one has been waiting for longer.
+        /// While a crowd has been waiting for longer, new requests for its items are refused.
         package var maximumWait: Duration = .seconds(1)
         /// How long a request may take, without its body.
         package var requestTime: Duration = .seconds(20)

@@ -187,8 +187,8 @@ struct ServeOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             """
-            In a crowd, requests for a hold get 503 with Retry-After while an earlier one for the same seat, night or \
-            item has been waiting for longer than this; default 1s.
+            While 64 or more requests for a hold have been waiting for longer than this, new requests for the same \
+            items get 503 with Retry-After; default 1s.
             """, valueName: "duration"), transform: duration)
     var maximumWait: Duration?
 

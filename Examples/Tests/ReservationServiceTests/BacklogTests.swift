@@ -1,12 +1,11 @@
 import ReservationServiceKit
-import Reservations
 import Testing
 
 @Suite("Admission by waiting time")
 struct BacklogTests {
     private let backlog = Backlog(maximumWait: .seconds(1))
     private let start = ContinuousClock.now
-    private let shirt = Bucket.counted("shirt")
+    private let shirt = "shirt"
 
     /// Runs `body` while so many requests for shirts are waiting.
     private func whileWaiting(_ count: Int, _ body: () async throws -> Void) async throws {
@@ -14,20 +13,20 @@ struct BacklogTests {
         try await backlog.admit(shirt, at: start) { try await whileWaiting(count - 1, body) }
     }
 
-    private func answer(_ bucket: Bucket, after wait: Duration) async -> String {
+    private func answer(_ item: String, after wait: Duration) async -> String {
         do {
-            return try await backlog.admit(bucket, at: start + wait) { "admitted" }
+            return try await backlog.admit(item, at: start + wait) { "admitted" }
         } catch {
             return (error as? Problem)?.code ?? "\(error)"
         }
     }
 
-    @Test("A crowd that has waited for too long closes its own bucket, until it is answered")
+    @Test("A crowd that has waited for too long closes its own item, until it is answered")
     func crowd() async throws {
         try await whileWaiting(Backlog.smallestCrowd) {
             #expect(await answer(shirt, after: .seconds(1)) == "admitted")
             #expect(await answer(shirt, after: .seconds(2)) == "overloaded")
-            #expect(await answer(.counted("cap"), after: .seconds(2)) == "admitted")
+            #expect(await answer("cap", after: .seconds(2)) == "admitted")
         }
         #expect(await answer(shirt, after: .seconds(2)) == "admitted")
     }

@@ -77,7 +77,7 @@ struct FrontTests {
                     #expect(try await service.seat("A1", as: Buyer()).status == 201)
                     return
                 }
-                try await service.shop.backlog.admit(.counted("poster"), at: arrival) {
+                try await service.shop.backlog.admit("poster", at: arrival) {
                     try await whileWaiting(count - 1)
                 }
             }

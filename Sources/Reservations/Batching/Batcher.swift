@@ -28,6 +28,7 @@ final class Batcher<Key: Hashable & Sendable, Request: Sendable, Answer: Sendabl
 
     private struct Batch: Sendable {
         let number: Int
+        let start = ContinuousClock.now
         var waiters: [Waiter] = []
         var buckets: Set<Bucket> = []
         /// `nil` for a call that runs in its own task.
@@ -79,11 +80,18 @@ final class Batcher<Key: Hashable & Sendable, Request: Sendable, Answer: Sendabl
     private static var smallBatch: Int { 16 }
 
     private let width: Int
+    private let stallTime: Duration?
+    private let isForAll: @Sendable (Answer) -> Bool
     private let state = Mutex(State())
 
-    /// - Parameter width: how many batches with one key may be under way.
-    init(width: Int) {
+    /// - Parameters:
+    ///   - width: how many batches with one key may be under way.
+    ///   - stallTime: a batch that has taken longer probably waits for a lock, and no longer counts for the width.
+    ///   - isForAll: whether an answer is also that of all calls that wait, which would otherwise find it out batch by batch.
+    init(width: Int, stallTime: Duration? = nil, isForAll: @escaping @Sendable (Answer) -> Bool = { _ in false }) {
         self.width = width
+        self.stallTime = stallTime
+        self.isForAll = isForAll
     }
 
     /// For tests: how many calls wait for their batch to begin.
@@ -102,7 +110,7 @@ final class Batcher<Key: Hashable & Sendable, Request: Sendable, Answer: Sendabl
         let (number, waiter): (Int, Waiter?) = state.withLock { state in
             var lane = state.lanes.removeValue(forKey: key) ?? Lane(limits: limits, process: process)
             defer { state.lanes[key] = lane }
-            if lane.running.count < width, !lane.isBlocked(buckets, arrival: state.latestBatch) {
+            if hasRoom(in: lane), !lane.isBlocked(buckets, arrival: state.latestBatch) {
                 state.latestBatch += 1
                 lane.running.append(Batch(number: state.latestBatch, buckets: Set(buckets)))
                 return (state.latestBatch, nil)
@@ -111,8 +119,9 @@ final class Batcher<Key: Hashable & Sendable, Request: Sendable, Answer: Sendabl
             return (state.latestBatch, lane.waiting.last)
         }
         guard let waiter else {
-            defer { finish(number, key: key) }
-            return await process([member]).first
+            let answer = await process([member]).first
+            finish(number, key: key, with: answer)
+            return answer
         }
         return await withTaskCancellationHandler {
             await waiter.answer.value
@@ -122,14 +131,28 @@ final class Batcher<Key: Hashable & Sendable, Request: Sendable, Answer: Sendabl
         }
     }
 
+    private func hasRoom(in lane: Lane) -> Bool {
+        guard lane.running.count >= width else { return true }
+        guard let stallTime else { return false }
+        let earliest = ContinuousClock.now - stallTime
+        return lane.running.count { $0.start > earliest } < width
+    }
+
     /// Ends a batch, and begins those that can follow it.
-    private func finish(_ number: Int, key: Key) {
+    private func finish(_ number: Int, key: Key, with answer: Answer?) {
+        if let answer, isForAll(answer) {
+            let waiters = state.withLock { state in
+                defer { state.lanes[key]?.waiting = [] }
+                return state.lanes[key]?.waiting ?? []
+            }
+            for waiter in waiters { waiter.answer.fulfill(answer) }
+        }
         state.withLock { state in
             guard var lane = state.lanes.removeValue(forKey: key) else { return }
             if let index = lane.running.firstIndex(where: { $0.number == number }) {
                 state.membersUnderWay -= lane.running.remove(at: index).waiters.count
             }
-            while lane.running.count < width {
+            while hasRoom(in: lane) {
                 let size = min(lane.limits.members, max(Self.crowd - state.membersUnderWay, Self.smallBatch))
                 var batch = lane.takeBatch(number: state.latestBatch + 1, size: size)
                 if batch.waiters.isEmpty { break }
@@ -146,7 +169,7 @@ final class Batcher<Key: Hashable & Sendable, Request: Sendable, Answer: Sendabl
     private func start(_ batch: Batch, key: Key, _ process: @escaping Process) -> Task<Void, Never> {
         Task.detached(priority: .high) {
             let answers = await process(batch.waiters.map(\.member))
-            self.finish(batch.number, key: key)
+            self.finish(batch.number, key: key, with: answers.first)
             for (waiter, answer) in zip(batch.waiters, answers) { waiter.answer.fulfill(answer) }
         }
     }

@@ -21,7 +21,7 @@ final class ResolutionBatcher: Sendable {
 
     var waitingCount: Int { confirmations.waitingCount + cancellations.waitingCount }
 
-    func resolve(_ resolution: Resolution, grouping: inout Grouping) async throws(StoreError) -> ResolutionOutcome {
+    func resolve(_ resolution: Resolution) async throws(StoreError) -> ResolutionOutcome {
         let others = underWay.add(1, ordering: .relaxed).oldValue
         defer { underWay.subtract(1, ordering: .relaxed) }
         let size = store.maximumBatchSize
@@ -30,7 +30,7 @@ final class ResolutionBatcher: Sendable {
         }
         let request = (resolution, try await buckets(of: resolution))
         let commit = resolution.kind == .confirm ? confirmations : cancellations
-        let answer = await commit.submit(request, grouping: &grouping, limits: BatchLimits(members: size)) {
+        let answer = await commit.submit(request, limits: BatchLimits(members: size)) {
             [store] members in
             await members.send(
                 one: { (request) async throws(StoreError) in try await store.resolve(request.resolution) },
@@ -53,4 +53,7 @@ final class ResolutionBatcher: Sendable {
 
 extension Result: BatchAnswer where Failure == StoreError {
     var error: StoreError? { if case .failure(let error) = self { error } else { nil } }
+    var isOutage: Bool { error?.code == .unavailable && error?.attempts == 0 }
+
+    func following(_ earlier: Self?) -> Self { self }
 }

@@ -18,17 +18,21 @@ final class Reserver: Sendable {
     /// For a strategy without a waiting line.
     func reserve(_ claim: Claim, by strategy: Strategy) async throws(ReservationError) -> Reservation {
         let start = ContinuousClock.now
+        // A refusal that a read proves is final, and so is its error.
+        let readsFirst = strategy.readsFirst || soldOut.expectsShortage(of: claim.cart)
+        if readsFirst, let result = await readRefusal(of: claim, by: strategy) {
+            switch result.outcome {
+            case .success(let refusal):
+                return try await reservation(
+                    from: refusal, seats: claim.cart.seats, strategy: strategy.name, attempts: 1)
+            case .failure(let error): throw ReservationError(error, attempts: result.attempts)
+            }
+        }
         var retry = caller.makeRetry()
-        var readsFirst = strategy.readsFirst || soldOut.expectsShortage(of: claim.cart)
         let outcome: ClaimOutcome
         do throws(StoreError) {
             // The strategy repeats what was busy. A further round finds what the first has done by the claim's id.
             outcome = try await retry.run(repeatsBusy: false, refusal: \.refusal) { attempts in
-                defer { readsFirst = false }
-                if readsFirst, let result = await readRefusal(of: claim, by: strategy) {
-                    attempts += result.attempts
-                    return result.outcome
-                }
                 let outcome = await send(claim, by: strategy, &attempts)
                 guard case .success(.key(.inProgress)) = outcome, await leaveLine(claim) else { return outcome }
                 return await send(claim, by: strategy, &attempts)

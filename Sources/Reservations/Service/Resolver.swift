@@ -31,11 +31,10 @@ final class Resolver: Sendable {
         _ kind: Resolution.Kind, _ id: ReservationID, holder: String, key: String?, actor: String
     ) async throws(ReservationError) -> Reservation {
         let builder = RequestBuilder(configuration: caller.configuration)
-        var grouping = Grouping.byItem
         return try await run(kind.rawValue, on: id) { (id) async throws(StoreError) in
             let resolution = builder.resolution(kind, of: id, holder: holder, key: key, actor: actor)
             guard let batcher else { return try await caller.store.resolve(resolution) }
-            return try await batcher.resolve(resolution, grouping: &grouping)
+            return try await batcher.resolve(resolution)
         }
     }
 

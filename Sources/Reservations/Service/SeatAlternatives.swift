@@ -1,12 +1,17 @@
+import Synchronization
+
 /// Finds free seats near those that are taken. Callers who ask about one item at the same time share their reads.
-struct SeatAlternatives: Sendable {
+final class SeatAlternatives: Sendable {
     /// How many free seats are offered.
     private static let maximum = 5
     /// How many neighbours of a seat are looked at, on either side.
     private static let reach = 100
+    /// From this size on an item is never read as a whole, and each caller reads for itself.
+    private static let largeItem = 10_000
 
     private let store: any ReservationStore
     private let batcher = Batcher<Bucket, Bucket, Result<[Bucket], StoreError>>(width: 1)
+    private let largeItems = Mutex<Set<Bucket>>([])
 
     init(store: any ReservationStore) {
         self.store = store
@@ -17,7 +22,9 @@ struct SeatAlternatives: Sendable {
     /// - Parameter asked: the buckets of the request, which are not offered again.
     func find(for shortages: [Shortage], asked: [Bucket]) async -> [Bucket] {
         guard let wanted = shortages.first?.bucket, shortages.allSatisfy({ $0.bucket.kind == .seat }) else { return [] }
-        let answer = await batcher.submit(wanted, key: .counted(wanted.item)) { await $0.read(freeNeighbours) }
+        let item = Bucket.counted(wanted.item)
+        let key = largeItems.withLock { $0.contains(item) } ? wanted : item
+        let answer = await batcher.submit(wanted, key: key) { await $0.read(self.freeNeighbours) }
         guard let free = try? answer?.get(), !free.isEmpty else { return [] }
         let asked = Set(asked + shortages.map(\.bucket))
         let place = SeatPlace(wanted.label)
@@ -29,8 +36,9 @@ struct SeatAlternatives: Sendable {
     /// Reads the whole item if it has no more buckets than the neighbourhoods of these seats have together.
     private func freeNeighbours(of seats: [Bucket]) async throws(StoreError) -> [[Bucket]] {
         let distinct = Set(seats)
-        let limit = distinct.count * 2 * Self.reach
+        let limit = min(distinct.count * 2 * Self.reach, Self.largeItem)
         var all = distinct.count > 1 ? try await store.states(ofItem: seats[0].item, after: nil, limit: limit) : []
+        if all.count == Self.largeItem { largeItems.withLock { _ = $0.insert(.counted(seats[0].item)) } }
         if all.count == limit { all = [] }
         all.removeAll { $0.bucket.kind != .seat }
         var free: [Bucket: [Bucket]] = [:]

@@ -43,8 +43,9 @@ final class SoldOutCheck: Sendable {
         switch answer {
         case .success(let shortages)?:
             return ClaimOutcome(final: shortages).map { StrategyResult(.success($0), attempts: 1) }
-        // Claims try again when the store is busy.
-        case .failure(let error)?: return error.code == .busy ? nil : StrategyResult(error)
+        // Any other error may be one member's, and each claim finds out by itself.
+        case .failure(let error)?:
+            return [.unavailable, .closed, .cancelled].contains(error.code) ? StrategyResult(error) : nil
         case nil: return StrategyResult(.cancelledBeforeSending)
         }
     }

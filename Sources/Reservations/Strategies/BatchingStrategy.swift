@@ -26,13 +26,12 @@ extension BatchingStrategy {
         let process: GroupCommit<Claim, StrategyResult>.Process = {
             await attempt(ClaimBatch(members: $0, store: store, batchingStore: commit?.store))
         }
-        var grouping = Grouping.byItem
         var total: StrategyResult?
         var tries = 0
         while true {
             let answer: StrategyResult? =
                 if let commit, limits.members > 1 {
-                    await commit.claims.submit(claim, grouping: &grouping, limits: limits, process: process)
+                    await commit.claims.submit(claim, limits: limits, process: process)
                 } else {
                     await process([BatchMember(claim)]).first
                 }
@@ -91,9 +90,10 @@ extension StrategyResult: BatchAnswer {
 
     var error: StoreError? { outcome.error }
 
+    var isOutage: Bool { error?.code == .unavailable && attempts == 0 }
+
     var isRetryable: Bool { error?.code == .busy && error?.effect == StoreError.Effect.none && !isExhausted }
 
-    /// This result, with the counts of earlier tries added.
     func following(_ earlier: StrategyResult?) -> StrategyResult {
         guard let earlier else { return self }
         var result = self

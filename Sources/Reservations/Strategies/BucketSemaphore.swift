@@ -129,7 +129,7 @@ final class BucketSemaphore: Sendable {
             // Of a cart it is not known which lock was busy.
             let isLockBusy = error.code == .busy && result.attempts == 0 && buckets.count == 1
             guard isLockBusy || error.code == .unavailable else { break }
-            for bucket in buckets { events[bucket] = .failure(StoreError(error.code, error.message, attempts: 0)) }
+            for bucket in buckets { events[bucket] = .failure(StoreError(error.code, error.message)) }
         case .success: break
         }
         return events

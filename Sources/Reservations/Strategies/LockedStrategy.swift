@@ -100,7 +100,8 @@ struct LockedStrategy: BatchingStrategy {
         switch error.code {
         // Too many wait only because Redis does not answer.
         case .overloaded where breaker.isOpen: return StoreError(.unavailable, error.message)
-        case .waitTimedOut, .overloaded: return StoreError(.busy, error.message)
+        case .overloaded: return StoreError(.busy, error.message, attempts: 0)
+        case .waitTimedOut: return StoreError(.busy, error.message)
         case .quorumUnreachable, .fencingUnavailable, .closed:
             breaker.open()
             return StoreError(.unavailable, error.message)

@@ -159,7 +159,7 @@ BEGIN
         IF m = ANY (keys.existing) AND (known_request(p_callers[m], p_keys[m], p_operations[m], p_fingerprints[m])).outcome IS NULL THEN
             tickets := tickets || m;
         ELSE
-            outcomes[m] := CASE WHEN is_alone AND keys.written IS NULL THEN 'inProgress' ELSE 'again' END;
+            outcomes[m] := 'again';
         END IF;
     END LOOP;
     IF array_position(outcomes, NULL) IS NOT NULL THEN
@@ -184,7 +184,7 @@ BEGIN
     -- Repetitions, also those of another member.
     FOREACH m IN ARRAY array_positions(outcomes, 'again') LOOP
         result := known_claim(p_ids[m], p_holders[m], p_callers[m], p_keys[m], p_operations[m], p_fingerprints[m]);
-        outcomes[m] := coalesce(result.outcome, 'again');
+        outcomes[m] := coalesce(result.outcome, CASE WHEN is_alone AND keys.written IS NULL THEN 'inProgress' ELSE 'again' END);
         answers[m] := result.answer;
     END LOOP;
 END

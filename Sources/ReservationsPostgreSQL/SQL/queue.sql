@@ -37,6 +37,15 @@ CREATE OR REPLACE FUNCTION line_lags() RETURNS TABLE (waiting bigint, oldest big
     ORDER BY q.partition
 $$;
 
+-- How many requests of a caller wait. As in `live_holds`, the order keeps the planner from reading the whole line after a vacuum.
+CREATE OR REPLACE FUNCTION count_waiting(p_caller text) RETURNS bigint LANGUAGE plpgsql STABLE
+    SET enable_sort = off SET plan_cache_mode = force_generic_plan AS $$
+BEGIN
+    RETURN (SELECT count(*) FROM (
+        SELECT FROM request r WHERE r.caller BETWEEN p_caller AND p_caller AND r.state = 'queued' ORDER BY r.caller OFFSET 0) w);
+END
+$$;
+
 -- Writes requests down as waiting. One row for each, by its place in the arrays: 'waiting' with its number, or 'elsewhere' when
 -- another process waits for it, too; 'decided' with what it was answered; 'reused', 'inProgress'; 'full' and 'callerLimit' with a count. No two have one caller and key.
 CREATE OR REPLACE FUNCTION enqueue(
@@ -83,8 +92,8 @@ BEGIN
     ), fresh AS (
         SELECT a.* FROM asked a LEFT JOIN known k ON k.place = a.place
         WHERE k.place IS NULL OR k.is_same AND k.state <> 'queued' AND k.reservation_id IS NULL AND k.bucket_id IS NULL
-    ), own AS (
-        SELECT c.caller, (SELECT count(*) FROM request r WHERE r.caller = c.caller AND r.state = 'queued') AS waiting
+    ), own AS MATERIALIZED (
+        SELECT c.caller, count_waiting(c.caller) AS waiting
         FROM (SELECT DISTINCT f.caller FROM fresh f) c
     ), judged AS (
         SELECT f.*, o.waiting AS before,
@@ -175,9 +184,10 @@ END
 $$;
 
 -- Takes a waiting request out of its line, unless p_asker is given and others have asked for it, too. Any other stays as it is.
+-- Not `state = 'queued'`, with which the planner may read the whole line after a vacuum.
 CREATE OR REPLACE FUNCTION withdraw(p_caller text, p_key text, p_asker bigint) RETURNS void LANGUAGE sql AS $$
     UPDATE request SET state = 'withdrawn', claim = NULL, since = now()
-    WHERE caller = p_caller AND key = p_key AND state = 'queued' AND (p_asker IS NULL OR asker = p_asker)
+    WHERE caller = p_caller AND key = p_key AND state IS NOT DISTINCT FROM 'queued' AND (p_asker IS NULL OR asker = p_asker)
 $$;
 
 -- What requests have come to: no row for those that were never in a line.

@@ -102,4 +102,41 @@ struct GroupCommitTests {
             #expect(counts[1] - counts[0] < 100)
         }
     }
+
+    @Test("nor does a search for a holder's reservations, or a request that joins or leaves a line")
+    func otherPlansAfterVacuum() async throws {
+        let notebook = Notebook()
+        try await withStore(onNotice: { notebook.write($0) }, { $0.maximumConnections = 1 }) { store in
+            try await stock(store, 1_000)
+            _ = try await store.preparePartitions(1)
+            let limits = IntakeLimits(waiting: 9_999, perCaller: 9)
+            let fill = { (name: String) in
+                let claims = (0..<500).map { claim(key: "click", by: "\(name) \($0)") }
+                _ = try await store.enqueue(claims, in: 0, limits: limits)
+                let holds = (0..<500).map { claim(by: "\(name) \($0)") }
+                _ = try await store.attempt(batch: holds, by: .atomic)
+                return holds.map(\.id)
+            }
+            let sales = try await fill("earlier").map { Resolution(id: $0, holder: nil, kind: .confirm, actor: "x") }
+            _ = try await store.resolve(batch: sales)
+            _ = try await store.client.query("UPDATE request SET state = 'withdrawn'")
+            let vacuum = Statement("VACUUM ANALYZE reservation, request", isPrepared: false)
+            _ = try await store.client.run([vacuum], mayCommit: true)
+            _ = try await fill("buyer")
+            for sql in [
+                "LOAD 'auto_explain'", "SET auto_explain.log_nested_statements = on",
+                "SET auto_explain.log_level = notice",
+                "SET auto_explain.log_min_duration = 0",
+            ] {
+                _ = try await store.client.run([Statement(sql, isPrepared: false)], mayCommit: true)
+            }
+            _ = try await store.reservations(matching: ReservationQuery(holder: "buyer 1"), after: nil, limit: 9)
+            _ = try await store.withdraw(RequestName(caller: "buyer 2", key: "click"), asker: nil)
+            _ = try await store.enqueue([claim(key: "click")], in: 0, limits: limits)
+            let plans = notebook.take().joined(separator: "\n")
+            #expect(plans.contains("reservation_holds_of") && plans.contains("request_in_line_of"))
+            #expect(!plans.contains("reservation_due"))
+            #expect(!plans.contains(#/request_in_line on [^\n]*\n\s*Filter/#), "\(plans)")
+        }
+    }
 }

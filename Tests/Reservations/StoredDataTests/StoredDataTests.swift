@@ -31,7 +31,8 @@ struct StoredDataTests {
 
     /// A migration leaves these for the calls that are under way.
     private static let retiredFunctions = """
-        hold, take, batch_states, batch_lines, batch_holders, turn_shortage, write_batch, settle(uuid[], bigint[], bigint[], text, text)
+        hold, take, batch_states, batch_lines, batch_holders, turn_shortage, write_batch, batch_shortage,
+        settle(uuid[], bigint[], bigint[], text, text)
         """
 
     @Test("a confirmation that waits for its row while the functions are replaced still succeeds")
@@ -52,14 +53,14 @@ struct StoredDataTests {
                 let confirming = try await store.client.withTransaction { (transaction) async throws(DatabaseError) in
                     _ = try await transaction.run("SELECT FROM bucket FOR NO KEY UPDATE")
                     let confirming = Task { try await store.resolve(payment) }
-                    await #expect(throws: Never.self) {
+                    return await Task {
                         let waiters =
                             "SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND datname = current_database()"
                         try await waitUntil("it waits for its row") { try await store.client.query(waiters).count == 1 }
                         try await store.migrate()
-                    }
-                    return confirming
-                }
+                        return confirming
+                    }.result
+                }.get()
                 let outcome = try await confirming.value
                 #expect(outcome == .done(try await service.status(hold.id, for: "ann")))
             }

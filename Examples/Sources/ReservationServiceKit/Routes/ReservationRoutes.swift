@@ -71,7 +71,7 @@ struct ReservationRoutes {
             throw Problem(.lineClosed, retryAfter: .seconds(1))
         }
         let key = try await sent.text(for: .reserve(holder: caller.holder), in: shop)
-        let submission = try await shop.backlog.admit(lines.first?.bucket) {
+        let submission = try await shop.backlog.admit(lines.first?.bucket.item ?? "") {
             try await shop.service.submit(lines, for: caller.holder, ttl: ttl, key: key)
         }
         switch submission {

@@ -73,7 +73,7 @@ package struct Crowd: Sendable {
     private let rig: Rig
 
     package init(
-        _ rig: Rig, before: @escaping BatchProbe.Hook = { _, _ in nil },
+        _ rig: Rig, firstFailsWith error: StoreError? = nil, before: @escaping BatchProbe.Hook = { _, _ in nil },
         after: @escaping BatchProbe.Hook = { _, _ in nil },
         configure change: (inout ReservationService.Configuration) -> Void = { _ in }
     ) throws {
@@ -83,7 +83,7 @@ package struct Crowd: Sendable {
             before: { [gate] holders, buckets in
                 guard holders == ["first"] else { return await before(holders, buckets) }
                 await gate.wait()
-                return nil
+                return error
             }, after: after)
         service = try rig.service(over: probe) {
             $0.timeout = .seconds(200)
@@ -94,7 +94,7 @@ package struct Crowd: Sendable {
     /// Returns when the first buyer's write is held up.
     package func block(_ buckets: Bucket...) async throws -> Buyer {
         let writes = probe.writes.count
-        let first = buy(buckets.map { Line($0) }, as: "first")
+        let first = buy(buckets.map { Line($0) }, as: "first", key: "\(writes)")
         try await wait("the first is sent") { probe.writes.count > writes }
         return first
     }

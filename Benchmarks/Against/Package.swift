@@ -1,8 +1,8 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// For `scripts/bench --against`: the harness' contending process by itself, built with the library in any folder. Its sources
-// are links to those of the harness.
+// For `scripts/bench --against`: the processes that are measured, built with the library in any folder. The sources of
+// lock-client are links to those of the harness.
 let package = Package(
     name: "redis-locks-against",
     platforms: [.macOS(.v15)],
@@ -14,6 +14,11 @@ let package = Package(
             dependencies: ["CRawRedis", .product(name: "RedisLocks", package: "swift-redis-locks")],
             // Version 0.1.0 has no `LockMode`.
             swiftSettings: [.define("WITHOUT_MODES")]),
+        .executableTarget(
+            name: "reservation-client",
+            dependencies: ["RedisLocks", "Reservations", "ReservationsPostgreSQL"].map {
+                .product(name: $0, package: "swift-redis-locks")
+            }),
     ],
     swiftLanguageModes: [.v6]
 )

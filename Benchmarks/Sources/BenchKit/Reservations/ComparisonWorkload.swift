@@ -8,7 +8,7 @@ struct ComparisonWorkload: Sendable {
     let itemCounts: [Int]
     /// How many ask at the same time.
     var workers = 32
-    /// How many do where a waiting line is to show what it is for: the more wait, the more are decided at once.
+    /// How many do in a crowd: the more wait, the more are decided at once.
     var crowd = 512
     /// Whether pgbench sends the statements one by one, too.
     var hasStatements = true
@@ -19,7 +19,8 @@ struct ComparisonWorkload: Sendable {
     ]
 
     func run(_ context: Context) async throws -> Outcome {
-        try await ReservationStage.with(context) { stage in
+        if context.options.isComparison { return try await VersionComparison(context: context).run() }
+        return try await ReservationStage.with(context) { stage in
             try await stage.stockBench()
             var outcome = Outcome()
             for items in itemCounts { outcome.rows += try await measure(stage, items) }
@@ -39,8 +40,8 @@ struct ComparisonWorkload: Sendable {
     private func measure(_ stage: ReservationStage, _ items: Int) async throws -> [ResultRow] {
         var lanes: [Lane] = []
         for entrant in stage.entrants {
-            // The line is shown with a crowd before it as well, where the two sides of it are seen.
-            let counts = entrant.strategy.name == "queued" ? [workers, crowd] : [workers]
+            // Over many items, only a waiting line gathers a crowd into batches.
+            let counts = items == 1 || entrant.strategy.name == "queued" ? [workers, crowd] : [workers]
             for count in counts {
                 let names = (0..<items).map { Bucket.counted("\(entrant.strategy.name) \(count) \(items) \($0)") }
                 let field = try await Field(

@@ -9,7 +9,7 @@ struct Field: Sendable {
     let buckets: [Bucket]
     let book: Book
     let service: ReservationService
-    private let counted: Counted?
+    private let counter = AttemptCounter()
     private let deadlocksBefore: Int
 
     /// Stocks the buckets.
@@ -21,10 +21,9 @@ struct Field: Sendable {
         self.entrant = entrant
         buckets = capacities.keys.sorted()
         book = Book(capacities)
-        // A queued strategy cannot be wrapped: the service uses its line directly.
-        counted = entrant.strategy.name == "queued" ? nil : Counted(entrant.strategy)
         var configuration = ReservationService.Configuration()
-        configuration.strategy = counted.map { Strategy($0) } ?? entrant.strategy
+        configuration.strategy = entrant.strategy
+        configuration.observer = counter
         configuration.limits.liveHoldsPerHolder = nil
         if let minimumHold { configuration.limits.minimumHold = minimumHold }
         service = try ReservationService(store: entrant.store, configuration: configuration)
@@ -32,20 +31,12 @@ struct Field: Sendable {
         try await ReservationStage.stock(capacities, in: entrant.store)
     }
 
-    /// A strategy that counts how often the store was asked.
-    private final class Counted: ReservationStrategy {
-        let inner: Strategy
+    /// Counts how often the store was asked.
+    private final class AttemptCounter: ReservationObserver {
         let attempts = Atomic(0)
 
-        init(_ inner: Strategy) { self.inner = inner }
-
-        var name: String { inner.name }
-        var maximumBuckets: Int? { inner.implementation.maximumBuckets }
-
-        func claim(_ claim: Claim, in store: any ReservationStore) async -> StrategyResult {
-            let result = await inner.implementation.claim(claim, in: store)
+        func didClaim(_ claim: Claim, result: StrategyResult, duration: Duration) {
             attempts.add(result.attempts, ordering: .relaxed)
-            return result
         }
     }
 
@@ -111,14 +102,14 @@ struct Field: Sendable {
         // Without it a figure is missing, and nothing else.
         let watch = entrant.cluster.flatMap { try? DatabaseWatch($0) }
         let (start, spent) = (ContinuousClock.now, raw_process_cpu_us())
-        let attempts = counted?.attempts.load(ordering: .relaxed) ?? 0
+        let attempts = counter.attempts.load(ordering: .relaxed)
         await body()
         let (elapsed, used) = ((ContinuousClock.now - start) / .seconds(1), raw_process_cpu_us() - spent)
         let database = watch?.end(after: elapsed)
         var total = Tally()
         for note in notes { total.add(note.tally) }
         (total.sample.seconds, total.sample.clientMicroseconds, total.database) = (elapsed, Double(used), database)
-        total.attempts = (counted?.attempts.load(ordering: .relaxed) ?? 0) - attempts
+        total.attempts = counter.attempts.load(ordering: .relaxed) - attempts
         return total
     }
 

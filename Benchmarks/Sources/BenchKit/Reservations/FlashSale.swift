@@ -7,19 +7,26 @@ struct FlashSale {
 
     func run() async throws -> [ResultRow] {
         let (units, buyers, seconds) = stage.isQuick ? (100, 2_000, 1.0) : (1_000, 20_000, 10.0)
-        return [try await sell(units, to: buyers, within: seconds), try await soldOut()]
+        return [
+            try await sell(units, to: buyers, within: seconds),
+            try await sell(units, to: buyers, within: seconds, inHall: true),
+            try await soldOut(),
+        ]
     }
 
-    func sell(_ units: Int, to buyers: Int, within seconds: Double) async throws -> ResultRow {
-        let item = Bucket.counted("flash-sale \(entrant.strategy.name)")
-        let field = try await Field(entrant, [item: units])
+    /// - Parameter inHall: whether the units are seats, of which each buyer wants any one.
+    func sell(_ units: Int, to buyers: Int, within seconds: Double, inHall: Bool = false) async throws -> ResultRow {
+        let item = "flash-sale \(entrant.strategy.name)" + (inHall ? " hall" : "")
+        let buckets = inHall ? (0..<units).map { Bucket.seat(item, "\($0)") } : [.counted(item)]
+        let field = try await Field(
+            entrant, Dictionary(uniqueKeysWithValues: buckets.map { ($0, units / buckets.count) }))
         let start = ContinuousClock.now
         let tally = await field.openLoop(buyers: buyers, seconds: seconds, maximumOutstanding: 8_192) { buyer in
-            let answer = await buyer.reserve([Line(item)], isPatient: true)
+            let answer = await buyer.reserve([Line(buckets[Int.random(in: buckets.indices)])], isPatient: true)
             let waited = ContinuousClock.now - (buyer.came ?? start)
             switch answer {
             case .failure(let error):
-                guard case .outOfStock = error.code else {
+                guard ["out-of-stock", "seat-unavailable"].contains(error.code.name) else {
                     return buyer.notes.write { $0.figures["turned_away", default: 0] += 1 }
                 }
                 buyer.notes.write { tally in
@@ -42,7 +49,8 @@ struct FlashSale {
         let count = Int(tally.figures["sold"] ?? 0)
         // Nobody gives units back here, so "out of stock" is wrong as long as any are left.
         if count < units, tally.refused["out-of-stock", default: 0] > 0 { faults.lost += units - count }
-        var row = ResultRow.of([tally], in: "flash-sale", impl: entrant.name, workers: buyers, faults: faults)
+        var row = ResultRow.of(
+            [tally], in: "flash-sale", impl: entrant.name + (inHall ? ", a hall" : ""), workers: buyers, faults: faults)
         try Self.count(buyers, of: tally, in: &row)
         row.extra["offered_per_s"] = Double(buyers) / seconds
         row.extra["asked_again"] = Double(tally.repetitions)

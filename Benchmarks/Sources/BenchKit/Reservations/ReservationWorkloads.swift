@@ -5,9 +5,9 @@ enum ReservationWorkloads {
             Workload(
                 name: comparison.name,
                 title: comparison.name == ComparisonWorkload.name
-                    ? "Holds per second by strategy and store, with 32 buyers"
+                    ? "Holds per second by strategy and store"
                     : "Strategies over more and more items",
-                nodes: 1, isDefault: false
+                nodes: 1, isDefault: false, isComparable: comparison.name == ComparisonWorkload.name
             ) { try await comparison.run($0) }
         } + SituationWorkload.all.map(\.workload) + [WaitingRoomWorkload.workload]
 }

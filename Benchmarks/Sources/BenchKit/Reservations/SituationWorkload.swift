@@ -9,7 +9,7 @@ struct SituationWorkload: Sendable {
     let run: @Sendable (ReservationStage, ReservationStage.Entrant) async throws -> [ResultRow]
 
     static let all = [
-        SituationWorkload(name: "flash-sale", title: "Flash sale: one item, twenty buyers for each unit") {
+        SituationWorkload(name: "flash-sale", title: "Flash sale: one item or a hall, twenty buyers for each unit") {
             try await FlashSale(stage: $0, entrant: $1).run()
         },
         SituationWorkload(name: "skewed-demand", title: "1,000 items, all alike or few of them wanted", hasBench: true)

@@ -49,7 +49,7 @@ import Testing
             let theirs = try await Self.calls(in: cluster) {
                 _ = try await pgbench.run(.call(.atomic), items: 1, count: 1, demand: .soldOut("gone"))
             }
-            #expect(ours == ["claim", "expire"])
+            #expect(ours == ["claim"])
             #expect(theirs.sorted() == (ours + ours).sorted())
             #expect(try await store.states(of: [item]).map(\.held) == [1])
         }

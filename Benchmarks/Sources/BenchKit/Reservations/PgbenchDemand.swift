@@ -78,9 +78,7 @@ extension Pgbench {
         /// What the library sends after the claim.
         var sequel: String {
             switch self {
-            case .even, .zipf, .carts, .seats: ""
-            // The library, too, looks for expired holds before it refuses.
-            case .soldOut: "SELECT expire(\(buckets), 200);\n"
+            case .even, .zipf, .carts, .seats, .soldOut: ""
             case .stays: Self.resolve("cancel")
             case .lives:
                 """

@@ -14,7 +14,8 @@ struct GroupCommitTests {
             settings: ["idle_in_transaction_session_timeout": "0"], { $0.lockTimeout = .milliseconds(700) }
         ) { store in
             let rig = Rig(PostgreSQLHarness(postgres: store))
-            for bucket in [a, b] { _ = try await store.restock(StockChange(bucket: bucket, delta: 50, actor: "stock")) }
+            // Rows are locked in this order. A cart that had `a` while it waited for `b` would race the others' timeouts.
+            for bucket in [b, a] { _ = try await store.restock(StockChange(bucket: bucket, delta: 50, actor: "stock")) }
             try await body(try Crowd(rig, configure: { $0.limits.liveHoldsPerHolder = 10 }), store)
             try await rig.expectCleanAudit()
         }

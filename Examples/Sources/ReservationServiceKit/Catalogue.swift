@@ -16,6 +16,8 @@ package struct Catalogue: Sendable {
         package fileprivate(set) var isClosed = false
         /// How many units one buyer may have.
         package fileprivate(set) var limit: Int?
+        /// Whether another item has the same title, as the sizes of a shirt do.
+        fileprivate var sharesTitle = false
 
         package init(
             _ id: String, _ kind: Bucket.Kind, english: String, korean: String, strategy: StrategyName? = nil,
@@ -44,6 +46,11 @@ package struct Catalogue: Sendable {
             case .korean: korean
             }
         }
+
+        /// The title, with the id if the title alone could mean another item.
+        func label(in language: ReservationError.Language) -> String {
+            sharesTitle ? "\(title(in: language)) (\(id))" : title(in: language)
+        }
     }
 
     package private(set) var items: [Item]
@@ -52,6 +59,10 @@ package struct Catalogue: Sendable {
     package init(items: [Item]) {
         self.items = items
         indices = Dictionary(zip(items.map(\.id), items.indices)) { first, _ in first }
+        let byTitle = Dictionary(grouping: items.indices) { CellText.likeness(items[$0].english) }
+        for index in byTitle.values.filter({ $0.count > 1 }).joined() where items[index].english != items[index].id {
+            self.items[index].sharesTitle = true
+        }
     }
 
     /// What was imported into a store, or else the demonstration.
@@ -77,7 +88,7 @@ package struct Catalogue: Sendable {
 
     /// How buyers know an item; `nil` when there is none.
     package func title(of id: String, in language: ReservationError.Language) -> String? {
-        item(id)?.title(in: language)
+        item(id)?.label(in: language)
     }
 
     /// A concert hall, a counted item, a hotel, and one sale for each strategy, so that they can be compared.

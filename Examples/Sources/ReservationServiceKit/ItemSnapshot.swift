@@ -35,7 +35,7 @@ extension Catalogue.Item {
     func members(in language: ReservationError.Language) -> [(String, JSON?)] {
         [
             ("id", .string(id)), ("kind", .string(kind.rawValue)), ("title", .string(title(in: language))),
-            ("limit", limit.map { .int($0) }),
+            ("label", .string(label(in: language))), ("limit", limit.map { .int($0) }),
         ]
     }
 }

@@ -38,6 +38,8 @@ package final class ItemCounters: Sendable {
         }
     }
 
+    var all: [String: Counts] { items.withLock { $0 } }
+
     package func counts(of item: String) -> Counts { items.withLock { $0[item] ?? Counts() } }
 
     package func count(_ item: String, _ change: (inout Counts) -> Void) {

@@ -8,8 +8,11 @@ struct AdminRoutes {
     private static let longestPage = 10_000
 
     func add(to router: RouterGroup<ShopContext>) {
-        router.get("/v1/admin/overview") { _, context in
-            Response.json(try await OperatorView(shop: shop).json(in: context.language))
+        router.get("/v1/admin/overview") { request, context in
+            Response.json(try await OperatorView(shop: shop).json(of: chosenItems(request), in: context.language))
+        }
+        router.get("/v1/admin/items") { request, context in
+            Response.tagged(shop.offer.documents.document(for: .operator, in: context.language), for: request)
         }
         router.post("/v1/admin/items/{id}/stock") { request, context in
             try await stock(request, context)
@@ -31,6 +34,14 @@ struct AdminRoutes {
         router.get("/v1/admin/rush") { _, _ in
             Response.json(await shop.rushDesk.json())
         }
+    }
+
+    /// `nil` for all. Unknown ids are left out, so `?item=` asks for none.
+    private func chosenItems(_ request: Request) throws -> [Catalogue.Item]? {
+        guard request.uri.queryParameters.has("item") else { return nil }
+        let ids = try Query(request, names: ["item"]).all("item")
+        guard ids.count <= 100 else { throw Problem.invalid("?item", "Name at most 100 items.") }
+        return ids.compactMap(shop.catalogue.item)
     }
 
     private func set(closed: Bool, _ request: Request, _ context: ShopContext) async throws -> Response {

@@ -9,7 +9,9 @@ struct ItemRoutes {
     private static let itemsPerStream = 100
 
     func add(to router: Router<ShopContext>) {
-        router.get("/v1/shop") { request, context in storefront(request, context) }
+        router.get("/v1/shop") { request, context in
+            Response.tagged(shop.offer.documents.document(for: .buyers, in: context.language), for: request)
+        }
         router.get("/v1/items") { _, context in try await list(context) }
         router.get("/v1/items/{id}") { request, context in try await item(request, context) { _ in [] } }
         router.get("/v1/items/{id}/seats") { request, context in
@@ -27,20 +29,6 @@ struct ItemRoutes {
         }
     }
 
-    /// Reads no stock, so pages may ask often.
-    private func storefront(_ request: Request, _ context: ShopContext) -> Response {
-        let catalogue = shop.catalogue
-        let items = catalogue.openItems.map { item in
-            let isQueued = shop.offer.strategy(of: item) == .queued
-            return JSON.members(item.members(in: context.language) + [("queued", .bool(isQueued))])
-        }
-        let text = JSON.object([
-            ("demo", .bool(catalogue.isDemo)), ("buyersConfirm", .bool(shop.settings.buyersConfirm)),
-            ("cartLines", .int(shop.settings.limits.cartLines)), ("items", .array(items)),
-        ]).text
-        return Self.tagged(shortDigest(of: text), request) { .written(text) }
-    }
-
     private func list(_ context: ShopContext) async throws -> Response {
         let snapshots = try await shop.stock.snapshots(of: shop.catalogue.openItems)
         let items = snapshots.map { JSON.members($0.members(in: context.language)) }
@@ -56,7 +44,7 @@ struct ItemRoutes {
         guard kind == nil || item.kind == kind else { throw Problem(.noSuchResource) }
         let states = try await shop.stock.states(of: item.id)
         let snapshot = ItemSnapshot(item: item, strategy: shop.offer.strategy(of: item), totals: StockTotals(states))
-        return try Self.tagged(snapshot.entityTag(in: context.language), request) {
+        return try .tagged(snapshot.entityTag(in: context.language), for: request) {
             .members(try snapshot.members(in: context.language) + more(states))
         }
     }
@@ -80,19 +68,6 @@ struct ItemRoutes {
             throw Problem.invalid("?\(name)", "\(name) must be a date like 2026-12-24.")
         }
         return text
-    }
-
-    /// A client that has this entity tag already gets `304 Not Modified`.
-    private static func tagged(_ name: String, _ request: Request, _ body: () throws -> JSON) rethrows -> Response {
-        let tag = "\"\(name)\""
-        let headers: HTTPFields = [.eTag: tag, .cacheControl: "no-cache", .vary: "Accept-Language"]
-        let known = request.headers[values: .ifNoneMatch].flatMap { field in
-            field.split(separator: ",").map { $0.drop(while: \.isWhitespace) }
-        }
-        if known.contains(where: { $0 == tag || $0 == "W/\(tag)" || $0 == "*" }) {
-            return Response(status: .notModified, headers: headers)
-        }
-        return .json(try body(), headers: headers)
     }
 
     private func events(of ids: [String], _ request: Request) async throws -> Response {

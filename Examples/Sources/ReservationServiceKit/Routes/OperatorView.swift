@@ -5,13 +5,15 @@ import Reservations
 struct OperatorView {
     let shop: Shop
 
-    func json(in language: ReservationError.Language) async throws -> JSON {
+    /// - Parameter chosen: the items to show; `nil` for all.
+    func json(of chosen: [Catalogue.Item]?, in language: ReservationError.Language) async throws -> JSON {
         var items: [JSON] = []
-        var (held, retries) = (0, 0)
-        for snapshot in try await shop.stock.snapshots(of: shop.catalogue.items) {
+        let snapshots =
+            if let chosen { try await shop.stock.snapshots(ofFew: chosen) } else {
+                try await shop.stock.snapshots(of: shop.catalogue.items)
+            }
+        for snapshot in snapshots {
             let counts = shop.observer.counters.counts(of: snapshot.item.id)
-            held += counts.held
-            retries += counts.retries
             items.append(
                 .members(
                     snapshot.members(in: language) + [
@@ -19,6 +21,10 @@ struct OperatorView {
                         ("retries", .int(counts.retries)), ("staleFences", .int(counts.staleFences)),
                     ]))
         }
+        let catalogue = shop.catalogue
+        let counts = shop.observer.counters.all.filter { catalogue.item($0.key) != nil }.values
+        let held = counts.reduce(0) { $0 + $1.held }
+        let retries = counts.reduce(0) { $0 + $1.retries }
         let audit = await shop.auditor.last
         let lines = try await shop.lineWatch.lags().map { lag in
             JSON.object([

@@ -8,12 +8,12 @@ final class Offer: Sendable {
     private struct State {
         var stored: [ItemState] = []
         var catalogue: Catalogue
+        var documents: CatalogueDocuments
         var service: ReservationService
     }
 
     let store: any ShopStore
-    private let defaultStrategy: StrategyName
-    private let chosenStrategies: [String: StrategyName]
+    private let settings: ServiceSettings
     private let makeService: @Sendable (Catalogue) throws -> ReservationService
     private let state: Mutex<State>
 
@@ -32,21 +32,26 @@ final class Offer: Sendable {
             return try ReservationService(store: store, configuration: configuration, logger: logger)
         }
         let catalogue = Catalogue(stored: [], strategies: settings.itemStrategies)
-        state = Mutex(State(catalogue: catalogue, service: try makeService(catalogue)))
-        (self.store, self.makeService) = (store, makeService)
-        (defaultStrategy, chosenStrategies) = (settings.strategy, settings.itemStrategies)
+        let documents = CatalogueDocuments(catalogue, settings: settings)
+        state = Mutex(State(catalogue: catalogue, documents: documents, service: try makeService(catalogue)))
+        self.store = store
+        self.settings = settings
+        self.makeService = makeService
     }
 
     var catalogue: Catalogue { state.withLock { $0.catalogue } }
+    var documents: CatalogueDocuments { state.withLock { $0.documents } }
     var service: ReservationService { state.withLock { $0.service } }
 
-    func strategy(of item: Catalogue.Item?) -> StrategyName { item?.strategy ?? defaultStrategy }
+    func strategy(of item: Catalogue.Item?) -> StrategyName { item?.strategy ?? settings.strategy }
 
     /// Requests under way go on with the service that they have.
     func adopt(_ stored: [ItemState]) throws {
         guard stored != state.withLock({ $0.stored }) else { return }
-        let catalogue = Catalogue(stored: stored, strategies: chosenStrategies)
-        let next = State(stored: stored, catalogue: catalogue, service: try makeService(catalogue))
+        let catalogue = Catalogue(stored: stored, strategies: settings.itemStrategies)
+        let next = State(
+            stored: stored, catalogue: catalogue, documents: CatalogueDocuments(catalogue, settings: settings),
+            service: try makeService(catalogue))
         state.withLock { $0 = next }
     }
 

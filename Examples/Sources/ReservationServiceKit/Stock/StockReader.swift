@@ -35,13 +35,14 @@ final class StockReader: Sendable {
 
     private let offer: Offer
     private let items = Mutex<[String: SharedReading<[BucketState]>]>([:])
+    private let sums = Mutex<[String: SharedReading<StockTotals>]>([:])
     private let all: SharedReading<[String: StockTotals]>
 
     init(offer: Offer) {
         self.offer = offer
         all = SharedReading(
             keeps: { totals in totals.values.reduce(0) { $0 + $1.buckets } > Self.fewBuckets },
-            read: { try await Self.totals(of: offer) })
+            read: { try await Self.totals(of: offer.catalogue.items, in: offer) })
     }
 
     /// The buckets of an item of the catalogue, as they stand.
@@ -63,6 +64,27 @@ final class StockReader: Sendable {
         }
     }
 
+    /// Reads only these items, however many the shop has. The sums of a large hall may be a moment old.
+    func snapshots(ofFew items: [Catalogue.Item]) async throws -> [ItemSnapshot] {
+        var totals = try await Self.totals(of: items.filter { $0.kind == .counted }, in: offer)
+        for item in items where item.kind != .counted { totals[item.id] = try await sum(of: item.id).paced() }
+        return items.map {
+            ItemSnapshot(item: $0, strategy: offer.strategy(of: $0), totals: totals[$0.id] ?? StockTotals([]))
+        }
+    }
+
+    private func sum(of id: String) -> SharedReading<StockTotals> {
+        sums.withLock { [offer] sums in
+            let reading =
+                sums[id]
+                ?? SharedReading(
+                    keeps: { $0.buckets > Self.fewBuckets },
+                    read: { StockTotals(try await Self.states(of: id, in: offer)) })
+            sums[id] = reading
+            return reading
+        }
+    }
+
     private static func states(of id: String, in offer: Offer) async throws -> [BucketState] {
         let states = try await offer.service.allBuckets(of: id)
         guard let item = offer.catalogue.item(id), !item.isDemo else { return states }
@@ -70,10 +92,10 @@ final class StockReader: Sendable {
         return states.filter { $0.bucket.kind == item.kind }
     }
 
-    private static func totals(of offer: Offer) async throws -> [String: StockTotals] {
+    private static func totals(of items: [Catalogue.Item], in offer: Offer) async throws -> [String: StockTotals] {
         var totals: [String: StockTotals] = [:]
         var counted: [Bucket] = []
-        for item in offer.catalogue.items {
+        for item in items {
             if item.kind == .counted, !item.isDemo {
                 counted.append(.counted(item.id))
             } else {

@@ -47,6 +47,7 @@ package struct PageFile: Sendable {
         script("send.js", PackageResources.send_js),
         script("shelf.js", PackageResources.shelf_js),
         script("shop.js", PackageResources.shop_js),
+        script("status.js", PackageResources.status_js),
         script("operator.js", PackageResources.operator_js),
         script("operator-common.js", PackageResources.operator_common_js),
         script("operator-dialog.js", PackageResources.operator_dialog_js),

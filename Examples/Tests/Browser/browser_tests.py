@@ -8,6 +8,7 @@ from playwright.sync_api import expect
 
 from browser_case import BrowserCase
 from cart_tests import OneCart
+from follow_tests import ActsOfOthers, LateConfirmation
 from hall_tests import LargeHall
 from line_tests import WaitingInLine
 from network_tests import BadNetwork
@@ -18,8 +19,8 @@ from tab_tests import SeveralTabs
 from wait_tests import WaitingForARelease
 
 __all__ = [
-    "BadNetwork", "ConfirmedByTheShop", "LargeHall", "OneCart", "OperatorDesk", "OwnStock", "SeveralTabs", "WaitingForARelease",
-    "WaitingInLine",
+    "ActsOfOthers", "BadNetwork", "ConfirmedByTheShop", "LargeHall", "LateConfirmation", "OneCart", "OperatorDesk", "OwnStock",
+    "SeveralTabs", "WaitingForARelease", "WaitingInLine",
 ]
 
 

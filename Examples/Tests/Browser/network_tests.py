@@ -12,8 +12,8 @@ class BadNetwork(BrowserCase):
         self.expect_seat(page, "C6", "yours")
         late = []
         held = self.reservations("held")
-        page.route("**/v1/reservations?state=held", lambda route: late.append(route))
-        with page.expect_request("**/v1/reservations?state=held"):
+        page.route("**/v1/reservations?*", lambda route: late.append(route))
+        with page.expect_request("**/v1/reservations?*"):
             page.evaluate("document.dispatchEvent(new Event('visibilitychange'))")
         page.get_by_role("button", name="Confirm").click()
         expect(page.locator(".order.booked")).to_contain_text("Seat C6")
@@ -62,7 +62,7 @@ class BadNetwork(BrowserCase):
             problem = {"status": status, "code": "unavailable", "detail": "Away for the moment.", "retryable": True}
             route.fulfill(status=status, content_type="application/problem+json", json=problem)
 
-        self.intercept(page, "**/v1/reservations?state=held", fail, times=len(failures))
+        self.intercept(page, "**/v1/reservations?*", fail, times=len(failures))
         page.reload()
         self.expect_live(page)
         self.expect_seat(page, "C8", "yours")

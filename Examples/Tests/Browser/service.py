@@ -13,6 +13,7 @@ import urllib.request
 import uuid
 
 ADMIN = "operator-of-browser-tests"
+BACKEND = "backend-of-the-shop-in-browser-tests"
 # Past any proxy that the environment names.
 DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
@@ -49,6 +50,7 @@ class Service:
                 "--admin-token", ADMIN, "--log-level", "error",
                 "--node-timeout", "1600ms", "--connect-timeout", "20s", *self.arguments,
             ],
+            env={**os.environ, "RESERVATION_BACKEND_TOKEN": BACKEND},
             stdout=subprocess.PIPE,
             text=True,
         )
@@ -89,13 +91,15 @@ class Service:
             status, answer = self.ask("POST", "/v1/reservations", token, {"lines": [line]}, key=str(uuid.uuid4()))
             assert status == 202, answer
 
-    def ask(self, method, path, token=None, body=None, key=None):
+    def ask(self, method, path, token=None, body=None, key=None, user=None):
         """Status and JSON."""
         request = urllib.request.Request(self.url + path, method=method)
         if token:
             request.add_header("Authorization", f"Bearer {token}")
         if key:
             request.add_header("Idempotency-Key", key)
+        if user:
+            request.add_header("On-Behalf-Of", user)
         data = None
         if body is not None:
             request.add_header("Content-Type", "application/json")
@@ -105,6 +109,18 @@ class Service:
                 return answer.status, json.load(answer)
         except urllib.error.HTTPError as error:
             return error.code, json.load(error)
+
+    def for_user(self, user, path="", body=None, method="POST", key=None):
+        """The shop's backend acts on a user's reservations. The reservation that results."""
+        status, answer = self.ask(method, f"/v1/reservations{path}", BACKEND, body, key or str(uuid.uuid4()), user)
+        assert status in (200, 201), answer
+        return answer
+
+    def disown(self, holder):
+        """The holder's reservations are theirs no more, as after an erasure."""
+        with sqlite3.connect(f"{self.folder.name}/r.sqlite", timeout=10) as database:
+            database.execute("UPDATE reservation SET holder = 'erased' WHERE holder = ?", (holder,))
+        database.close()
 
     def item(self, name):
         return self.ask("GET", f"/v1/items/{urllib.parse.quote(name, safe='')}")[1]

@@ -10,21 +10,33 @@ export class Refusal extends Error {
   }
 }
 
-export async function ask(method, path, { body, key, token } = {}) {
+function request(method, path, { body, key, token, tag }) {
   const headers = { 'Accept-Language': language };
   if (body !== undefined) headers['Content-Type'] = 'application/json';
   if (key) headers['Idempotency-Key'] = key;
   if (token) headers.Authorization = `Bearer ${token}`;
-  const response = await fetch(path, {
+  if (tag) headers['If-None-Match'] = tag;
+  return fetch(path, {
     method, headers, body: body === undefined ? undefined : JSON.stringify(body), credentials: 'same-origin',
     signal: AbortSignal.timeout(25_000),
   });
+}
+
+async function answerOf(response) {
   const answer = response.headers.get('Content-Type')?.includes('json') ? await response.json() : null;
   // The service answers in JSON, and its refusals have a code. Anything else is a proxy's own page, whatever its status:
   // whether the service has carried out the request it does not know. That is no refusal, but no answer.
   if (!answer || (!response.ok && !answer.code)) throw new Error(`no answer, but status ${response.status}`);
   if (!response.ok) throw new Refusal({ status: response.status, ...answer }, Number(response.headers.get('Retry-After')) || null);
   return answer;
+}
+
+export async function ask(method, path, options = {}) { return answerOf(await request(method, path, options)); }
+
+/** A document with its entity tag as `tag`; `null` if it still has the tag that is given. */
+export async function askIfChanged(path, tag, token) {
+  const response = await request('GET', path, { tag, token });
+  return response.status === 304 ? null : { ...await answerOf(response), tag: response.headers.get('ETag') };
 }
 
 // A browser may refuse to store anything, and even to name its storage. Then all works until the page is reloaded.

@@ -4,9 +4,10 @@ import { describe, name, shop } from './catalogue.js';
 import { arrange, button, byId, enable, keepingFocus, make, setText } from './dom.js';
 import { entryElement } from './entry.js';
 import { entries, keyOf, units } from './goods.js';
-import { holds, lookAgain, lookIfIdle, news, settle } from './holds.js';
+import { holds, isIn, lookAgain, lookSoon, news, settle } from './holds.js';
 import { hold, inTurn, isBusy, OUTDATED, remove } from './reserve.js';
 import { announce, notice, unsay } from './say.js';
+import { isLost, noticeWhile, sayConfirmedLate, sayExpired } from './status.js';
 import { clock, t } from './words.js';
 
 /** @typedef {'confirm' | 'extend' | 'release'} Action */
@@ -69,11 +70,14 @@ function act(how, cart = holds()) {
  */
 async function failed(error, how, rest) {
   const again = { id: 'cart', label: t.tryNow, action: () => act(how, rest) };
-  if (!(error instanceof Refusal)) return notice(t.noAnswer(name(linesOf(rest))), again);
+  const offerAgain = (/** @type {string} */ text) => noticeWhile(() => rest.some(({ id }) => isIn('held', id)), text, again);
+  if (!(error instanceof Refusal)) return offerAgain(t.noAnswer(name(linesOf(rest))));
   const { code, retryable } = error.problem;
   if (OUTDATED.includes(code)) await lookAgain();
   // An expiry has a message of its own.
-  if (code !== 'hold-expired') notice(code === 'already-changed' ? t.cartChanged : error.message, retryable ? again : {});
+  if (code === 'hold-expired') return;
+  if (retryable) offerAgain(error.message);
+  else notice(code === 'already-changed' ? t.cartChanged : error.message);
 }
 
 /**
@@ -81,8 +85,21 @@ async function failed(error, how, rest) {
  * @param {Reservation[]} booked
  */
 function sayWhatIsBooked(booked) {
-  const parts = [booked.length && t.confirmed(name(linesOf(booked))), holds().length && t.stillInCart(name(linesOf(holds())))];
-  if (parts.some(Boolean)) notice(parts.filter(Boolean).join(' '), { id: 'partly', calm: true });
+  const rest = holds();
+  const parts = [booked.length && t.confirmed(name(linesOf(booked))), rest.length && t.stillInCart(name(linesOf(rest)))];
+  const isTrue = () => booked.every(({ id }) => isIn('confirmed', id)) && rest.every(({ id }) => isIn('held', id));
+  if (parts.some(Boolean)) noticeWhile(isTrue, parts.filter(Boolean).join(' '), { id: 'partly', calm: true });
+}
+
+/**
+ * The shop may have confirmed it since the last look, and the buyer does not want it twice.
+ * @param {Reservation} expired
+ */
+function holdAgain(expired) {
+  inTurn(async () => {
+    await lookAgain();
+    if (isLost(expired)) hold(expired.lines);
+  });
 }
 
 function paint() {
@@ -92,8 +109,6 @@ function paint() {
     if (!cart.length) box.remove();
     else if (!box.isConnected) byId('cart').append(box);
   });
-  // What had no answer was carried out, or is over.
-  if (!cart.length) unsay('cart');
   byId('cart-empty').hidden = cart.length > 0;
   confirm.hidden = !shop.buyersConfirm;
   setText(checkout, shop.buyersConfirm ? '' : t.shopConfirms(cart.map(({ id }) => id).join(', ')));
@@ -124,9 +139,10 @@ function paintTime() {
 export function beginCart() {
   news.addEventListener('change', paint);
   news.addEventListener('expired', event => {
-    const lines = /** @type {CustomEvent} */ (event).detail;
-    notice(t.expired(name(lines)), { label: t.holdAgain(name(lines)), action: () => hold(lines) });
+    const expired = /** @type {CustomEvent} */ (event).detail;
+    sayExpired(expired, () => holdAgain(expired));
   });
+  news.addEventListener('confirmed-late', event => sayConfirmedLate(/** @type {CustomEvent} */ (event).detail));
   new IntersectionObserver(changes => {
     isInSight = changes[changes.length - 1].isIntersecting;
     paintTime();
@@ -134,6 +150,6 @@ export function beginCart() {
   setInterval(() => {
     paintTime();
     // A moment after its end, when the service has ended it too.
-    if (holds().some(({ endsAt }) => Date.now() > endsAt + 700)) lookIfIdle();
+    if (holds().some(({ endsAt }) => Date.now() > endsAt + 700)) lookSoon();
   }, 500);
 }

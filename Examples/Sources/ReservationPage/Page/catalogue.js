@@ -1,11 +1,11 @@
 // What the shop offers, by which rules, and what buyers call it.
-import { ask } from './api.js';
+import { ask, askIfChanged } from './api.js';
 import { entries, later } from './goods.js';
 import { language, t } from './words.js';
 
 /** @typedef {import('./goods.js').Line} Line */
 
-/** @type {{demo: boolean, buyersConfirm: boolean, cartLines: number, items: import('./goods.js').Item[]}} */
+/** @type {{demo: boolean, buyersConfirm: boolean, cartLines: number, items: import('./goods.js').Item[], tag?: string}} */
 export let shop = { demo: false, buyersConfirm: false, cartLines: 0, items: [] };
 /** @type {Map<string, string>} By item. Only the demonstration speaks of them. */
 export const strategies = new Map();
@@ -15,8 +15,8 @@ const dates = new Intl.DateTimeFormat(language, { dateStyle: 'medium', timeZone:
 
 /** Asks the service, and tells whether anything has changed. */
 export async function readShop() {
-  const answer = await ask('GET', '/v1/shop');
-  if (JSON.stringify(answer) === JSON.stringify(shop)) return false;
+  const answer = await askIfChanged('/v1/shop', shop.tag);
+  if (!answer) return false;
   strategies.clear();
   if (answer.demo) for (const item of (await ask('GET', '/v1/items')).items) strategies.set(item.id, item.strategy);
   for (const item of answer.items) titles.set(item.id, item.title);

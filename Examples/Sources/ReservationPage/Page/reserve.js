@@ -4,10 +4,11 @@ import { isQueued, name, shop } from './catalogue.js';
 import { byId } from './dom.js';
 import { explain } from './explain.js';
 import { total, units } from './goods.js';
-import { holds, lookAgain, news, settle } from './holds.js';
+import { holds, isIn, lookAgain, news, settle } from './holds.js';
 import { wait } from './line.js';
 import { announce, notice } from './say.js';
 import { newKey, send } from './send.js';
+import { noticeWhile } from './status.js';
 import { clock, t } from './words.js';
 
 /** @typedef {import('./goods.js').Line} Line */
@@ -162,8 +163,10 @@ function plan({ kind, lines, order }) {
 async function granted({ kind, lines }, answer) {
   await settle(answer);
   if (kind === 'remove') announce(t.released(name(lines)));
-  else if (kind === 'return') notice(t.gaveBack(name(lines), answer.state === 'confirmed'), { calm: true, id: 'return' });
-  else if (answer.state === 'held') announce(t.heldFor(name(lines), clock(answer.expiresInSeconds)));
+  else if (kind === 'return') {
+    const text = t.gaveBack(name(lines), answer.state === 'confirmed');
+    noticeWhile(() => isIn(answer.state, answer.id), text, { calm: true, id: 'return' });
+  } else if (answer.state === 'held') announce(t.heldFor(name(lines), clock(answer.expiresInSeconds)));
 }
 
 /**

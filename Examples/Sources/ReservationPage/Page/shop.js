@@ -2,7 +2,7 @@
 import { beginCart } from './cart.js';
 import { readShop } from './catalogue.js';
 import { byId } from './dom.js';
-import { lookAgain, lookIfIdle, news, reservations } from './holds.js';
+import { lookAgain, lookSoon, news } from './holds.js';
 import { beginOrders } from './orders.js';
 import { resume } from './reserve.js';
 import { Shelf } from './shelf.js';
@@ -40,4 +40,5 @@ beginCart();
 beginOrders();
 followShop();
 document.addEventListener('visibilitychange', () => { if (!document.hidden) lookAgain(); });
-setInterval(() => { if (!document.hidden && reservations('held', 'confirmed').length) lookIfIdle(); }, PAUSE.reservations);
+// Also when the page shows none: the shop may reserve for the buyer, or confirm late.
+setInterval(() => { if (!document.hidden) lookSoon(); }, PAUSE.reservations);

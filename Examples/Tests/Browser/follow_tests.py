@@ -31,6 +31,11 @@ class FollowCase(BrowserCase):
     def newest(self):
         return self.service.ask("GET", "/v1/admin/reservations?limit=1", ADMIN)[1]["reservations"][0]
 
+    def erase_buyer(self, page):
+        """To the page, that is the same as a cookie of somebody who has nothing: its lists are empty, its numbers unknown."""
+        token = self.service.ask("POST", "/v1/sessions")[1]["token"]
+        page.context.add_cookies([{"name": "buyer", "value": token, "url": self.service.url}])
+
     def set_hidden(self, page, is_hidden):
         page.evaluate("""value => {
             Object.defineProperty(document, 'hidden', { value, configurable: true });
@@ -116,7 +121,8 @@ class LateConfirmation(FollowCase):
 
     def test_expiry_is_withdrawn_when_the_buyer_is_erased(self):
         page = self.open_with_clock()
-        self.service.disown(self.let_expire(page, self.add_button(page, "poster"))["holder"])
+        self.let_expire(page, self.add_button(page, "poster"))
+        self.erase_buyer(page)
         page.clock.fast_forward(PAUSE)
         expect(page.locator(".notice")).to_have_count(0)
 
@@ -135,10 +141,10 @@ class ActsOfOthers(FollowCase):
         self.last = self.newest()
         self.holder = self.last["holder"]
 
-    def act(self, step, body=None, method="POST"):
+    def act(self, step, body=None):
         """The backend acts on the buyer's latest reservation, or with `None` makes one. Then the page's pause passes."""
         path = "" if step is None else f"/{self.last['id']}{step}"
-        self.last = self.service.for_user(self.holder, path, body, method)
+        self.last = self.service.for_user(self.holder, path, body)
         self.page.clock.fast_forward(PAUSE)
 
     def test_backend_extends_changes_confirms_and_returns(self):
@@ -157,7 +163,9 @@ class ActsOfOthers(FollowCase):
         expect(page.locator(".notice")).to_have_count(0)
 
     def test_backend_cancels_and_reserves_for_a_page_that_shows_nothing(self):
-        self.act("", method="DELETE")
+        self.service.for_user(self.holder, f"/{self.last['id']}", method="DELETE")
+        # Not by the clock: after two pauses the page would reconnect, and look for that reason.
+        self.set_hidden(self.page, False)
         self.expect_cart(self.page)
         self.act(None, posters(2))
         self.expect_cart(self.page, "Signed poster × 2")
@@ -167,7 +175,7 @@ class ActsOfOthers(FollowCase):
             self.last = self.service.for_user(self.holder, f"/{self.last['id']}{step}" if step else "", body)
         self.reload(self.page)
         expect(self.page.locator(".order")).to_have_count(2)
-        self.service.disown(self.holder)
+        self.erase_buyer(self.page)
         self.page.clock.fast_forward(PAUSE)
         self.expect_cart(self.page)
         expect(self.page.locator(".order")).to_have_count(0)

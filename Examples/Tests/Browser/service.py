@@ -80,8 +80,15 @@ class Service:
 
     def let_pass(self, count):
         """So many more of the only line that is used have had their turn, as if somebody had decided on them."""
+        self.execute("UPDATE queue_partition SET served = served + ? WHERE accepted > 0", count)
+
+    def end_holds(self):
+        """The time of every hold is up."""
+        self.execute("UPDATE reservation SET expires_at = created_at + 1 WHERE state = 'held'")
+
+    def execute(self, statement, *values):
         with sqlite3.connect(f"{self.folder.name}/r.sqlite", timeout=10) as database:
-            database.execute("UPDATE queue_partition SET served = served + ? WHERE accepted > 0", (count,))
+            database.execute(statement, values)
         database.close()
 
     def line_up_elsewhere(self, count, **line):
@@ -115,12 +122,6 @@ class Service:
         status, answer = self.ask(method, f"/v1/reservations{path}", BACKEND, body, key or str(uuid.uuid4()), user)
         assert status in (200, 201), answer
         return answer
-
-    def disown(self, holder):
-        """The holder's reservations are theirs no more, as after an erasure."""
-        with sqlite3.connect(f"{self.folder.name}/r.sqlite", timeout=10) as database:
-            database.execute("UPDATE reservation SET holder = 'erased' WHERE holder = ?", (holder,))
-        database.close()
 
     def item(self, name):
         return self.ask("GET", f"/v1/items/{urllib.parse.quote(name, safe='')}")[1]

@@ -89,7 +89,7 @@ async function readAll() {
   // One request is enough for most buyers. Every change of a cart leaves a row, so a longer history is read by state.
   const all = newest.next ? (await Promise.all(SHOWN.map(list))).flat() : newest.reservations;
   // A hold that ended before the page knew it is no news.
-  const found = all.filter(({ id, state }) => SHOWN.includes(state) || known.has(id));
+  const found = all.filter(({ id, state, replaces }) => SHOWN.includes(state) || known.has(id) || known.has(replaces ?? ''));
   // The lists by state do not say how a hold has ended, and may miss a reservation that was changed between them.
   for (const id of expected) {
     if (replaced.has(id) || found.some(other => other.id === id && other.expiresInSeconds !== 0)) continue;

@@ -24,7 +24,7 @@ export class Amount {
     const text = item.queued ? t.lineUp : t.add;
     this.button = button(
       text, () => this.input.reportValidity() && onChoice(this.input.valueAsNumber),
-      { class: 'primary', 'aria-label': `${text}: ${item.title}` });
+      { class: 'primary', 'aria-label': `${text}: ${item.label}` });
     this.element = make('div', { class: 'row' }, make('div', { class: 'stepper' }, less, this.input, more), this.button);
   }
 

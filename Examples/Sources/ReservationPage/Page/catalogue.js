@@ -19,7 +19,7 @@ export async function readShop() {
   if (!answer) return false;
   strategies.clear();
   if (answer.demo) for (const item of (await ask('GET', '/v1/items')).items) strategies.set(item.id, item.strategy);
-  for (const item of answer.items) titles.set(item.id, item.title);
+  for (const item of answer.items) titles.set(item.id, item.label);
   shop = answer;
   return true;
 }
@@ -30,7 +30,7 @@ export async function readShop() {
  */
 export async function learnTitles(lines) {
   const unknown = [...new Set(lines.map(line => line.item))].filter(item => !titles.has(item));
-  await Promise.allSettled(unknown.map(async item => titles.set(item, (await ask('GET', `/v1/items/${encodeURIComponent(item)}`)).title)));
+  await Promise.allSettled(unknown.map(async item => titles.set(item, (await ask('GET', `/v1/items/${encodeURIComponent(item)}`)).label)));
 }
 
 /** @param {Line} line */

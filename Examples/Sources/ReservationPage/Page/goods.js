@@ -1,7 +1,7 @@
 // What the service speaks of, and sums of lines.
 import { naturally } from './labels.js';
 
-/** @typedef {{id: string, kind: 'seat' | 'night' | 'counted', title: string, queued: boolean, limit?: number}} Item */
+/** @typedef {{id: string, kind: 'seat' | 'night' | 'counted', label: string, queued: boolean, limit?: number}} Item */
 /** @typedef {{item: string, seat?: string, night?: string}} Bucket */
 /** @typedef {Bucket & {quantity: number}} Line */
 /** @typedef {{seat?: string, night?: string, capacity: number, held: number, sold: number}} Level */
@@ -49,6 +49,9 @@ export function total(lines, less = []) {
  * @param {number} days
  */
 export function later(date, days) { return new Date(Date.parse(date) + days * DAY).toISOString().slice(0, 10); }
+
+/** By this machine's time zone. */
+export function today() { return new Date(Date.now() - new Date().getTimezoneOffset() * 60_000).toISOString().slice(0, 10); }
 
 /**
  * @param {string} from

@@ -18,7 +18,7 @@ export class Hall {
     /** @type {Set<string>} Behind a waiting line a party picks its seats first, so that it waits only once. */
     this.picked = new Set();
     this.left = make('p', { class: 'muted left' });
-    this.map = new SeatMap(item.title, label => this.choose(label), () => this.paint());
+    this.map = new SeatMap(item.label, label => this.choose(label), () => this.paint());
     this.lineUp = button('', () => {
       const lines = this.lines(...this.picked);
       this.picked.clear();

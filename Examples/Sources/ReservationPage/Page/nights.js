@@ -2,7 +2,7 @@
 import { Amount } from './amount.js';
 import { day, shop } from './catalogue.js';
 import { field, make, setText } from './dom.js';
-import { daysBetween, freeOf, later } from './goods.js';
+import { daysBetween, freeOf, later, today } from './goods.js';
 import { hold } from './reserve.js';
 import { language, t } from './words.js';
 
@@ -46,8 +46,7 @@ export class Room {
     const nights = [...this.levels.keys()].sort();
     if (!nights.length) return;
     if (!this.arrival.min) {
-      const today = new Date(Date.now() - new Date().getTimezoneOffset() * 60_000).toISOString().slice(0, 10);
-      this.arrival.value = nights.find(night => night >= today && freeOf(this.levels.get(night))) ?? nights[0];
+      this.arrival.value = nights.find(night => night >= today() && freeOf(this.levels.get(night))) ?? nights[0];
       this.departure.value = later(this.arrival.value, 1);
     }
     const [min, max] = [nights[0], nights[nights.length - 1]];

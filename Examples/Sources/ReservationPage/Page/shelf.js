@@ -35,8 +35,8 @@ export class Shelf {
   show(page = this.page) {
     const isLarge = shop.items.length > PAGE;
     const wanted = isLarge ? this.search.value.trim().toLowerCase() : '';
-    const found = shop.items.filter(item => item.title.toLowerCase().includes(wanted));
-    if (!shop.demo) found.sort((a, b) => naturally(a.title, b.title));
+    const found = shop.items.filter(item => item.label.toLowerCase().includes(wanted));
+    if (!shop.demo) found.sort((a, b) => naturally(a.label, b.label));
     const pages = Math.max(1, Math.ceil(found.length / PAGE));
     this.page = Math.min(page, pages - 1);
     byId('finder').hidden = !isLarge;
@@ -65,8 +65,8 @@ export class Shelf {
     const view = new VIEWS[item.kind](item);
     const tags = [shop.demo && `${t.strategy}: ${strategies.get(item.id)}`, item.limit && t.limit(item.limit, item.kind)];
     const card = make(
-      'section', { class: `card item of-${item.kind}`, 'data-item': item.id, 'aria-label': item.title },
-      make('div', { class: 'card-head' }, make('h2', {}, item.title), ...tags.filter(Boolean).map(tag => make('p', { class: 'tag' }, tag))),
+      'section', { class: `card item of-${item.kind}`, 'data-item': item.id, 'aria-label': item.label },
+      make('div', { class: 'card-head' }, make('h2', {}, item.label), ...tags.filter(Boolean).map(tag => make('p', { class: 'tag' }, tag))),
       view.element, make('a', { class: 'shortcut', href: '#cart-title' }, t.toCart));
     // Until its stock is known.
     view.element.hidden = true;

@@ -10,17 +10,19 @@ from browser_case import BrowserCase
 from cart_tests import OneCart
 from follow_tests import ActsOfOthers, LateConfirmation
 from hall_tests import LargeHall
+from inventory_tests import Hotel, ManyItems
 from line_tests import WaitingInLine
 from network_tests import BadNetwork
-from operator_tests import OperatorDesk
+from operator_tests import Operating, OperatorDesk
+from order_tests import OperatorOrders
 from service import ADMIN
 from stock_tests import ConfirmedByTheShop, OwnStock
 from tab_tests import SeveralTabs
 from wait_tests import WaitingForARelease
 
 __all__ = [
-    "ActsOfOthers", "BadNetwork", "ConfirmedByTheShop", "LargeHall", "LateConfirmation", "OneCart", "OperatorDesk", "OwnStock",
-    "SeveralTabs", "WaitingForARelease", "WaitingInLine",
+    "ActsOfOthers", "BadNetwork", "ConfirmedByTheShop", "Hotel", "LargeHall", "LateConfirmation", "ManyItems", "OneCart",
+    "Operating", "OperatorDesk", "OperatorOrders", "OwnStock", "SeveralTabs", "WaitingForARelease", "WaitingInLine",
 ]
 
 
@@ -352,41 +354,6 @@ class Looking(BrowserCase):
             operator = self.open(f"/operator#{ADMIN}", color_scheme=scheme)
             expect(operator.locator("#items tr").first).to_be_visible()
             self.check_accessibility(operator, f"{scheme}, operator")
-
-
-class Operating(BrowserCase):
-    def test_operator_sees_a_rush(self):
-        page = self.open("/operator")
-        page.get_by_label("Token").fill("guessed")
-        page.get_by_role("button", name="Enter").click()
-        expect(page.locator("#login-error")).to_contain_text("token is wrong")
-        page.get_by_label("Token").fill(ADMIN)
-        page.get_by_role("button", name="Enter").click()
-        page.get_by_role("button", name="Audit now").click()
-        expect(page.locator("#invariant-text")).to_have_text("None broken")
-        self.assertNotIn(ADMIN, page.url)
-        page.get_by_label("Units").fill("20")
-        page.get_by_label("Buyers").fill("150")
-        page.get_by_label("Seconds").fill("1")
-        page.get_by_role("button", name="Start the load test").click()
-        expect(page.locator("#rush-result .zero")).to_have_count(4, timeout=60_000)
-        expect(page.locator("#rush-result")).to_contain_text("20")
-        row = page.get_by_role("row", name=re.compile("Drop, locked"))
-        expect(row).to_contain_text("20 sold, 0 held, 0 available")
-        self.shot(page, "rush")
-
-    def test_operator_whose_browser_stores_nothing(self):
-        page = self.open("/operator")
-        self.forbid_storage(page)
-        page.reload()
-        page.get_by_label("Token").fill(ADMIN)
-        page.get_by_role("button", name="Enter").click()
-        expect(page.locator("#items tr").first).to_be_visible()
-
-    def test_operator_without_administration(self):
-        page = self.open("/operator#wrong")
-        expect(page.locator("#login-error")).to_contain_text("token is wrong")
-        expect(page.locator("#board")).to_be_hidden()
 
 
 if __name__ == "__main__":

@@ -1,6 +1,7 @@
-// What the parts of the operator's page share: the token, requests with it, and elements.
+// What the parts of the operator's page share: the token, and requests with it.
 import { ask, Refusal } from './api.js';
-import { t } from './operator-words.js';
+import { make } from './dom.js';
+import { refusals, t } from './operator-words.js';
 import { language } from './words.js';
 
 export const session = { token: '' };
@@ -32,32 +33,11 @@ export async function download(path, name) {
   setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
 }
 
-/** @param {any} error of a request */
-export const explain = error => error instanceof Refusal ? String(error.message) : t.noAnswer;
-
-/** @param {string} id */
-export const $ = id => /** @type {HTMLElement} */ (document.getElementById(id));
-
 /**
- * @template {keyof HTMLElementTagNameMap} Tag
- * @param {Tag} tag
- * @param {string} className
- * @param {...(Node | string)} children strings stay text
+ * The service words some refusals for buyers; the operator gets other sentences for those.
+ * @param {any} error of a request
  */
-export function make(tag, className = '', ...children) {
-  const element = document.createElement(tag);
-  if (className) element.className = className;
-  element.append(...children);
-  return element;
-}
+export const explain = error => error instanceof Refusal ? refusals[error.problem.code] ?? String(error.message) : t.noAnswer;
 
-/**
- * @param {string} label
- * @param {() => void} act
- */
-export function button(label, act, className = '') {
-  const element = make('button', className, label);
-  element.type = 'button';
-  element.addEventListener('click', act);
-  return element;
-}
+/** Has the page read the catalogue and the stock without waiting for its next turn. */
+export function lookSoon() { document.dispatchEvent(new Event('outdated')); }

@@ -1,12 +1,13 @@
 // Asks the operator for a reason, and stays open until the service has done what was asked.
-import { $, explain } from './operator-common.js';
+import { byId } from './dom.js';
+import { explain } from './operator-common.js';
 import { t } from './operator-words.js';
 
 /** In bytes, as the service counts. */
 const LONGEST_REASON = 200;
 
-const dialog = /** @type {HTMLDialogElement} */ ($('dialog'));
-const input = /** @type {HTMLInputElement} */ ($('reason'));
+const dialog = /** @type {HTMLDialogElement} */ (byId('dialog'));
+const input = /** @type {HTMLInputElement} */ (byId('reason'));
 
 /**
  * @typedef {object} Question
@@ -25,7 +26,7 @@ function flawOf(reason) {
 
 /** @param {boolean} isBusy while it is, the dialog cannot be left: the answer would go unseen */
 function setBusy(isBusy) {
-  for (const id of ['dialog-do', 'dialog-back']) $(id).toggleAttribute('disabled', isBusy);
+  for (const id of ['dialog-do', 'dialog-back']) byId(id).toggleAttribute('disabled', isBusy);
   dialog.onkeydown = event => { if (isBusy && event.key === 'Escape') event.preventDefault(); };
   if (isBusy) input.focus();
 }
@@ -37,24 +38,24 @@ function setBusy(isBusy) {
  * @returns {Promise<Answer | null>} null when the operator went back
  */
 export function withReason({ title, subject, help, fields = [], check = () => '' }, act) {
-  for (const [part, text] of Object.entries({ title, subject, help, do: title, error: '' })) $(`dialog-${part}`).textContent = text;
-  $('dialog-fields').replaceChildren(...fields);
+  for (const [part, text] of Object.entries({ title, subject, help, do: title, error: '' })) byId(`dialog-${part}`).textContent = text;
+  byId('dialog-fields').replaceChildren(...fields);
   input.value = '';
   /** @type {Answer | null} */
   let answer = null;
-  $('dialog-back').onclick = () => dialog.close();
-  $('dialog-form').onsubmit = async event => {
+  byId('dialog-back').onclick = () => dialog.close();
+  byId('dialog-form').onsubmit = async event => {
     event.preventDefault();
     const reason = input.value.trim();
     const flaw = check() || flawOf(reason);
-    $('dialog-error').textContent = flaw;
+    byId('dialog-error').textContent = flaw;
     if (flaw) return;
     setBusy(true);
     try {
       answer = await act(reason);
       dialog.close();
     } catch (error) {
-      $('dialog-error').textContent = explain(error);
+      byId('dialog-error').textContent = explain(error);
     }
     setBusy(false);
   };

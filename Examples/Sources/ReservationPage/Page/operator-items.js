@@ -1,87 +1,81 @@
-// The table of items, where their sale is closed and reopened, and the lists to choose one from.
-import { $, admin, button, make } from './operator-common.js';
+// The stock, page by page: what is sold, held and available of each item, and where its sale is closed and reopened.
+import { arrange, button, byId, enable, keepingFocus, make, setText } from './dom.js';
+import { itemsMatching } from './operator-catalogue.js';
+import { admin, lookSoon } from './operator-common.js';
 import { withReason } from './operator-dialog.js';
+import { showNights } from './operator-nights.js';
 import { phrase, t } from './operator-words.js';
 
+/** @typedef {import('./operator-catalogue.js').Item} Item */
 /**
- * @typedef {Record<'id' | 'kind' | 'title' | 'strategy', string> & Record<'closed' | 'demo', boolean>
- *   & Record<'capacity' | 'sold' | 'held' | 'available' | 'refused' | 'retries' | 'staleFences', number>} Item
+ * @typedef {Record<'id' | 'label' | 'strategy', string>
+ *   & Record<'capacity' | 'sold' | 'held' | 'available' | 'version' | 'refused' | 'retries' | 'staleFences', number>} Stock
  */
 
-/** Kept from one second to the next, so that its button keeps the focus and loses no click. */
-class ItemRow {
-  /** @param {Item} item */
-  constructor(item) {
-    this.item = item;
-    this.head = make('th');
-    this.head.scope = 'row';
-    this.strategy = make('td');
-    this.stock = make('td');
-    this.numbers = [0, 1, 2].map(() => make('td', 'number'));
-    this.switch = button('', () => this.toggle());
-    this.element = make('tr', '', this.head, this.strategy, this.stock, ...this.numbers, make('td', 'action', this.switch));
-  }
-
-  /** @param {Item} item */
-  paint(item) {
-    this.item = item;
-    this.head.replaceChildren(item.title, ' ', item.closed ? make('span', 'badge', t.closed) : '');
-    this.strategy.textContent = item.strategy;
-    this.stock.replaceChildren(bar(item), make('span', 'muted', phrase.stockText(item.sold, item.held, item.available)));
-    [item.refused, item.retries, item.staleFences].forEach((number, index) => { this.numbers[index].textContent = `${number}`; });
-    const label = item.closed ? t.reopen : t.close;
-    if (this.switch.textContent !== label) this.switch.textContent = label;
-    this.switch.setAttribute('aria-label', `${label}: ${item.title}`);
-  }
-
-  async toggle() {
-    const { id, title: subject, closed } = this.item;
-    const [verb, title, help] = closed ? ['reopen', t.reopenItem, t.reopenHelp] : ['close', t.closeItem, t.closeHelp];
-    const path = `items/${encodeURIComponent(id)}/${verb}`;
-    const answer = await withReason({ title, subject, help }, reason => admin('POST', path, { body: { reason } }));
-    if (answer) this.paint({ ...this.item, closed: !closed });
-  }
-}
-
-/** @type {Map<string, ItemRow>} */
-let rows = new Map();
-
-/** @param {string} id */
-export const titleOf = id => rows.get(id)?.item.title ?? id;
+const PAGE = 10;
+const filter = /** @type {HTMLInputElement} */ (byId('items-filter'));
+let page = 0;
+/** @type {Item[]} */
+export let shownItems = [];
 
 /** @param {Item} item */
-function bar({ sold, held, capacity }) {
-  const element = make('div', 'bar');
-  element.setAttribute('aria-hidden', 'true');
-  for (const [part, count] of Object.entries({ sold, held })) {
-    element.appendChild(make('span', part)).style.width = `${100 * count / Math.max(1, capacity)}%`;
-  }
-  return element;
+async function toggleSale({ id, label: subject, closed }) {
+  const [verb, title, help] = closed ? ['reopen', t.reopenItem, t.reopenHelp] : ['close', t.closeItem, t.closeHelp];
+  await withReason({ title, subject, help }, reason => admin('POST', `items/${encodeURIComponent(id)}/${verb}`, { body: { reason } }));
+  lookSoon();
 }
 
 /**
- * Leaves a list alone that has these items already: it may be open.
- * @param {string} name
- * @param {{id: string, title: string}[]} items
+ * A row is kept while its item is shown, so that its buttons keep the focus and lose no click.
+ * @param {Item} item
  */
-function offer(name, items) {
-  const select = /** @type {HTMLSelectElement} */ ($(name));
-  const { options, value } = select;
-  const isSame = options.length === items.length
-    && items.every(({ id, title }, index) => options[index].value === id && options[index].textContent === title);
-  if (!isSame) select.replaceChildren(...items.map(({ id, title }) => new Option(title, id, false, id === value)));
+function itemRow({ id, kind, label }) {
+  const toggle = button('', () => shownItems.filter(item => item.id === id).forEach(toggleSale));
+  const nights = kind !== 'night' ? '' : make(
+    'p', { class: 'muted' }, t.allNights, ' ',
+    button(t.byNight, () => showNights(id), { class: 'linked', 'aria-label': `${t.byNight}: ${label}` }));
+  return make(
+    'tr', {}, make('th', { scope: 'row' }, label, ' ', make('span', { class: 'badge' }, t.closed), nights),
+    ...[0, 1, 2].map(() => make('td', { class: 'number' })), make('td', { class: 'action' }, toggle));
 }
 
-/** @param {Item[]} items */
-export function paintItems(items) {
-  if (items.length !== rows.size || items.some(item => !rows.has(item.id))) {
-    rows = new Map(items.map(item => [item.id, rows.get(item.id) ?? new ItemRow(item)]));
-    $('items').replaceChildren(...[...rows.values()].map(row => row.element));
+const rows = () => [.../** @type {HTMLTableSectionElement} */ (byId('items')).rows];
+
+export function showItems(wanted = page) {
+  const found = itemsMatching(filter.value);
+  const pages = Math.max(1, Math.ceil(found.length / PAGE));
+  page = Math.max(0, Math.min(wanted, pages - 1));
+  shownItems = found.slice(page * PAGE, (page + 1) * PAGE);
+  keepingFocus(byId('items-title'), () => arrange(byId('items'), shownItems, item => JSON.stringify([item.id, item.label]), itemRow));
+  for (const [place, row] of rows().entries()) {
+    const { closed, label } = shownItems[place];
+    const [toggle, text] = [row.cells[4].children[0], closed ? t.reopen : t.close];
+    row.querySelector('.badge')?.toggleAttribute('hidden', !closed);
+    setText(toggle, text);
+    toggle.setAttribute('aria-label', `${text}: ${label}`);
   }
-  for (const item of items) rows.get(item.id)?.paint(item);
-  offer('search-item', [{ id: '', title: t.any }, ...items]);
-  // What virtual buyers confirm stays sold.
-  const drops = items.filter(item => item.demo && !item.closed && item.id.startsWith('drop-'));
-  offer('rush-item', drops);
-  $('rush-card').hidden = drops.length === 0;
+  setText(byId('items-range'), found.length ? phrase.range(page * PAGE + 1, page * PAGE + shownItems.length, found.length) : t.noItems);
+  byId('items-pager').hidden = pages === 1;
+  enable(byId('items-previous'), page > 0);
+  enable(byId('items-next'), page < pages - 1);
+}
+
+/** @param {Map<string, Stock>} stocks */
+export function paintStock(stocks) {
+  for (const [place, row] of rows().entries()) {
+    const stock = stocks.get(shownItems[place].id);
+    if (!stock) continue;
+    [stock.sold, stock.held, stock.available].forEach((count, index) => setText(row.cells[index + 1], phrase.count(count)));
+    row.classList.toggle('full', stock.available === 0 && stock.capacity > 0);
+  }
+}
+
+export function beginItems() {
+  const turnTo = (/** @type {number} */ wanted) => {
+    showItems(wanted);
+    lookSoon();
+  };
+  filter.addEventListener('input', () => turnTo(0));
+  byId('items-previous').addEventListener('click', () => turnTo(page - 1));
+  byId('items-next').addEventListener('click', () => turnTo(page + 1));
 }

@@ -1,49 +1,49 @@
-// Finds reservations, page by page, and exports them.
-import { $, admin, download, explain } from './operator-common.js';
-import { entry } from './operator-reservation.js';
+// The search for orders: its form, its pages, and the export.
+import { Refusal } from './api.js';
+import { byId } from './dom.js';
+import { itemNamed, itemsMatching } from './operator-catalogue.js';
+import { download, explain } from './operator-common.js';
+import { entry } from './operator-entry.js';
+import { findOrders } from './operator-orders.js';
 import { phrase, states, t } from './operator-words.js';
 
 /**
- * @typedef {{reservations: import('./operator-reservation.js').Reservation[], next?: string}} Page
- * @typedef {{filters: Record<string, string>, cursors: string[]}} Place `cursors` has the ends of the pages before
+ * @typedef {object} Place
+ * @property {Record<string, string>} fields of the form
+ * @property {{next: string, count: number}[]} earlier the pages before: where each ended, and how many orders it had
  */
 
-const PAGE = 20;
-const form = /** @type {HTMLFormElement} */ ($('search'));
-const number = /** @type {HTMLInputElement} */ ($('search-number'));
+const SUGGESTIONS = 20;
+const form = /** @type {HTMLFormElement} */ (byId('search'));
+const number = /** @type {HTMLInputElement} */ (byId('search-number'));
+const item = /** @type {HTMLInputElement} */ (byId('search-item'));
 /** Counts searches: the answer to an earlier one may come last. */
 let latest = 0;
 
 /** @returns {Record<string, string>} */
-function filters() {
+function filledIn() {
   return Object.fromEntries([...new FormData(form)].map(([name, value]) => [name, `${value}`.trim()]).filter(([, value]) => value));
 }
 
-/**
- * @param {Place} place
- * @returns {Promise<Page>}
- */
-async function fetchPage({ filters, cursors }) {
-  const after = cursors.at(-1);
-  if (!filters.number) return admin('GET', `reservations?${new URLSearchParams({ ...filters, limit: `${PAGE}`, ...(after && { after }) })}`);
-  if (!/^[0-9a-f-]{36}$/i.test(filters.number)) return { reservations: [] };
-  return admin('GET', `reservations/${filters.number}`).then(found => ({ reservations: [found] }), error => {
-    if (error.problem?.status === 404) return { reservations: [] };
-    throw error;
-  });
+/** @param {Record<string, string>} fields */
+function filtersOf(fields) {
+  if (!fields.item) return fields;
+  const named = itemNamed(fields.item);
+  if (!named) throw new Refusal({ detail: t.whichItem });
+  return { ...fields, item: named.id };
 }
 
 /**
  * @param {Place} place
- * @param {Page} page
+ * @param {Awaited<ReturnType<typeof findOrders>>} page
  */
-function paint(place, { reservations, next }) {
-  const { cursors } = place;
-  $('found').replaceChildren(...reservations.map(reservation => entry(reservation, follow, news => moveTo(place, news))));
-  $('newer').hidden = cursors.length === 0;
-  $('newer').onclick = () => moveTo({ ...place, cursors: cursors.slice(0, -1) });
-  $('older').hidden = !next;
-  if (next) $('older').onclick = () => moveTo({ ...place, cursors: [...cursors, next] });
+function paint(place, { orders, next }) {
+  const { earlier } = place;
+  byId('found').replaceChildren(...orders.map(order => entry(order, news => moveTo(place, news))));
+  byId('newer').hidden = earlier.length === 0;
+  byId('newer').onclick = () => moveTo({ ...place, earlier: earlier.slice(0, -1) });
+  byId('older').hidden = !next;
+  if (next) byId('older').onclick = () => moveTo({ ...place, earlier: [...earlier, { next, count: orders.length }] });
 }
 
 /**
@@ -52,19 +52,20 @@ function paint(place, { reservations, next }) {
  */
 async function show(place, news) {
   const turn = ++latest;
-  $('search-error').textContent = '';
+  byId('search-error').textContent = '';
   try {
-    const page = await fetchPage(place);
+    const page = await findOrders(filtersOf(place.fields), place.earlier.at(-1)?.next);
     if (turn !== latest) return;
     paint(place, page);
-    const [before, count] = [place.cursors.length * PAGE, page.reservations.length];
-    $('search-status').textContent = news ?? (count > 0 ? phrase.shown(before + 1, before + count) : t.nothingFound);
+    const [before, count] = [place.earlier.reduce((sum, { count }) => sum + count, 0), page.orders.length];
+    const none = page.next ? t.nothingYet : before > 0 ? t.nothingOlder : Object.keys(place.fields).length ? t.nothingFound : t.noOrders;
+    byId('search-status').textContent = news ?? (count > 0 ? phrase.shown(before + 1, before + count) : none);
   } catch (error) {
     if (turn !== latest) return;
     // What is listed would pass for the answer.
-    paint(place, { reservations: [] });
-    $('search-status').textContent = news ?? '';
-    $('search-error').textContent = explain(error);
+    paint(place, { orders: [] });
+    byId('search-status').textContent = news ?? '';
+    byId('search-error').textContent = explain(error);
   }
 }
 
@@ -74,41 +75,42 @@ async function show(place, news) {
  * @param {string | null} [news]
  */
 function moveTo(place, news) {
-  $('search-status').focus();
+  byId('search-status').focus();
   show(place, news);
 }
 
-/** A number names one reservation, and leaves nothing to filter. */
+/** A number names one order, and leaves nothing to filter. */
 function paintForm() {
   for (const field of form.querySelectorAll('[data-filter]')) field.toggleAttribute('disabled', number.value.trim() !== '');
 }
 
-/** @param {string} id empty for all */
-function follow(id) {
-  form.reset();
-  number.value = id;
-  paintForm();
-  moveTo({ filters: filters(), cursors: [] });
+function suggestItems() {
+  byId('search-items').replaceChildren(...itemsMatching(item.value).slice(0, SUGGESTIONS).map(({ label }) => new Option(label, label)));
 }
 
 async function exportAll() {
-  $('search-error').textContent = '';
-  $('export').toggleAttribute('disabled', true);
+  byId('search-error').textContent = '';
+  byId('export').toggleAttribute('disabled', true);
   try {
-    await download(`export?${new URLSearchParams(filters())}`, 'reservations.csv');
+    await download(`export?${new URLSearchParams(filtersOf(filledIn()))}`, 'reservations.csv');
   } catch (error) {
-    $('search-error').textContent = explain(error);
+    byId('search-error').textContent = explain(error);
   }
   paintForm();
 }
 
 /** Shows the first page of what the form asks for. */
-export function search() { show({ filters: filters(), cursors: [] }); }
+export function search() { show({ fields: filledIn(), earlier: [] }); }
 
 export function beginSearch() {
-  $('search-state').append(new Option(t.any, ''), ...Object.entries(states).map(([state, label]) => new Option(label, state)));
+  byId('search-state').append(new Option(t.any, ''), ...Object.entries(states).map(([state, label]) => new Option(label, state)));
   form.addEventListener('submit', event => { event.preventDefault(); search(); });
   number.addEventListener('input', paintForm);
-  $('search-clear').addEventListener('click', () => follow(''));
-  $('export').addEventListener('click', exportAll);
+  for (const type of ['focus', 'input']) item.addEventListener(type, suggestItems);
+  byId('search-clear').addEventListener('click', () => {
+    form.reset();
+    paintForm();
+    search();
+  });
+  byId('export').addEventListener('click', exportAll);
 }

@@ -1,83 +1,83 @@
-// What an operator sees: everything at one glance, once in a second.
+// The operator's page: signs in, starts its parts, and once a second reads the stock of what they show.
 import { read, Refusal, write } from './api.js';
-import { $, admin, explain, session } from './operator-common.js';
-import { paintItems } from './operator-items.js';
+import { byId } from './dom.js';
+import { catalogue, readCatalogue } from './operator-catalogue.js';
+import { admin, session } from './operator-common.js';
+import { beginDiagnostics, offerDrops, paintDiagnostics } from './operator-diagnostics.js';
+import { beginItems, paintStock, showItems, shownItems } from './operator-items.js';
+import { beginNights, offerRooms, paintNights, room } from './operator-nights.js';
 import { beginSearch, search } from './operator-search.js';
-import { phrase, results, t, translate } from './operator-words.js';
-import { language } from './words.js';
+import { t, translate } from './operator-words.js';
 
+/** Milliseconds between looks, and after the operator's last key or click. */
+const PAUSE = { idle: 1000, input: 150 };
 let timer = null;
+let isLooking = false;
+let isOutdated = false;
 
 function show(isIn) {
-  $('login').hidden = isIn;
-  $('board').hidden = !isIn;
+  byId('login').hidden = isIn;
+  byId('board').hidden = !isIn;
 }
 
-function paintInvariants(report) {
-  const box = $('invariant');
-  box.classList.toggle('good', report?.clean === true);
-  box.classList.toggle('broken', report?.clean === false);
-  $('invariant-text').textContent = !report ? '–' : report.clean ? t.allHold : phrase.broken(`${report.findings.length}${report.more ? '+' : ''}`);
-  if (report) $('invariant-note').textContent = phrase.checked(report.buckets, report.reservations, new Date(report.checkedAt).toLocaleTimeString(language));
-}
-
-function paintRush(rush) {
-  const isRunning = rush.state === 'running';
-  $('rush-start').disabled = isRunning;
-  $('rush-line').textContent = isRunning ? phrase.rushRunning(rush) : rush.state === 'failed' ? phrase.rushFailed(rush.reason) : rush.state === 'done' ? t.rushDone : '';
-  const list = $('rush-result');
-  list.replaceChildren();
-  if (rush.state !== 'done') return;
-  for (const [key, label] of Object.entries(results)) {
-    if (rush[key] === undefined) continue;
-    const box = document.createElement('div');
-    if (['oversell', 'lost', 'duplicates', 'findings'].includes(key)) box.className = rush[key] === 0 ? 'zero' : 'wrong';
-    const term = document.createElement('dt');
-    term.textContent = label;
-    const value = document.createElement('dd');
-    value.textContent = key === 'findings' && rush.moreFindings ? `${rush[key]}+` : rush[key];
-    box.append(term, value);
-    list.append(box);
+async function refresh() {
+  if (await readCatalogue()) {
+    showItems();
+    offerRooms();
+    offerDrops();
   }
-}
-
-function paintLines(lines) {
-  $('waiting').textContent = lines.reduce((sum, line) => sum + line.waiting, 0);
-  $('waiting-note').textContent = phrase.lag(Math.max(0, ...lines.map(line => line.oldestSeconds)));
+  if (byId('board').hidden) {
+    write('sessionStorage', 'operator', JSON.stringify(session.token));
+    byId('diagnostics').open = catalogue.demo;
+    show(true);
+    byId('search-number').focus({ preventScroll: true });
+    search();
+  }
+  const ids = shownItems.map(({ id }) => id);
+  // Without a room this adds an empty id: with no id at all, the service would read every item.
+  const overview = await admin('GET', `overview?${new URLSearchParams([...new Set([...ids, room.value])].map(id => ['item', id]))}`);
+  const stocks = new Map(overview.items.map(stock => [stock.id, stock]));
+  paintStock(stocks);
+  paintDiagnostics(overview, ids.flatMap(id => stocks.get(id) ?? []));
+  await paintNights(stocks.get(room.value));
 }
 
 async function look() {
-  clearTimeout(timer);
+  const { token } = session;
+  let isRefused = false;
+  isLooking = true;
+  isOutdated = false;
   try {
-    const view = await admin('GET', 'overview');
-    write('sessionStorage', 'operator', JSON.stringify(session.token));
-    if ($('board').hidden) search();
-    show(true);
-    $('live').classList.add('on');
-    $('live-text').textContent = `${t.live} · ${view.store}`;
-    $('stale').textContent = view.staleFencesRefused;
-    $('retries').textContent = view.retries;
-    $('listeners').textContent = view.listeners;
-    paintInvariants(view.invariants);
-    paintLines(view.lines);
-    paintItems(view.items);
-    paintRush(view.rush);
+    await refresh();
+    byId('live').classList.add('on');
+    byId('live-text').textContent = t.live;
   } catch (error) {
-    $('live').classList.remove('on');
-    if (error instanceof Refusal && [401, 403, 404].includes(error.problem.status)) {
+    isRefused = error instanceof Refusal && [401, 403, 404].includes(error.problem.status);
+    byId('live').classList.remove('on');
+    byId('live-text').textContent = isRefused ? '' : t.lost;
+    if (isRefused) {
       show(false);
-      $('live-text').textContent = '';
-      $('login-error').textContent = error.problem.status === 404 ? t.noAdmin : session.token ? t.wrongToken : '';
-      $('token').focus();
-      return;
+      byId('login-error').textContent = error.problem.status === 404 ? t.noAdmin : token ? t.wrongToken : '';
+      byId('token').focus();
     }
-    $('live-text').textContent = t.lost;
   }
-  timer = setTimeout(look, 1000);
+  isLooking = false;
+  if (isOutdated) lookAfter(PAUSE.input);
+  else if (!isRefused && !document.hidden) lookAfter(PAUSE.idle);
+}
+
+/** One look at a time, so that no answer overtakes another. */
+function lookAfter(pause) {
+  clearTimeout(timer);
+  isOutdated = true;
+  if (!isLooking) timer = setTimeout(look, pause);
 }
 
 translate();
 beginSearch();
+beginItems();
+beginNights();
+beginDiagnostics();
 session.token = read('sessionStorage', 'operator') ?? '';
 document.title = `${t.operatorTitle} · ${t.eyebrow}`;
 if (location.hash.length > 1) {
@@ -85,31 +85,17 @@ if (location.hash.length > 1) {
   // Nobody is to read it over a shoulder. The browser's history keeps it all the same: only a demonstration's token comes this way.
   history.replaceState(null, '', location.pathname);
 }
-$('login').addEventListener('submit', event => {
+byId('login').addEventListener('submit', event => {
   event.preventDefault();
-  session.token = $('token').value.trim();
-  look();
+  session.token = byId('token').value.trim();
+  lookAfter(0);
 });
-$('audit').addEventListener('click', async () => {
-  $('audit').disabled = true;
-  $('audit-note').textContent = t.auditNote;
-  try {
-    paintInvariants(await admin('GET', 'invariants'));
-  } catch (error) {
-    $('audit-note').textContent = explain(error);
-  }
-  $('audit').disabled = false;
+// Not links: the address's fragment is for the token.
+for (const shortcut of document.querySelectorAll('[data-to]')) shortcut.addEventListener('click', () => {
+  byId(shortcut.dataset.to).focus({ preventScroll: true });
+  byId(shortcut.dataset.to).closest('.card').scrollIntoView();
 });
-$('rush').addEventListener('submit', async event => {
-  event.preventDefault();
-  $('rush-error').textContent = '';
-  const number = id => Number($(id).value);
-  try {
-    const body = { item: $('rush-item').value, units: number('rush-units'), buyers: number('rush-buyers'), seconds: number('rush-seconds') };
-    paintRush(await admin('POST', 'rush', { body }));
-  } catch (error) {
-    $('rush-error').textContent = explain(error);
-  }
-});
+document.addEventListener('outdated', () => lookAfter(PAUSE.input));
+document.addEventListener('visibilitychange', () => { if (!document.hidden) lookAfter(0); });
 if (!session.token) show(false);
 look();

@@ -1,0 +1,49 @@
+// What the operator does with an order. Each action asks first, and ends with its news, or with `null` if nothing was done.
+import { make } from './dom.js';
+import { admin } from './operator-common.js';
+import { withReason } from './operator-dialog.js';
+import { name } from './operator-lines.js';
+import { phrase, t } from './operator-words.js';
+
+/** @typedef {import('./operator-orders.js').Reservation} Reservation */
+
+/** @param {Reservation} hold */
+export function confirm({ id, lines }) {
+  const input = make('input', { autocomplete: 'off', autocapitalize: 'off', spellcheck: 'false', required: '' });
+  const question = {
+    title: t.confirmHold, subject: name(lines), help: t.confirmHelp,
+    fields: [make('label', { class: 'text' }, t.paymentReference, input)],
+    // Without a reference, the service could not tell a second payment from a repeated request.
+    check: () => input.value.trim() ? '' : t.noReference,
+  };
+  return withReason(question, async reason => {
+    const sale = await admin('POST', `reservations/${id}/confirm`, { body: { reason, reference: input.value.trim() } });
+    return phrase.confirmed(sale.id);
+  });
+}
+
+/** @param {Reservation} hold */
+export function cancel({ id, lines }) {
+  return withReason({ title: t.cancelHold, subject: name(lines), help: t.cancelHelp }, async reason => {
+    await admin('POST', `reservations/${id}/cancel`, { body: { reason } });
+    return phrase.cancelled(id);
+  });
+}
+
+/** @param {Reservation} sale */
+export function giveBack({ id, lines }) {
+  const inputs = lines.map(({ quantity }) => make('input', { type: 'number', min: '0', max: `${quantity}`, value: `${quantity}`, required: '' }));
+  const chosen = () => lines.map((line, index) => ({ ...line, quantity: inputs[index].valueAsNumber })).filter(line => line.quantity > 0);
+  // One key for all tries. Not randomUUID, which a page without TLS lacks.
+  const key = crypto.getRandomValues(new Uint32Array(4)).join('-');
+  const question = {
+    title: t.giveBackUnits, subject: id, help: t.giveBackHelp,
+    fields: lines.map((line, index) => make('label', {}, name([line]), inputs[index])),
+    check: () => chosen().length > 0 ? '' : t.nothingChosen,
+  };
+  return withReason(question, async reason => {
+    // With the lines even for all of it: only then does the service refuse what somebody else has returned already.
+    const rest = await admin('POST', `reservations/${id}/return`, { body: { reason, lines: chosen() }, key });
+    return rest.id === id ? phrase.returned(id) : phrase.partlyReturned(rest.id);
+  });
+}

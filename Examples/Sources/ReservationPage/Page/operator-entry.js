@@ -1,0 +1,68 @@
+// One order in the operator's list: how it stands, what came back, and how it came to be.
+import { button, make } from './dom.js';
+import { total } from './goods.js';
+import { cancel, confirm, giveBack } from './operator-actions.js';
+import { explain } from './operator-common.js';
+import { name } from './operator-lines.js';
+import { wholeOrder } from './operator-orders.js';
+import { phrase, states, t } from './operator-words.js';
+import { language } from './words.js';
+
+/** @typedef {import('./operator-orders.js').Order} Order */
+
+const times = new Intl.DateTimeFormat(language, { dateStyle: 'medium', timeStyle: 'short' });
+const when = (/** @type {string} */ time) => times.format(new Date(time));
+
+/** @param {Order} order */
+function steps(order) {
+  return order.map(({ id, lines, createdAt }, place) => {
+    const before = order[place - 1];
+    const [step, what] = before?.state === 'returned'
+      ? [states.returned, total(before.lines, lines)]
+      : [!before ? t.reserved : before.state === 'expired' ? t.confirmedLate : t.changed, lines];
+    return make('li', {}, `${step}: ${name(what)}`, make('p', { class: 'muted' }, `${when(createdAt)} · `, make('code', {}, id)));
+  });
+}
+
+/**
+ * Read when it is opened.
+ * @param {Order} order
+ */
+function history(order) {
+  const [list, problem] = [make('ol'), make('p', { class: 'error', role: 'alert' })];
+  const details = make('details', {}, make('summary', {}, t.history), list, problem);
+  details.addEventListener('toggle', async () => {
+    if (!details.open || list.hasChildNodes()) return;
+    problem.textContent = '';
+    try {
+      list.replaceChildren(...steps(await wholeOrder(order)));
+    } catch (error) {
+      problem.textContent = explain(error);
+    }
+  });
+  return details;
+}
+
+/**
+ * @param {Order} order
+ * @param {(news: string | null) => void} onAction told also after a refusal, which means that this entry is out of date
+ */
+export function entry(order, onAction) {
+  const last = order[order.length - 1];
+  const { id, state, holder, reference, replaces, lines, expiresAt } = last;
+  const sale = order.find(reservation => reservation.state === 'returned') ?? last;
+  const isPartlyReturned = state === 'confirmed' && sale !== last;
+  const summary = make(
+    'div', {}, make('strong', {}, name(state === 'returned' ? sale.lines : lines)),
+    make(
+      'p', { class: 'muted' }, make('span', { class: `badge is-${state}` }, isPartlyReturned ? t.partlyReturned : states[state]), ' ',
+      state === 'held' ? phrase.until(when(expiresAt)) : when(sale.createdAt)),
+    isPartlyReturned ? make('p', { class: 'came-back' }, `${states.returned}: ${name(total(sale.lines, lines))}`) : '');
+  const facts = Object.entries({ [t.number]: id, [t.holder]: holder, [t.reference]: reference })
+    .flatMap(([term, value]) => value ? [make('dt', {}, term), make('dd', {}, value)] : []);
+  /** @type {(label: string, act: typeof cancel) => HTMLElement} */
+  const action = (label, act) => button(label, () => act(last).then(onAction));
+  const actions = state === 'held' ? [action(t.confirm, confirm), action(t.cancel, cancel)]
+    : state === 'confirmed' ? [action(t.giveBack, giveBack)] : [];
+  return make('li', {}, summary, make('dl', {}, ...facts), make('div', { class: 'actions' }, ...actions), replaces ? history(order) : '');
+}

@@ -92,6 +92,7 @@ let package = Package(
             dependencies: [
                 "Reservations",
                 .product(name: "GRDB", package: "GRDB.swift"),
+                .product(name: "Logging", package: "swift-log"),
             ],
             resources: [.embedInCode("SQL")]
         ),
@@ -185,6 +186,7 @@ let package = Package(
                 "TestSupport",
                 .product(name: "GRDB", package: "GRDB.swift"),
                 .product(name: "GRDBSQLite", package: "GRDB.swift"),
+                .product(name: "InMemoryLogging", package: "swift-log"),
             ]),
         tests(
             "ReservationsPostgreSQLTests", in: "Reservations",

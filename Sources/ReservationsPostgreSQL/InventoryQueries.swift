@@ -7,6 +7,41 @@ struct InventoryQueries {
     func set(
         _ levels: [StockLevel], terms: [ItemTerms], actor: String, dryRun: Bool
     ) async throws(StoreError) -> StockLevelOutcome {
+        let rows = try await run(
+            "SELECT place, was, committed FROM set_stock($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)", levels,
+            terms: terms,
+            actor: actor, dryRun: dryRun)
+        return try Self.outcome(of: levels, rows.map { $0.map { $0.flatMap { Int($0) } } })
+    }
+
+    func count(_ stocktake: Stocktake) async throws(StoreError) -> StocktakeOutcome {
+        let counts = stocktake.counts
+        let rows = try await run(
+            """
+            SELECT place, was, committed, wanted, known
+            FROM count_stock($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15)
+            """, counts.map { StockLevel($0.bucket, capacity: $0.onHand) } + stocktake.levels, terms: stocktake.terms,
+            actor: stocktake.actor, dryRun: stocktake.isDryRun,
+            more: ["\(counts.count)"] + PostgreSQLReservationStore.requestParameters(stocktake.request))
+        guard rows.count >= counts.count else { throw .nonsense }
+        if rows[0, 4] == "reused" { return .key(.reused) }
+        let numbers = rows.map { $0.map { $0.flatMap { Int($0) } } }
+        let counted = zip(counts, numbers).map { StockLevel($0.bucket, capacity: $1[3] ?? 0) }
+        if let level = counted.first(where: { $0.capacity > $0.bucket.maximumCapacity }) {
+            return .aboveMaximum(level.bucket)
+        }
+        // A count has a row even if it changes nothing.
+        switch try Self.outcome(of: counted + stocktake.levels, numbers.filter { $0[3] == nil || $0[1] != $0[3] }) {
+        case .belowCommitments(let lines): return .belowCommitments(lines)
+        case .done(let changes):
+            let available = zip(counted, numbers).map { $0.capacity - ($1[2] ?? 0) }
+            return .done(StocktakeResult(isRepetition: rows[0, 4] != nil, changes: changes, available: available))
+        }
+    }
+
+    private func run(
+        _ sql: String, _ levels: [StockLevel], terms: [ItemTerms], actor: String, dryRun: Bool, more: [String?] = []
+    ) async throws(StoreError) -> Rows {
         let attributes = try terms.map { (terms) throws(StoreError) in try StoreError.encode(terms.attributes) }
         let parameters: [String?] = [
             Statement.array(levels.map(\.capacity)), Statement.array(terms.map(\.item)),
@@ -16,17 +51,19 @@ struct InventoryQueries {
         let timeout = store.configuration.statementTimeout + .milliseconds(levels.count + terms.count)
         let statements = [
             Statement("SELECT set_config('statement_timeout', $1, true)", [ClientConfiguration.milliseconds(timeout)]),
-            Statement(
-                "SELECT place, was, committed FROM set_stock($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)",
-                BucketArrays(levels.map(\.bucket)).parameters + parameters),
+            Statement(sql, BucketArrays(levels.map(\.bucket)).parameters + parameters + more),
         ]
         let results = try await store.asking { () async throws(DatabaseError) in
             try await store.client.run(statements, mayCommit: !dryRun, timeout: timeout + .seconds(5))
         }
         guard let rows = results.last else { throw .nonsense }
+        return rows
+    }
+
+    /// - Parameter rows: for each bucket that changes, its level's place, its capacity before, and its commitments.
+    private static func outcome(of levels: [StockLevel], _ rows: [[Int?]]) throws(StoreError) -> StockLevelOutcome {
         var tooLow: [Line] = []
-        let changes = try rows.map { (row) throws(StoreError) in
-            let numbers = row.map { $0.flatMap { Int($0) } }
+        let changes = try rows.map { (numbers) throws(StoreError) in
             guard let place = numbers[0], levels.indices.contains(place - 1) else { throw .nonsense }
             let level = levels[place - 1]
             if let committed = numbers[2], committed > level.capacity {

@@ -1,6 +1,6 @@
 import Reservations
 
-/// Changes, searches, the feed, and their audit.
+/// Changes, erasure, and the audit of orders.
 struct OrderQueries {
     let store: PostgreSQLReservationStore
 
@@ -17,53 +17,20 @@ struct OrderQueries {
                 parameters))
     }
 
-    func reservations(
-        matching query: ReservationQuery, after last: ReservationID?, limit: Int
-    ) async throws(StoreError) -> [Reservation] {
-        // Holds have an index of their own. `live_holds` explains the order, and why sorting is switched off.
-        let source =
-            query.holder == nil
-            ? "reservation"
-            : """
-            ((SELECT * FROM reservation WHERE holder BETWEEN $1 AND $1 AND state = 'held' ORDER BY holder OFFSET 0)
-                UNION ALL SELECT * FROM reservation WHERE holder = $1 AND state <> 'held' OFFSET 0)
-            """
-        // Not prepared: each plan drops the conditions that are not given.
-        let statement = Statement(
-            """
-            SELECT reservation_json(s.id) FROM (
-                SELECT r.id FROM \(source) r
-                WHERE ($1::text IS NULL OR r.holder = $1) AND ($2::text IS NULL OR r.reference = $2)
-                    AND ($3::text IS NULL OR EXISTS (
-                        SELECT FROM reservation_line l
-                        WHERE l.reservation_id = r.id AND (SELECT b.item FROM bucket b WHERE b.id = l.bucket_id) = $3 OFFSET 0))
-                    AND ($4::uuid IS NULL OR r.id < $4) AND \(query.state?.condition(now: "now()") ?? "true")
-                ORDER BY r.id DESC LIMIT $5
-            ) s ORDER BY s.id DESC
-            """, [query.holder, query.reference, query.item, last?.description, Answers.limit(limit)], isPrepared: false
-        )
-        let settings = query.holder == nil ? [] : [Statement("SELECT set_config('enable_sort', 'off', true)")]
+    func erase(holder: String, pseudonym: String) async throws(StoreError) -> ErasureOutcome {
+        // A holder may have bought for years.
+        let timeout = max(store.configuration.statementTimeout, .seconds(300))
+        let statements = [
+            Statement("SELECT set_config('statement_timeout', $1, true)", [ClientConfiguration.milliseconds(timeout)]),
+            Statement("SELECT erased, holds, waiting FROM erase_holder($1, $2)", [holder, pseudonym]),
+        ]
         let results = try await store.asking { () async throws(DatabaseError) in
-            try await store.client.run(settings + [statement], mayCommit: false)
+            try await store.client.run(statements, mayCommit: true, timeout: timeout + .seconds(5))
         }
-        return try (results.last?.values ?? []).map(Answers.reservation)
-    }
-
-    func events(after cursor: Int64, limit: Int) async throws(StoreError) -> EventPage {
-        let end = try Answers.number(try await store.read("SELECT ledger_horizon($1)", ["\(cursor)"])[0, 0])
-        guard end > cursor else { return EventPage(events: [], cursor: end) }
-        let rows = try await store.read(
-            """
-            SELECT e.sequence, e.kind, reservation_json(e.reservation_id), e.actor, micros(e.at) FROM ledger e
-            WHERE e.sequence > $1 AND e.sequence <= $2
-                AND e.bucket_id = (SELECT min(l.bucket_id) FROM reservation_line l WHERE l.reservation_id = e.reservation_id)
-            ORDER BY e.sequence LIMIT $3
-            """, ["\(cursor)", "\(end)", Answers.limit(limit)])
-        let steps = try rows.map { (row) throws(StoreError) -> EventPage.Step in
-            guard let kind = row[1].flatMap(LedgerEntry.Kind.init), let actor = row[3] else { throw .nonsense }
-            return try (Answers.number(row[0]), kind, Answers.reservation(row[2]), actor, Answers.date(row[4]))
-        }
-        return EventPage(steps, after: cursor, limit: limit, end: end)
+        let number = { (column: Int) in results.last?[0, column].flatMap { Int($0) } }
+        if let reservations = number(0) { return .erased(reservations: reservations) }
+        guard let holds = number(1), let waiting = number(2) else { throw .nonsense }
+        return .active(holds: holds, waiting: waiting)
     }
 
     /// For the audit's transaction. It finds nothing in a schema that its owner has yet to migrate.

@@ -43,12 +43,17 @@ public final class PostgreSQLReservationStore: ReservationStore {
         public var connectionLifetime: Duration = .seconds(1800)
         /// How long ``PostgreSQLReservationStore/audit(grace:)`` may take; then `StoreError.Code.unavailable`. Default 10 min.
         public var auditTimeout: Duration = .seconds(600)
+        /// How long ``PostgreSQLReservationStore/migrate()`` waits for other transactions, and how long each of its statements may
+        /// take. Default 5 min.
+        public var migrationTimeout: Duration = .seconds(300)
 
-        /// Hears what ``PostgreSQLReservationStore/migrate()`` finds and cannot mend. Silent by default.
+        /// Hears what ``PostgreSQLReservationStore/migrate()`` waits for, or finds and cannot mend. Silent by default.
         public var logger = Logger(label: "reservations", factory: { _ in SwiftLogNoOpLogHandler() })
 
         /// The defaults.
         public init() {}
+
+        var migrationStatementTimeout: Duration { max(migrationTimeout, statementTimeout) }
 
         func check() throws(StoreError) {
             try require(!schema.isEmpty && schema.utf8.count <= 63, "`schema` must have from 1 to 63 bytes.")
@@ -65,6 +70,7 @@ public final class PostgreSQLReservationStore: ReservationStore {
                 ("acquireTimeout", acquireTimeout), ("connectTimeout", connectTimeout),
                 ("statementTimeout", statementTimeout), ("lockTimeout", lockTimeout),
                 ("connectionLifetime", connectionLifetime), ("auditTimeout", auditTimeout),
+                ("migrationTimeout", migrationTimeout),
             ] {
                 try require(
                     duration >= .milliseconds(1) && duration <= .seconds(86_400), "`\(name)` must be from 1 ms to 1 d.")
@@ -137,11 +143,16 @@ public final class PostgreSQLReservationStore: ReservationStore {
     ///
     /// Needs the right to create the schema or, where it exists, tables and functions in it. Whoever merely uses the store
     /// needs `USAGE` on the schema, and on its tables what the functions do: they run with the caller's rights.
+    ///
+    /// It waits for long transactions without delaying sales, and logs whom it waits for.
+    ///
+    /// - Throws: `StoreError.Code.busy`, naming the transactions in its way, after ``Configuration/migrationTimeout``.
     public func migrate() async throws(StoreError) {
         try await asking { () async throws(DatabaseError) in
-            try await Migration.run(by: client, schema: configuration.schema, logger: configuration.logger)
+            try await Migration.run(by: client, configuration)
         }
         batches.didMigrate()
+        await SearchIndexes(client: client, configuration: configuration).buildMissing()
     }
 
     /// Ends it: calls under way are finished, later ones throw `StoreError.Code.closed`. Until it is called, the
@@ -177,6 +188,22 @@ public final class PostgreSQLReservationStore: ReservationStore {
             try await client.query(sql, parameters, mayCommit: false)
         }
     }
+
+    /// Reads a page of a table that grows for years. A plan that was made while the table was small would fetch all further rows
+    /// and sort them, so sorting is switched off.
+    func readInIndexOrder(_ sql: String, _ parameters: [String?], isPrepared: Bool = true) async throws(StoreError)
+        -> Rows
+    {
+        let statements = [
+            Statement("SELECT set_config('enable_sort', 'off', true)"),
+            Statement(sql, parameters, isPrepared: isPrepared),
+        ]
+        let results = try await asking { () async throws(DatabaseError) in
+            try await client.run(statements, mayCommit: false)
+        }
+        guard let rows = results.last else { throw .nonsense }
+        return rows
+    }
 }
 
 extension PostgreSQLReservationStore: OrderStore, InventoryStore {
@@ -189,12 +216,22 @@ extension PostgreSQLReservationStore: OrderStore, InventoryStore {
     public func reservations(
         matching query: ReservationQuery, after last: ReservationID?, limit: Int
     ) async throws(StoreError) -> [Reservation] {
-        try await OrderQueries(store: self).reservations(matching: query, after: last, limit: limit)
+        try await ReservationSearch(store: self, query: query, last: last, limit: limit).run()
     }
 
     /// See `OrderStore.events(after:limit:)`.
     public func events(after cursor: Int64, limit: Int) async throws(StoreError) -> EventPage {
-        try await OrderQueries(store: self).events(after: cursor, limit: limit)
+        try await FeedReader(store: self).events(after: cursor, limit: limit)
+    }
+
+    /// See `OrderStore.erase(holder:pseudonym:)`. Only the owner of the tables may call it.
+    public func erase(holder: String, pseudonym: String) async throws(StoreError) -> ErasureOutcome {
+        try await OrderQueries(store: self).erase(holder: holder, pseudonym: pseudonym)
+    }
+
+    /// See `InventoryStore.count(_:)`.
+    public func count(_ stocktake: Stocktake) async throws(StoreError) -> StocktakeOutcome {
+        try await InventoryQueries(store: self).count(stocktake)
     }
 
     /// See `InventoryStore.setStock(_:terms:actor:dryRun:)`.

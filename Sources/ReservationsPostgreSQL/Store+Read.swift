@@ -89,18 +89,19 @@ extension PostgreSQLReservationStore {
         let limit = min(max(limit, 0), .max / 4)
         let parameters = [item, "\(sequence)", "\(limit)"]
         // The entries that come next, of whatever item: to ask every seat of a hall for every page would take quadratic time.
-        var rows = try await read(
+        var rows = try await readInIndexOrder(
             """
             SELECT \(columns) FROM (SELECT * FROM ledger WHERE sequence > $2 ORDER BY sequence LIMIT $3::bigint * 4) e,
                 LATERAL (SELECT * FROM bucket x WHERE x.id = e.bucket_id OFFSET 0) b
             WHERE b.item = coalesce($1, b.item) ORDER BY e.sequence LIMIT $3
             """, parameters)
         if item != nil, rows.count < limit {
-            rows = try await read(
+            // A range, not equality: otherwise the planner may walk the primary key through the entries of all other buckets.
+            rows = try await readInIndexOrder(
                 """
                 SELECT \(columns) FROM bucket b, LATERAL (
-                    SELECT * FROM ledger x WHERE x.bucket_id = b.id AND x.sequence > $2
-                    ORDER BY x.sequence LIMIT $3
+                    SELECT * FROM ledger x WHERE (x.bucket_id, x.sequence) > (b.id, $2) AND x.bucket_id <= b.id
+                    ORDER BY x.bucket_id, x.sequence LIMIT $3
                 ) e
                 WHERE b.item = $1 ORDER BY e.sequence LIMIT $3
                 """, parameters)

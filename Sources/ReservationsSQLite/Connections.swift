@@ -29,6 +29,8 @@ final class Connections: Sendable {
         now = options.now
     }
 
+    var path: String { pool.path }
+
     // MARK: Opening and closing
 
     /// Opens the file, or makes it.
@@ -41,7 +43,12 @@ final class Connections: Sendable {
         }
         switch result {
         case .success(let pool): return Connections(pool: pool, busy: busy, options)
-        case .failure(let error): throw StoreError(error)
+        case .failure(let error):
+            let failure = StoreError(error)
+            guard failure.code == .busy else { throw failure }
+            throw StoreError(
+                .busy,
+                "\(WriteLockHolder.describe(databaseAt: path)) was writing to the database for too long: try again.")
         }
     }
 

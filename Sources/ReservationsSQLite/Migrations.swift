@@ -1,4 +1,5 @@
 import GRDB
+import Logging
 import Reservations
 
 /// Brings the schema up to date, one step after the other, in one transaction.
@@ -7,7 +8,9 @@ import Reservations
 /// the same file.
 struct Migrations {
     /// A new step is added at the end; what was released is never changed. The first makes version ``first``.
-    private static let steps: [[UInt8]] = [PackageResources.schema_5_sql, PackageResources.schema_6_sql]
+    private static let steps: [[UInt8]] = [
+        PackageResources.schema_5_sql, PackageResources.schema_6_sql, PackageResources.schema_7_sql,
+    ]
 
     /// Those before it were drafts that no release had: they are not brought up to date.
     private static let first = 5
@@ -19,6 +22,44 @@ struct Migrations {
     private static var latest: Int { first + steps.count - 1 }
 
     let db: Database
+
+    /// Waits for other writers, such as an import. Waiting holds no lock, so it delays nobody.
+    static func run(on connections: Connections, _ configuration: SQLiteReservationStore.Configuration)
+        async throws(StoreError)
+    {
+        let deadline = ContinuousClock.now + configuration.migrationTimeout
+        var reported: String?
+        while try await !connections.read({ try Migrations(db: $0.db).isUpToDate() }) {
+            do throws(StoreError) {
+                let call = connections.call(patience: max(deadline - .now, .milliseconds(1)))
+                return try await connections.write(call, isShort: false, isKept: { _, _ in true }) {
+                    try Migrations(db: $0.db).run()
+                }
+            } catch {
+                guard error.code == .busy else { throw error }
+                let writer = WriteLockHolder.describe(databaseAt: connections.path)
+                guard .now < deadline else {
+                    throw StoreError(
+                        .busy,
+                        "\(writer) is writing to the database, so it cannot be migrated: end that transaction, and migrate again."
+                    )
+                }
+                if writer != reported {
+                    configuration.logger.warning("The migration waits for a writer", metadata: ["writer": "\(writer)"])
+                }
+                reported = writer
+                // A full line of waiters refuses at once. A cancelled task is refused by the next read.
+                try? await Task.sleep(for: .milliseconds(20))
+            }
+        }
+    }
+
+    /// Whether there is nothing to do. It only reads, so a process can start while another one writes.
+    func isUpToDate() throws -> Bool {
+        guard try db.tableExists("reservation_schema"), let version = try version() else { return false }
+        try check(version)
+        return version >= Self.latest
+    }
 
     /// Needs a transaction that has the write lock: other processes that migrate wait, and find nothing to do.
     func run() throws {

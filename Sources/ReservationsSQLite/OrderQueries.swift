@@ -6,36 +6,9 @@
 import GRDB
 import Reservations
 
-/// Searches, the feed, and the audit of changes and limits.
+/// The feed, and the audit of changes and limits.
 package struct OrderQueries {
     let tables: Tables
-
-    func reservations(matching query: ReservationQuery, after last: ReservationID?, limit: Int) throws -> [Reservation]
-    {
-        let arguments: StatementArguments = [
-            query.holder, query.reference, query.item, last?.uuid, tables.milliseconds, max(limit, 0),
-        ]
-        return try tables.all(Self.search(query, isFirstPage: last == nil), arguments) { try reservation($0, 0) }
-    }
-
-    /// Only the conditions that are given, so that their indexes are used.
-    package static func search(_ query: ReservationQuery, isFirstPage: Bool) -> String {
-        let holder = """
-            r.id IN (SELECT id FROM reservation WHERE holder = ?1 AND state = 'held'
-                UNION ALL SELECT id FROM reservation WHERE holder = ?1 AND state <> 'held')
-            """
-        let item = """
-            EXISTS (SELECT 1 FROM reservation_line l CROSS JOIN bucket b ON b.id = l.bucket_id
-                WHERE l.reservation_id = r.id AND b.item = ?3)
-            """
-        var conditions = [isFirstPage ? "true" : "r.id < ?4"]
-        if query.holder != nil { conditions.append(holder) }
-        if query.reference != nil { conditions.append("r.reference = ?2") }
-        if query.item != nil { conditions.append(item) }
-        if let state = query.state { conditions.append(state.condition(now: "?5")) }
-        return
-            "SELECT r.id FROM reservation r WHERE \(conditions.joined(separator: " AND ")) ORDER BY r.id DESC LIMIT ?6"
-    }
 
     static let steps = """
         SELECT e.sequence, e.kind, e.reservation_id, e.actor, e.at FROM ledger e
@@ -52,8 +25,13 @@ package struct OrderQueries {
                 row.decode(atIndex: 3), row.date(4)
             )
         }
-        let end = try tables.number("SELECT coalesce(max(sequence), 0) FROM ledger", [])
-        return EventPage(steps, after: cursor, limit: limit, end: Int64(end))
+        let end = try tables.first("SELECT sequence, reservation_id, at FROM ledger ORDER BY sequence DESC LIMIT 1", [])
+        {
+            try Bookmark(
+                sequence: $0.decode(atIndex: 0), reservation: $0.decode(UUID?.self, atIndex: 1).map(ReservationID.init),
+                at: $0.date(2))
+        }
+        return EventPage(steps, after: cursor, limit: limit, end: end ?? Bookmark(cursor: 0))
     }
 
     private func reservation(_ row: Row, _ index: Int) throws -> Reservation {

@@ -4,6 +4,7 @@
     import Foundation
 #endif
 import GRDB
+import Logging
 import Reservations
 
 /// Reservations in a SQLite file.
@@ -38,6 +39,10 @@ public final class SQLiteReservationStore: ReservationStore {
         public var maximumWaiters = 1_000
         /// How many may read at the same time: 1 ... 64. Default 4.
         public var maximumReaders = 4
+        /// How long ``SQLiteReservationStore/migrate()`` waits for other writers. From 1 ms to 1 day, default 5 min.
+        public var migrationTimeout: Duration = .seconds(300)
+        /// Receives a warning that names the writer for whom a migration waits. Silent by default.
+        public var logger = Logger(label: "reservations", factory: { _ in SwiftLogNoOpLogHandler() })
         /// The clock, and so the store's time. It is asked once in each transaction.
         public var now: @Sendable () -> Date = { Date() }
         /// The file's largest size: for tests of what happens when it is full.
@@ -50,6 +55,9 @@ public final class SQLiteReservationStore: ReservationStore {
             guard busyTimeout >= .milliseconds(1), busyTimeout <= .seconds(60) else {
                 throw StoreError(.misconfigured, "`busyTimeout` must be from 1 ms to 1 min.")
             }
+            guard migrationTimeout >= .milliseconds(1), migrationTimeout <= .seconds(86_400) else {
+                throw StoreError(.misconfigured, "`migrationTimeout` must be from 1 ms to 1 d.")
+            }
             guard (1...64).contains(maximumReaders) else {
                 throw StoreError(.misconfigured, "`maximumReaders` must be from 1 to 64.")
             }
@@ -60,9 +68,11 @@ public final class SQLiteReservationStore: ReservationStore {
     }
 
     let connections: Connections
+    private let configuration: Configuration
 
-    private init(_ connections: Connections) {
+    private init(_ connections: Connections, _ configuration: Configuration) {
         self.connections = connections
+        self.configuration = configuration
     }
 
     /// Opens the file, or makes it. Its folder must exist and be writable, for SQLite keeps two more files beside it.
@@ -74,7 +84,7 @@ public final class SQLiteReservationStore: ReservationStore {
     ) async throws(StoreError) -> SQLiteReservationStore {
         try configuration.check()
         try check(path)
-        return SQLiteReservationStore(try await Connections.open(path, configuration))
+        return SQLiteReservationStore(try await Connections.open(path, configuration), configuration)
     }
 
     private static func check(_ path: String) throws(StoreError) {
@@ -115,9 +125,10 @@ public final class SQLiteReservationStore: ReservationStore {
     /// See `ReservationStore.migrate()`.
     ///
     /// - Throws: `StoreError.Code.misconfigured` for a file with a newer schema, or with one from before the first release,
-    ///   or with tables of the same names that are not this library's.
+    ///   or with tables of the same names that are not this library's; `StoreError.Code.busy`, with the writer's process id, after
+    ///   ``Configuration/migrationTimeout``.
     public func migrate() async throws(StoreError) {
-        try await connections.write(isShort: false, isKept: { _, _ in true }) { try Migrations(db: $0.db).run() }
+        try await Migrations.run(on: connections, configuration)
     }
 
     /// See `ReservationStore.restock(_:)`.
@@ -266,13 +277,24 @@ extension SQLiteReservationStore: OrderStore, InventoryStore {
         matching query: ReservationQuery, after last: ReservationID?, limit: Int
     ) async throws(StoreError) -> [Reservation] {
         try await connections.read {
-            try OrderQueries(tables: $0).reservations(matching: query, after: last, limit: limit)
+            try ReservationSearch(tables: $0, query: query, last: last, limit: min(limit, .max / 16)).run()
         }
     }
 
     /// See `OrderStore.events(after:limit:)`.
     public func events(after cursor: Int64, limit: Int) async throws(StoreError) -> EventPage {
         try await connections.read { try OrderQueries(tables: $0).events(after: cursor, limit: limit) }
+    }
+
+    /// See `OrderStore.erase(holder:pseudonym:)`.
+    public func erase(holder: String, pseudonym: String) async throws(StoreError) -> ErasureOutcome {
+        try await connections.write(isShort: false) { try Rules($0).erase(holder: holder, pseudonym: pseudonym) }
+    }
+
+    /// See `InventoryStore.count(_:)`.
+    public func count(_ stocktake: Stocktake) async throws(StoreError) -> StocktakeOutcome {
+        let count: @Sendable (Tables) throws -> StocktakeOutcome = { try InventoryRules($0).count(stocktake) }
+        return try await stocktake.isDryRun ? connections.read(count) : connections.write(nil, isShort: false, count)
     }
 
     /// See `InventoryStore.setStock(_:terms:actor:dryRun:)`.

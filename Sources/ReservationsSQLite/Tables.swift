@@ -183,6 +183,10 @@ final class Tables: StoreTransaction {
         return Holds(own: own, others: others, release: release ?? nil)
     }
 
+    func rename(holder: String, to pseudonym: String) throws -> Int {
+        try HolderRenaming(tables: self).rename(holder, to: pseudonym)
+    }
+
     func due(_ buckets: [Bucket]?, limit: Int) throws -> [ReservationID] {
         guard let buckets else {
             return try all(SQL.due, [milliseconds, limit]) { ReservationID(try $0.decode(UUID.self, atIndex: 0)) }

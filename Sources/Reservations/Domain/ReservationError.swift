@@ -74,6 +74,8 @@ public struct ReservationError: Error, Sendable {
         /// A change or a partial return has put another reservation in its place. If `confirm` throws this, the payment was
         /// for other lines, and has bought nothing.
         case alreadyChanged(to: ReservationID)
+        /// The holder cannot be erased, because they have this many live holds and waiting requests.
+        case holderActive(holds: Int, waiting: Int)
     }
 
     /// A bucket that has less than was asked for.
@@ -221,6 +223,7 @@ extension ReservationError.Code {
         case .failed: "failed"
         case .buyerLimit: "buyer-limit"
         case .itemClosed: "item-closed"
+        case .holderActive: "holder-active"
         case .alreadyChanged: "already-changed"
         }
     }

@@ -62,6 +62,7 @@ enum EnglishSentences {
         case .buyerLimit(let item, let limit, let current):
             "Each buyer can have \(limit) of \"\(item)\" at most."
                 + (current > 0 ? " You have \(current) already." : "")
+        case .holderActive: "This buyer still has a hold or a waiting request, and cannot be erased until it ends."
         case .notFound: "There is no such reservation."
         case .idempotencyKeyReused: "This request was sent before with other contents. Please start again."
         case .idempotencyInProgress: "Your request is being worked on. Please look again\(after(error))."
@@ -159,6 +160,7 @@ enum KoreanSentences {
         case .itemClosed(let item): "'\(item)' 상품은 판매가 종료되었습니다."
         case .buyerLimit(let item, let limit, let current):
             "'\(item)' 상품은 1인당 \(limit)개까지 예약할 수 있습니다." + (current > 0 ? " 이미 \(current)개를 예약하셨습니다." : "")
+        case .holderActive: "진행 중인 예약이나 대기 요청이 끝난 뒤에 구매자 정보를 삭제할 수 있습니다."
         case .notFound: "해당 예약을 찾을 수 없습니다."
         case .idempotencyKeyReused: "같은 요청 번호가 다른 내용으로 이미 사용되었습니다. 처음부터 다시 진행해 주세요."
         case .idempotencyInProgress: "요청을 처리하고 있습니다. \(after(error))다시 확인해 주세요."

@@ -21,18 +21,12 @@ public struct Inventory: Sendable {
         _ levels: [StockLevel] = [], terms: [ItemTerms] = [], actor: String, dryRun: Bool = false
     ) async throws(ReservationError) -> [CapacityChange] {
         let store = try caller.store(as: (any InventoryStore).self)
-        guard max(levels.count, terms.count) <= Self.maximumLevels else {
-            throw .invalid("/levels", "At most \(Self.maximumLevels) can be set at once: set them in parts.")
-        }
+        let update = StockUpdate(counts: [], levels: levels, terms: terms)
         try service.limits.check(actor: actor)
-        try Self.check(levels)
-        try Self.check(terms)
+        try update.check()
         return try await caller.withDeadline("set-stock", isLimited: false) { () async throws(ReservationError) in
             let start = ContinuousClock.now
-            let flaw = try await caller.withRetry { () async throws(StoreError) in
-                try await service.names.flaw(among: levels.map(\.bucket))
-            }
-            if let flaw { throw .invalid("/levels/\(flaw.index)", flaw.wording) }
+            try await checkNames(of: update)
             var retry = caller.makeRetry()
             let outcome = try await retry.call(refusal: \.refusal) { () async throws(StoreError) in
                 try await store.setStock(levels, terms: terms, actor: actor, dryRun: dryRun)
@@ -41,13 +35,66 @@ public struct Inventory: Sendable {
             case .done(let changes):
                 caller.telemetry.done("set-stock", since: start)
                 return changes
-            case .belowCommitments(let lines):
-                guard let line = lines.first else {
-                    throw ReservationError(.failed, "The store refused without a cause.")
-                }
-                throw .belowCommitments(line.bucket, committed: line.quantity, attempts: retry.attempts)
+            case .belowCommitments(let lines): throw Self.tooLow(lines, attempts: retry.attempts)
             }
         }
+    }
+
+    /// Applies a stocktake: each item's capacity becomes its sold units plus its count. It changes everything or nothing.
+    ///
+    /// - Parameters:
+    ///   - counts: the units on the shelf, for at least one item.
+    ///   - levels: capacities to set in the same transaction, as in ``set(_:terms:actor:dryRun:)``.
+    ///   - terms: terms to set in the same transaction.
+    ///   - actor: who has counted, for the ledger.
+    ///   - key: the idempotency key, which is never forgotten. If you repeat the call, the counts are skipped: after further
+    ///     sales they would invent units. Levels and terms are set every time.
+    ///   - dryRun: whether only to report what would happen.
+    /// - Throws: ``ReservationError/Code/capacityBelowCommitments(_:committed:)`` if more units are held than were counted;
+    ///   ``ReservationError/Code/idempotencyKeyReused`` if the key was used for other counts; otherwise the same as `set`.
+    @discardableResult
+    public func count(
+        _ counts: [StockCount], levels: [StockLevel] = [], terms: [ItemTerms] = [], actor: String, key: String,
+        dryRun: Bool = false
+    ) async throws(ReservationError) -> StocktakeResult {
+        let store = try caller.store(as: (any InventoryStore).self)
+        guard !counts.isEmpty else { throw .invalid("/counts", "A stocktake needs at least one count.") }
+        let update = StockUpdate(counts: counts, levels: levels, terms: terms)
+        try service.limits.check(actor: actor, key: key)
+        try update.check()
+        let details = counts.sorted { $0.bucket < $1.bucket }.flatMap { [$0.bucket.item, "\($0.onHand)"] }
+        let request = RequestKey(caller: "stocktake", key: key, operation: "count", about: [], details)
+        let stocktake = Stocktake(
+            counts: counts, levels: levels, terms: terms, actor: actor, request: request, isDryRun: dryRun)
+        return try await caller.withDeadline("count-stock", isLimited: false) { () async throws(ReservationError) in
+            let start = ContinuousClock.now
+            try await checkNames(of: update)
+            var retry = caller.makeRetry()
+            let outcome = try await retry.call(refusal: \.refusal) { () async throws(StoreError) in
+                try await store.count(stocktake)
+            }
+            switch outcome {
+            case .done(let result):
+                caller.telemetry.done("count-stock", since: start)
+                return result
+            case .belowCommitments(let lines): throw Self.tooLow(lines, attempts: retry.attempts)
+            case .aboveMaximum(let bucket):
+                throw .aboveMaximum(bucket, at: update.pointer(to: update.buckets.firstIndex(of: bucket) ?? 0))
+            case .key(let problem): throw .keyProblem(problem, attempts: retry.attempts)
+            }
+        }
+    }
+
+    private func checkNames(of update: StockUpdate) async throws(ReservationError) {
+        let flaw = try await caller.withRetry { () async throws(StoreError) in
+            try await service.names.flaw(among: update.buckets)
+        }
+        if let flaw { throw .invalid(update.pointer(to: flaw.index), flaw.wording) }
+    }
+
+    private static func tooLow(_ lines: [Line], attempts: Int) -> ReservationError {
+        guard let line = lines.first else { return ReservationError(.failed, "The store refused without a cause.") }
+        return .belowCommitments(line.bucket, committed: line.quantity, attempts: attempts)
     }
 
     /// - Parameter earlier: the same change under another caller's key. If the store remembers that key, it is repeated instead.
@@ -80,35 +127,6 @@ public struct Inventory: Sendable {
                 throw .belowCommitments(bucket, committed: committed, attempts: retry.attempts)
             case .aboveMaximum: throw .aboveMaximum(bucket, attempts: retry.attempts)
             case .key(let problem): throw .keyProblem(problem, attempts: retry.attempts)
-            }
-        }
-    }
-
-    private static func check(_ levels: [StockLevel]) throws(ReservationError) {
-        var seen: Set<Bucket> = []
-        for (index, level) in levels.enumerated() {
-            let (bucket, pointer) = (level.bucket, "/levels/\(index)")
-            if let flaw = bucket.flaw { throw .invalid(pointer, flaw) }
-            guard (0...bucket.maximumCapacity).contains(level.capacity) else {
-                throw .aboveMaximum(bucket, at: pointer)
-            }
-            guard seen.insert(bucket).inserted else {
-                throw .invalid(pointer, "\(bucket) stands twice: leave one out.")
-            }
-        }
-    }
-
-    private static func check(_ terms: [ItemTerms]) throws(ReservationError) {
-        var seen: Set<Bucket> = []
-        for (index, terms) in terms.enumerated() {
-            let (item, pointer) = (Bucket.counted(terms.item), "/terms/\(index)")
-            if let flaw = item.flaw { throw .invalid(pointer, flaw) }
-            guard seen.insert(item).inserted else { throw .invalid(pointer, "\(item) stands twice: leave one out.") }
-            guard (1...item.maximumCapacity).contains(terms.limitPerBuyer ?? 1) else {
-                throw .invalid(pointer, "The limit of \(item) can be from 1 to \(item.maximumCapacity).")
-            }
-            guard terms.attributes.reduce(0, { $0 + $1.key.utf8.count + $1.value.utf8.count }) <= 4_096 else {
-                throw .invalid(pointer, "The attributes of \(item) can have 4,096 bytes at most.")
             }
         }
     }

@@ -15,6 +15,19 @@ public protocol InventoryStore: ReservationStore {
 
     /// The items that have terms, or were ever closed, sorted by their bytes, at most `limit` after `last`.
     func itemStates(after last: String?, limit: Int) async throws(StoreError) -> [ItemState]
+
+    /// Like ``setStock(_:terms:actor:dryRun:)``, where each count gives its bucket the capacity of its sold units plus the count.
+    ///
+    /// The key is stored with the effect and never forgotten. If it is known, the counts are skipped, and only the levels and
+    /// terms are set. The default implementation throws ``StoreError/Code/misconfigured``.
+    func count(_ stocktake: Stocktake) async throws(StoreError) -> StocktakeOutcome
+}
+
+extension InventoryStore {
+    /// Throws ``StoreError/Code/misconfigured``.
+    public func count(_ stocktake: Stocktake) async throws(StoreError) -> StocktakeOutcome {
+        throw StoreError(.misconfigured, "The store, or a wrapper around it, must implement `count(_:)` for this.")
+    }
 }
 
 /// The capacity that a bucket is to have.

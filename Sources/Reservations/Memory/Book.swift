@@ -73,7 +73,38 @@ package struct Book: Sendable {
             return (entry.sequence, entry.kind, reservation.seen(at: now), entry.actor, entry.at)
         }
         return EventPage(
-            Array(steps.prefix(max(limit, 0))), after: cursor, limit: limit, end: ledger.last?.sequence ?? 0)
+            Array(steps.prefix(max(limit, 0))), after: cursor, limit: limit,
+            end: ledger.last.map(Bookmark.init) ?? Bookmark(cursor: 0))
+    }
+
+    /// See ``StoreTransaction/rename(holder:to:)``.
+    mutating func rename(holder: String, to pseudonym: String) -> Int {
+        let own = reservations.filter { $0.value.belongs(to: holder) }
+        for (id, old) in own {
+            reservations[id] = Reservation(
+                id: id, holder: pseudonym, lines: old.lines, state: old.state, expiresAt: old.expiresAt,
+                hardDeadline: old.hardDeadline, createdAt: old.createdAt, resolvedAt: old.resolvedAt
+            ).linked(reference: old.reference, replaces: old.replaces, replacedBy: old.replacedBy)
+        }
+        ledger = ledger.map { old in
+            guard let id = old.reservation, own[id] != nil, old.kind != .expire, old.actor.hasSameBytes(as: holder)
+            else {
+                return old
+            }
+            return LedgerEntry(
+                sequence: old.sequence, bucket: old.bucket, reservation: id, kind: old.kind,
+                capacityDelta: old.capacityDelta,
+                heldDelta: old.heldDelta, soldDelta: old.soldDelta, fence: old.fence, actor: pseudonym, at: old.at)
+        }
+        for (name, row) in requests where name.caller.hasSameBytes(as: holder) {
+            if case .bucket = row.state { continue }
+            requests[name] = nil
+            guard row.key.operation == "partial-return" else { continue }
+            let key = RequestKey(
+                caller: pseudonym, key: name.key, operation: row.key.operation, fingerprint: row.key.fingerprint)
+            write(RequestRow(key, row.state, since: row.since))
+        }
+        return reservations.values.count { $0.belongs(to: pseudonym) }
     }
 
     // MARK: Requests

@@ -110,6 +110,8 @@ final class BookTransaction: StoreTransaction {
             .prefix(limit).map(\.id)
     }
 
+    func rename(holder: String, to pseudonym: String) -> Int { book.rename(holder: holder, to: pseudonym) }
+
     // MARK: Requests and lines
 
     func request(_ name: RequestName) -> RequestRow? { book.requests[name] }

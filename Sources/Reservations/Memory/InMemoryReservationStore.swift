@@ -264,6 +264,16 @@ extension InMemoryReservationStore: OrderStore, InventoryStore {
         try await transaction(.read) { (book, now) in book.events(after: cursor, limit: limit, now: now) }
     }
 
+    /// See ``OrderStore/erase(holder:pseudonym:)``.
+    public func erase(holder: String, pseudonym: String) async throws(StoreError) -> ErasureOutcome {
+        try await withRows(.resolve) { try Rules($0).erase(holder: holder, pseudonym: pseudonym) }
+    }
+
+    /// See ``InventoryStore/count(_:)``.
+    public func count(_ stocktake: Stocktake) async throws(StoreError) -> StocktakeOutcome {
+        try await withRows(.restock) { try InventoryRules($0).count(stocktake) }
+    }
+
     /// See ``InventoryStore/setStock(_:terms:actor:dryRun:)``.
     public func setStock(
         _ levels: [StockLevel], terms: [ItemTerms], actor: String, dryRun: Bool

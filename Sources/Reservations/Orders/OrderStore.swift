@@ -18,6 +18,21 @@ public protocol OrderStore: ReservationStore {
     ///
     /// The page's cursor is less than `cursor` if the store has not come that far.
     func events(after cursor: Int64, limit: Int) async throws(StoreError) -> EventPage
+
+    /// Gives the holder's reservations the pseudonym, also as the actor of their ledger entries, unless the holder is active.
+    ///
+    /// The holder's idempotency keys are forgotten. Only the keys of partial returns pass to the pseudonym, because an operator may
+    /// repeat those. Any other call for this holder takes effect wholly before or wholly after this one.
+    /// The default implementation throws ``StoreError/Code/misconfigured``.
+    func erase(holder: String, pseudonym: String) async throws(StoreError) -> ErasureOutcome
+}
+
+extension OrderStore {
+    /// Throws ``StoreError/Code/misconfigured``.
+    public func erase(holder: String, pseudonym: String) async throws(StoreError) -> ErasureOutcome {
+        throw StoreError(
+            .misconfigured, "The store, or a wrapper around it, must implement `erase(holder:pseudonym:)` for this.")
+    }
 }
 
 /// Other lines for a reservation.

@@ -42,7 +42,9 @@ public struct Orders: Sendable {
     ///   - holder: whose it is.
     ///   - key: the idempotency key. It counts for the rest, too: a repetition that names the new id returns nothing more.
     /// - Returns: the rest, confirmed, with **a new id** and the same reference; the returned reservation if nothing is left.
-    /// - Throws: as ``ReservationService/giveBack(_:for:key:)``; ``ReservationError/Code/invalidRequest(_:)`` for more than it has.
+    /// - Throws: as ``ReservationService/giveBack(_:for:key:)``; ``ReservationError/Code/invalidRequest(_:)`` for more than it has;
+    ///   ``ReservationError/Code/alreadyChanged(to:)`` or ``ReservationError/Code/alreadyReturned(at:)`` if a return with another
+    ///   key came first. Do not refund in those cases.
     public func giveBack(
         _ lines: [Line], of id: ReservationID, for holder: String, key: String
     ) async throws(ReservationError) -> Reservation {
@@ -95,7 +97,9 @@ public struct Orders: Sendable {
         _ old: Reservation, by cart: Cart, isReturn: Bool, actor: String, _ request: RequestKey
     ) async throws(ReservationError) -> Reservation {
         let store = try caller.store(as: (any OrderStore).self)
-        return try await resolver.run(request.operation, on: old.id, seats: cart.seats) {
+        return try await resolver.run(
+            request.operation, on: old.id, seats: cart.seats, onlyRepeating: cart.lines.isEmpty ? request.name : nil
+        ) {
             (id) async throws(StoreError) in
             guard !cart.lines.isEmpty else {
                 return try await store.resolve(
@@ -116,7 +120,7 @@ public struct Orders: Sendable {
     /// One page of reservations, the newest first, by the millisecond in their ids.
     ///
     /// - Parameters:
-    ///   - query: which. Without a holder or a reference, the store may have to read all to fill a page.
+    ///   - query: which reservations to find.
     ///   - last: ``SearchPage/next`` of the page before.
     ///   - limit: how many at most: 1 ... 1,000.
     public func find(

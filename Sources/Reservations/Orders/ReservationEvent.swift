@@ -22,7 +22,7 @@ public struct ReservationEvent: Sendable, Hashable, Codable {
         case returned
     }
 
-    /// Later events have greater ones, with gaps. Keep it to go on after this event.
+    /// The event's number. Later events have greater numbers, with gaps. To continue after this event, prefer ``bookmark``.
     public let cursor: Int64
     /// What happened.
     public let kind: Kind
@@ -32,6 +32,10 @@ public struct ReservationEvent: Sendable, Hashable, Codable {
     public let actor: String
     /// When, by the store's clock.
     public let at: Date
+
+    /// Opaque, URL-safe text that you store to continue after this event. Unlike a cursor, it is refused if the store has
+    /// lost the event in a restore.
+    public var bookmark: String { Bookmark(self).text }
 
     /// Whether it is a ``Kind/changed`` that gave back sold units, and no change of a hold.
     public var isPartialReturn: Bool { kind == .changed && reservation.isRestOfReturn }
@@ -46,12 +50,18 @@ public struct ReservationEvent: Sendable, Hashable, Codable {
 public struct EventPage: Sendable, Hashable {
     /// The oldest first.
     public let events: [ReservationEvent]
-    /// For the next page. It may move on without events.
+    /// The number up to which the feed was read. It may advance without events. To read the next page, prefer ``bookmark``.
     public let cursor: Int64
+    /// The last ledger entry up to the cursor, if the store has named it.
+    var end: Bookmark?
+
+    /// Opaque, URL-safe text that you pass as `after` to read the next page.
+    public var bookmark: String { (end ?? Bookmark(cursor: cursor)).text }
 
     /// For stores.
     public init(events: [ReservationEvent], cursor: Int64) {
         (self.events, self.cursor) = (events, cursor)
+        end = events.last.map(Bookmark.init)
     }
 
     /// One ledger entry for each reservation and phase: the same one at every read.
@@ -61,15 +71,24 @@ public struct EventPage: Sendable, Hashable {
 
     /// The feed is a view of the ledger: it costs no write, and has what older programs did.
     ///
-    /// - Parameter end: how far the ledger was read if there were fewer steps than `limit`.
-    package init(_ steps: [Step], after cursor: Int64, limit: Int, end: Int64) {
-        self.cursor = steps.count < limit ? end : steps.last?.sequence ?? cursor
+    /// - Parameter end: the entry up to which the ledger was read if there were fewer steps than `limit`.
+    package init(_ steps: [Step], after cursor: Int64, limit: Int, end: Bookmark) {
+        let last = steps.last.map { Bookmark(sequence: $0.sequence, reservation: $0.reservation.id, at: $0.at) }
+        self.end = steps.count < limit ? end : last
+        self.cursor = self.end?.sequence ?? cursor
         events = steps.compactMap { step in
             Self.kind(of: step).map {
                 ReservationEvent(
                     cursor: step.sequence, kind: $0, reservation: step.reservation, actor: step.actor, at: step.at)
             }
         }
+    }
+
+    /// A page without events. `end` is the last entry up to `cursor`, which may lie in a gap.
+    package init(emptyAt cursor: Int64, end: Bookmark) {
+        events = []
+        self.cursor = cursor
+        self.end = end
     }
 
     /// `nil` for a step that is a part of another's event.

@@ -1,3 +1,9 @@
+#if canImport(FoundationEssentials)
+    import FoundationEssentials
+#else
+    import Foundation
+#endif
+
 /// The contract of ``InventoryStore``, for stores that decide in this process.
 package struct InventoryRules {
     private let rows: any StoreTransaction
@@ -25,6 +31,31 @@ package struct InventoryRules {
         try rows.book(moves, of: nil, actor: actor)
         for terms in terms { try rows.write(terms) }
         return .done(changes)
+    }
+
+    package func count(_ stocktake: Stocktake) throws -> StocktakeOutcome {
+        let replay = try Rules(rows).replay(of: stocktake.request)
+        if case .problem(let problem) = replay { return .key(problem) }
+        var counted: [StockLevel] = []
+        var available: [Int] = []
+        for count in stocktake.counts {
+            let state = try rows.state(of: count.bucket)
+            let sold = state?.sold ?? 0
+            let capacity = replay == nil ? sold + count.onHand : state?.capacity ?? 0
+            guard capacity <= count.bucket.maximumCapacity else { return .aboveMaximum(count.bucket) }
+            counted.append(StockLevel(count.bucket, capacity: capacity))
+            available.append(capacity - sold - (state?.held ?? 0))
+        }
+        let isDryRun = stocktake.isDryRun
+        switch try set(counted + stocktake.levels, terms: stocktake.terms, actor: stocktake.actor, dryRun: isDryRun) {
+        case .belowCommitments(let lines): return .belowCommitments(lines)
+        case .done(let changes):
+            // Keys are forgotten by their age, and a count that is applied again invents units however late that is.
+            if replay == nil, !isDryRun {
+                try rows.write(RequestRow(stocktake.request, .bucket(counted[0].bucket), since: .distantFuture))
+            }
+            return .done(StocktakeResult(isRepetition: replay != nil, changes: changes, available: available))
+        }
     }
 
     package func setClosed(_ isClosed: Bool, item: String, actor: String) throws -> Bool {

@@ -199,6 +199,14 @@ package struct Rules {
         try rows.update(ended)
     }
 
+    /// See ``OrderStore/erase(holder:pseudonym:)``.
+    package func erase(holder: String, pseudonym: String) throws -> ErasureOutcome {
+        let holds = try rows.liveHolds(of: holder)
+        let waiting = try rows.waiting(of: holder)
+        guard holds == 0, waiting == 0 else { return .active(holds: holds, waiting: waiting) }
+        return .erased(reservations: try rows.rename(holder: holder, to: pseudonym))
+    }
+
     // MARK: Keys
 
     enum Replay {

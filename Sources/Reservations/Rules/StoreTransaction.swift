@@ -34,6 +34,8 @@ package protocol StoreTransaction: AnyObject {
     func holds(on bucket: BucketState, of holder: String) throws -> Holds
     /// Holds whose time is up, the oldest first: on these buckets, or on all.
     func due(_ buckets: [Bucket]?, limit: Int) throws -> [ReservationID]
+    /// Writes what ``OrderStore/erase(holder:pseudonym:)`` describes. Returns how many reservations the pseudonym has.
+    func rename(holder: String, to pseudonym: String) throws -> Int
 
     func request(_ name: RequestName) throws -> RequestRow?
     func write(_ request: RequestRow) throws

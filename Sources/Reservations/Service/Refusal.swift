@@ -60,6 +60,12 @@ extension StockLevelOutcome {
     }
 }
 
+extension StocktakeOutcome {
+    var refusal: Refusal? {
+        if case .belowCommitments(let lines) = self { Refusal(blockedBuckets: lines.map(\.bucket)) } else { nil }
+    }
+}
+
 extension Shortage {
     /// How many units were counted as held by holds whose time was up when the store looked.
     private var overdue: Int { (state?.held ?? 0) - heldByHolder - heldByOthers }

@@ -66,8 +66,8 @@ public final class ReservationService: Service, Sendable {
     ///
     /// - Parameters:
     ///   - lines: what is wanted. Lines for the same bucket are added up.
-    ///   - holder: whose it will be: 1 to ``ReservationLimits/textLength`` bytes. An opaque id, no name or address: it is kept for
-    ///     ever.
+    ///   - holder: whose it will be: 1 to ``ReservationLimits/textLength`` bytes. Use an opaque id, not a name or an address:
+    ///     it is stored until you call ``eraseHolder(_:)``.
     ///   - ttl: for how long, within the limits; ``Configuration/hold`` by default.
     ///   - key: the idempotency key, 1 to ``ReservationLimits/textLength`` bytes. Make a new one for each purchase,
     ///     before the first call, and keep it until there is an answer. A call that is repeated with the same key
@@ -258,6 +258,18 @@ public final class ReservationService: Service, Sendable {
         let change = try requests.stockChange(of: bucket, by: delta, actor: actor, key: key, of: caller)
         let underActorsKey = try requests.stockChange(of: bucket, by: delta, actor: actor, key: key, of: actor)
         return try await inventory.restock(change, orRepeat: underActorsKey)
+    }
+
+    /// Replaces a holder by a random pseudonym in all reservations and ledger entries, in one transaction.
+    ///
+    /// Counters, the feed and the audit stay intact. References and the reasons of operators stay as they are. The holder's
+    /// limits and idempotency keys begin anew. This needs an ``OrderStore``, and on PostgreSQL the rights of the tables' owner.
+    ///
+    /// - Throws: ``ReservationError/Code/holderActive(holds:waiting:)`` while the holder has a live hold or a waiting request;
+    ///   ``ReservationError/Code/misconfigured`` if the rights are missing.
+    @discardableResult
+    public func eraseHolder(_ holder: String) async throws(ReservationError) -> HolderErasure {
+        try await HolderEraser(caller: caller).erase(holder)
     }
 
     /// The ledger, oldest first: the first `limit` (at least 1) entries whose ``LedgerEntry/sequence`` is greater than

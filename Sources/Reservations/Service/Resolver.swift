@@ -38,9 +38,12 @@ final class Resolver: Sendable {
         }
     }
 
-    /// - Parameter seats: those that a change asks for. Alternatives are offered for them.
+    /// - Parameters:
+    ///   - seats: those that a change asks for. Alternatives are offered for them.
+    ///   - request: if given, a reservation that another request has ended in the same way is a conflict, not a repetition.
+    ///     Otherwise two partial returns of the last units would both be refunded.
     func run(
-        _ operation: String, on id: ReservationID, seats: [Bucket] = [],
+        _ operation: String, on id: ReservationID, seats: [Bucket] = [], onlyRepeating request: RequestName? = nil,
         _ body: (ReservationID) async throws(StoreError) -> ResolutionOutcome
     ) async throws(ReservationError) -> Reservation {
         let start = ContinuousClock.now
@@ -51,6 +54,12 @@ final class Resolver: Sendable {
             outcome = try await retry.call(refusal: \.refusal) { () async throws(StoreError) in
                 try await body(successor.id)
             }
+        }
+        if case .repeated(let found) = outcome, let request {
+            let isKnown = try await retry.call { () async throws(StoreError) in
+                try await caller.store.hasRequest(request)
+            }
+            if !isKnown { outcome = .conflict(found) }
         }
         let attempts = retry.attempts
         switch outcome {

@@ -17,7 +17,7 @@ struct Sender {
     mutating func send(_ statements: [Statement], on connection: OpaquePointer) -> [BatchProgress.Step]? {
         var steps: [BatchProgress.Step] = []
         var rest = statements[...]
-        if let localSettings, PQtransactionStatus(connection) == PQTRANS_IDLE {
+        if let localSettings, PQtransactionStatus(connection) == PQTRANS_IDLE, rest.first?.isStandalone != true {
             let begin = rest.first?.sql.hasPrefix("BEGIN ISOLATION") == true ? rest.popFirst() : nil
             guard LibPQ.send(begin ?? Self.isolation, on: connection), LibPQ.send(localSettings, on: connection) else {
                 return nil

@@ -6,11 +6,18 @@ package struct Statement: Sendable {
     package let parameters: [String?]
     /// Whether the connection keeps the text prepared for the next time.
     package let isPrepared: Bool
+    /// Whether it cannot share a transaction, not even with the settings that are made behind a pooler.
+    private(set) var isStandalone = false
 
     package init(_ sql: String, _ parameters: [String?] = [], isPrepared: Bool = true) {
         self.sql = sql
         self.parameters = parameters
         self.isPrepared = isPrepared
+    }
+
+    init(standalone sql: String) {
+        self.init(sql, isPrepared: false)
+        isStandalone = true
     }
 
     /// C ends a text at a zero byte.

@@ -109,6 +109,58 @@ BEGIN
 END
 $$;
 
+-- One transaction by itself: `set_stock`, where the first p_counts levels are units on hand. Each of those has a row, with the
+-- capacity that it wants and what is known of the key. If the key is known, that is its present capacity. Then come the rows of
+-- the other levels.
+CREATE OR REPLACE FUNCTION count_stock(
+    p_kinds text[], p_items text[], p_labels text[], p_nights text[], p_capacities bigint[],
+    p_terms text[], p_limits bigint[], p_attributes text[], p_actor text, p_dry_run boolean,
+    p_counts int, p_caller text, p_key text, p_operation text, p_fingerprint text
+) RETURNS TABLE (place bigint, was bigint, committed bigint, wanted bigint, known text)
+    LANGUAGE plpgsql SET plan_cache_mode = force_custom_plan AS $$
+#variable_conflict use_column
+DECLARE
+    v_known text;
+    counted record;
+    changes record;
+BEGIN
+    IF NOT p_dry_run THEN
+        PERFORM pg_advisory_xact_lock(hashtextextended(current_schema() || ':stock', 5093));
+        -- With the buckets that `set_stock` will lock, to keep the order of ids.
+        PERFORM FROM bucket b WHERE b.id = ANY (ARRAY(
+            SELECT x.id
+            FROM unnest(p_items, p_labels, p_nights, p_capacities) WITH ORDINALITY AS l(item, label, night, capacity, place),
+                LATERAL (SELECT * FROM bucket y WHERE y.item = l.item AND y.label = l.label AND y.night = l.night OFFSET 0) x
+            WHERE l.place <= p_counts OR x.capacity <> l.capacity
+        )) ORDER BY b.id FOR NO KEY UPDATE;
+    END IF;
+    v_known := (known_request(p_caller, p_key, p_operation, p_fingerprint)).outcome;
+    SELECT array_agg(b.capacity ORDER BY l.place) AS before, array_agg(b.held + b.sold ORDER BY l.place) AS commitments,
+        array_agg(CASE WHEN v_known IS NULL THEN coalesce(b.sold, 0) + l.units ELSE coalesce(b.capacity, 0) END ORDER BY l.place) AS capacities
+    INTO counted
+    FROM unnest(p_items[:p_counts], p_capacities[:p_counts]) WITH ORDINALITY AS l(item, units, place)
+    LEFT JOIN LATERAL (SELECT * FROM bucket x WHERE x.item = l.item AND x.label = '' AND x.night = '' OFFSET 0) b ON true;
+    RETURN QUERY SELECT c.place, c.was, c.committed, c.wanted, v_known
+    FROM unnest(counted.before, counted.commitments, counted.capacities) WITH ORDINALITY AS c(was, committed, wanted, place);
+    IF v_known = 'reused' OR 1000000000 < ANY (counted.capacities) THEN
+        RETURN;
+    END IF;
+    p_capacities := counted.capacities || p_capacities[p_counts + 1:];
+    SELECT array_agg(s.place) AS places, array_agg(s.was) AS before, array_agg(s.committed) AS commitments,
+        bool_or(s.committed > p_capacities[s.place]) AS is_refused
+    INTO changes
+    FROM set_stock(p_kinds, p_items, p_labels, p_nights, p_capacities, p_terms, p_limits, p_attributes, p_actor, p_dry_run) s;
+    RETURN QUERY SELECT c.place, c.was, c.committed, NULL::bigint, v_known
+    FROM unnest(changes.places, changes.before, changes.commitments) AS c(place, was, committed) WHERE c.place > p_counts;
+    -- Keys are forgotten by their age, and a count that is applied again invents units however late that is.
+    IF v_known IS NULL AND NOT p_dry_run AND changes.is_refused IS NOT TRUE THEN
+        INSERT INTO request (caller, key, operation, fingerprint, state, bucket_id, since)
+        SELECT p_caller, p_key, p_operation, p_fingerprint, 'done', b.id, 'infinity'
+        FROM bucket b WHERE b.item = p_items[1] AND b.label = '' AND b.night = '';
+    END IF;
+END
+$$;
+
 -- One transaction by itself. False when the item has no buckets. Order of locks: the bucket, the item.
 CREATE OR REPLACE FUNCTION set_closed(p_item text, p_closed boolean, p_actor text) RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE

@@ -82,6 +82,7 @@ CREATE OR REPLACE FUNCTION ledger_writers() RETURNS text[] LANGUAGE sql AS $$
             AND l.database = (SELECT d.oid FROM pg_database d WHERE d.datname = current_database()))
 $$;
 
+-- Only programs of 0.2.0 call this: it sleeps on their connection. `FeedReader` waits without one.
 -- A number up to which no further entry will appear. A gap was rolled back, or is not committed yet: that is known when all who
 -- are writing now have ended. Waits for them as long as for a lock, and else stops before the gap. Nobody waits for this.
 CREATE OR REPLACE FUNCTION ledger_horizon(p_after bigint) RETURNS bigint LANGUAGE plpgsql AS $$

@@ -1,8 +1,16 @@
 -- The functions that triggers call. Made before the tables.
 -- A statement ends with a semicolon before an empty line; a function's body has no empty lines.
 
+-- The one exception is `erase_holder`: run by the table's owner, it may change the holder or the actor, and nothing else.
 CREATE OR REPLACE FUNCTION refuse_change() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
+    IF TG_OP = 'UPDATE' AND TG_TABLE_NAME IN ('reservation', 'ledger') AND current_setting('reservations.erasing', true) = 'on' THEN
+        IF to_jsonb(NEW) - 'holder' - 'actor' = to_jsonb(OLD) - 'holder' - 'actor'
+            AND pg_has_role((SELECT c.relowner FROM pg_catalog.pg_class c WHERE c.oid = TG_RELID), 'USAGE')
+        THEN
+            RETURN NEW;
+        END IF;
+    END IF;
     RAISE EXCEPTION '% on % is not allowed: %', TG_OP, TG_TABLE_NAME, TG_ARGV[0]
         USING ERRCODE = 'restrict_violation', CONSTRAINT = TG_NAME;
 END

@@ -13,6 +13,7 @@ struct PlanTests {
         options.configuration = [
             "session_preload_libraries = 'auto_explain'", "auto_explain.log_nested_statements = on",
             "auto_explain.log_level = notice", "auto_explain.log_min_duration = 0", "auto_explain.log_format = json",
+            "auto_explain.log_analyze = on", "auto_explain.log_timing = off",
         ]
         return options
     }
@@ -37,6 +38,10 @@ struct PlanTests {
                 }
                 let scans = try plans.filter { try !Self.wholeReads(in: $0).isEmpty }
                 #expect(scans.isEmpty, "\(scans.first ?? "")")
+                for plan in plans where try Self.mostRows(in: plan) > 10_000 {
+                    Issue.record("It reads history: \(plan)")
+                }
+                try await Self.expectShortSearches(store, notebook)
                 // The check itself would see them.
                 _ = try await store.client.query("SELECT count(*) FROM reservation WHERE holder || '' = 'x'")
                 #expect(try notebook.take().flatMap(Self.wholeReads) == ["Seq Scan"])
@@ -87,11 +92,17 @@ struct PlanTests {
         let type: String
         let condition: String?
         let children: [Node]?
+        let rows: Double
+        let loops: Double
+        let filtered: Double?
 
         enum CodingKeys: String, CodingKey {
             case type = "Node Type"
             case condition = "Index Cond"
             case children = "Plans"
+            case rows = "Actual Rows"
+            case loops = "Actual Loops"
+            case filtered = "Rows Removed by Filter"
         }
 
         var all: [Node] { [self] + (children ?? []).flatMap(\.all) }
@@ -108,9 +119,28 @@ struct PlanTests {
 
     /// The nodes of a plan that read a table, or an index, from end to end.
     private static func wholeReads(in notice: String) throws -> [String] {
+        try nodes(in: notice).filter(\.readsAll).map(\.type)
+    }
+
+    private static func nodes(in notice: String) throws -> [Node] {
         guard let start = notice.firstIndex(of: "{"), let end = notice.lastIndex(of: "}") else { return [] }
-        let plan = try JSONDecoder().decode(Explained.self, from: Data(notice[start...end].utf8)).plan
-        return plan.all.filter(\.readsAll).map(\.type)
+        return try JSONDecoder().decode(Explained.self, from: Data(notice[start...end].utf8)).plan.all
+    }
+
+    /// How many rows the busiest node of a plan has read.
+    private static func mostRows(in notice: String) throws -> Double {
+        try nodes(in: notice).map { ($0.rows + ($0.filtered ?? 0)) * $0.loops }.max() ?? 0
+    }
+
+    /// Few reservations match these, so a search that walks through the history reads all of it.
+    private static func expectShortSearches(_ store: PostgreSQLReservationStore, _ notebook: Notebook) async throws {
+        for query in [
+            ReservationQuery(item: "limited"), ReservationQuery(item: "item7"), ReservationQuery(state: .returned),
+            ReservationQuery(state: .cancelled, item: "item7"), ReservationQuery(holder: "holder7"), ReservationQuery(),
+        ] {
+            _ = try await store.reservations(matching: query, after: nil, limit: 50)
+            #expect(try #require(notebook.take().map(mostRows).max()) < 1_000, "\(query)")
+        }
     }
 
     private static func fill(_ store: PostgreSQLReservationStore, isAnalyzed: Bool) async throws {
@@ -201,7 +231,10 @@ struct PlanTests {
         ] {
             for last in [nil, rest.id] { _ = try await shop.service.orders.find(query, after: last, limit: 2) }
         }
-        _ = try await shop.service.feed.page(after: 10, limit: 2)
+        _ = try await shop.service.feed.page(after: shop.service.feed.page(after: 10, limit: 2).bookmark, limit: 2)
+        _ = try await shop.service.ledger(ofItem: "limited", limit: 100)
+        try await shop.service.inventory.count([StockCount("limited", onHand: 10)], actor: "x", key: "\(rest.id)")
+        try await shop.service.eraseHolder(shop.buy(Line(limited), by: "bob").holder)
     }
 
     private static func expireOne(_ store: PostgreSQLReservationStore, _ bucket: Bucket) async throws {

@@ -70,6 +70,18 @@ struct ProviderTests {
         }
     }
 
+    @Test("the indexes for searches are built through a pooler")
+    func indexesThroughPooler() async throws {
+        try await withPooler(size: 3) { url in
+            try await withStore(url: url) { store in
+                _ = try await store.client.query("DROP INDEX reservation_by_state")
+                try await store.migrate()
+                let isValid = "SELECT indisvalid FROM pg_index WHERE indexrelid = to_regclass('reservation_by_state')"
+                #expect(try await store.client.query(isValid)[0, 0] == "t")
+            }
+        }
+    }
+
     @Test("its settings hold for its own transactions there, and nothing stays on the pooled connection")
     func leavesNothing() async throws {
         try await withPooler(size: 1) { url in

@@ -19,7 +19,7 @@ struct UpgradeTests {
                 digests.dropLast() == ["836f061b826695c209637605f615540f", "86a3e8bd1ae140d1234f75cb2652ea02"],
                 "Add a step, and its digest.")
             #expect(
-                (SchemaSource.revision, digests.last) == (4, "049f5878f2669fa9f0b1f5d0155c9e06"),
+                (SchemaSource.revision, digests.last) == (5, "ce1272c0c957fc4f7ed2c59e99d4fe33"),
                 "Raise the revision, and write both here.")
         }
     }

@@ -123,10 +123,12 @@ struct PlanTests {
                 """)
     }
 
-    /// First pages: on later ones, to read all smaller ids would not show as a scan.
     private static let searches = ([nil] + Reservation.State.allCases.map(Optional.some)).flatMap { state in
-        [ReservationQuery(holder: "h", state: state, item: "i"), ReservationQuery(state: state, reference: "r")]
-    }.map { OrderQueries.search($0, isFirstPage: true) }
+        [
+            ReservationQuery(holder: "h", state: state, item: "i"), ReservationQuery(state: state, reference: "r"),
+            ReservationQuery(state: state), ReservationQuery(state: state, item: "i"),
+        ]
+    }.flatMap(ReservationSearch.statements)
 
     /// What the schema's triggers look up, which no plan shows.
     private static let triggers = [

@@ -1,3 +1,4 @@
+import Foundation
 import ReservationStoreConformance
 import Reservations
 import Testing
@@ -20,6 +21,32 @@ struct FeedTests {
             following.cancel()
             #expect(try await following.value == [.confirmed])
         }
+    }
+
+    @Test("It throws when events that it has delivered are lost, even if new ones have passed its cursor")
+    func lostHistory() async throws {
+        let store = InMemoryReservationStore()
+        let service = try ReservationService(store: store)
+        let lines = [Line(try await service.restock(.counted("a"), by: 9, actor: "x", key: "k").bucket)]
+        let backup = try store.withBook { book, _ in book }
+        _ = try await service.reserve(lines, for: "ann", key: "k")
+        var events = service.feed.events()
+        #expect(try await events.next()?.actor == "ann")
+        try store.withBook { book, _ in book = backup }
+        for holder in ["bob", "cid"] { _ = try await service.reserve(lines, for: holder, key: "k") }
+        #expect(try await refusalCode { try await events.next() }?.name == "invalid-request")
+    }
+
+    @Test("A bookmark has the format in which consumers have stored it")
+    func format() throws {
+        let id = try #require(ReservationID("01930000-0000-7000-8000-000000000001"))
+        let time = Date(timeIntervalSince1970: 1_780_000_000.125)
+        let reservation = Reservation(
+            id: id, holder: "ann", lines: [], state: .held, expiresAt: time, hardDeadline: time, createdAt: time,
+            resolvedAt: nil)
+        #expect(
+            ReservationEvent(cursor: 7, kind: .held, reservation: reservation, actor: "ann", at: time).bookmark
+                == "b7-9d0afa8aa2df08fe")
     }
 
     @Test("It throws when its store is closed, and for a cursor of another store")

@@ -115,7 +115,7 @@ struct SentenceTests {
             .notFound, .idempotencyKeyReused, .idempotencyInProgress, .holdLimit(limit: 1, current: 1),
             .queueFull(waiting: 9), .lineClosed, .queueLimit(limit: 2, current: 2), .withdrawn, .turnMissed,
             .capacityBelowCommitments(bucket, committed: 1), .alreadyChanged(to: .make()), .itemClosed("shirt"),
-            .buyerLimit(item: "shirt", limit: 1, current: 0),
+            .buyerLimit(item: "shirt", limit: 1, current: 0), .holderActive(holds: 1, waiting: 0),
             .invalidRequest([
                 .init(
                     pointer: "/lines", detail: "A reservation needs at least one line.", korean: "상품을 선택해 주세요.")

@@ -5,19 +5,26 @@ import Testing
 
 @Suite("A role with the rights that the first release asked for", .timeLimit(.minutes(5)))
 struct RoleTests {
-    @Test("it sells before the owner has migrated, and can do all afterwards on the same connections")
-    func upgrade() async throws {
+    @Test(
+        "it sells before the owner has migrated, and can do all afterwards on the same connections",
+        arguments: [true, false])
+    func upgrade(mayPublicExecute: Bool) async throws {
         try await withTemporaryDirectory { folder in
             let database = try await PostgreSQLDatabase(folder: folder)
             try await database.restore(from: "\(Fixture.home)/postgresql-6")
             // Its name needs quotes.
             let role = "Clerk-\(database.name)"
+            let hardening = [
+                "ALTER DEFAULT PRIVILEGES REVOKE EXECUTE ON FUNCTIONS FROM PUBLIC",
+                "REVOKE EXECUTE ON ALL FUNCTIONS IN SCHEMA reservations FROM PUBLIC",
+                "GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA reservations TO shop",
+            ]
             for sql in [
                 "CREATE ROLE shop LOGIN", "GRANT SELECT ON public.clock TO shop",
                 "GRANT USAGE ON SCHEMA reservations TO shop",
                 "GRANT SELECT, INSERT, UPDATE ON ALL TABLES IN SCHEMA reservations TO shop",
                 "REVOKE UPDATE ON ledger FROM shop", "GRANT DELETE ON reservation, request TO shop",
-            ] {
+            ] + (mayPublicExecute ? [] : hardening) {
                 _ = try await database.select(sql.replacing("shop", with: "\"\(role)\""))
             }
             let url = try await PostgreSQLTestCluster.shared.value.url(user: role, database: database.name)
@@ -27,11 +34,14 @@ struct RoleTests {
                 let service = try ReservationService(store: store)
                 let sale = try await expectSelling(service)
                 try await database.migrate()
+                try await store.migrate()
                 try await expectEverything(service, sale)
             }
             await store.close()
             let mayDelete = "SELECT has_table_privilege('\(role)', 'reservation_item', 'DELETE')"
             #expect(try await database.select(mayDelete) == ["f"])
+            let isPublic = "SELECT has_function_privilege('public', 'count_stock'::regproc, 'EXECUTE')"
+            #expect(try await database.select(isPublic) == [mayPublicExecute ? "t" : "f"])
         }
     }
 
@@ -66,6 +76,14 @@ struct RoleTests {
         _ = try await service.confirm(hold.id, for: "ann")
         let kinds = try await service.feed.page().events.filter { $0.actor == "ann" }.map(\.kind)
         #expect(kinds == [.held, .confirmed, .changed, .held, .confirmed])
+        #expect(
+            try await service.inventory.count([StockCount("new", onHand: 3)], actor: "clerk", key: "k").available == [3]
+        )
+        #expect(
+            try await service.orders.find(ReservationQuery(state: .returned, item: item)).reservations.first?.id
+                == sale.id)
+        let erasure = await #expect(throws: ReservationError.self) { try await service.eraseHolder("ann") }
+        #expect(erasure?.code == .misconfigured && erasure?.message.contains("owner") == true)
         #expect(try await service.audit().isClean)
     }
 }

@@ -43,6 +43,8 @@ struct StoredDataTests {
             var configuration = PostgreSQLReservationStore.Configuration()
             configuration.lockTimeout = .seconds(100)
             configuration.statementTimeout = .seconds(120)
+            // The indexes for searches cannot be built beside the open transaction.
+            configuration.migrationTimeout = .milliseconds(200)
             let url = try await PostgreSQLTestCluster.shared.value.url(user: "postgres", database: database.name)
             let store = try PostgreSQLReservationStore(
                 url: url, configuration: configuration, settings: ["idle_in_transaction_session_timeout": "0"])

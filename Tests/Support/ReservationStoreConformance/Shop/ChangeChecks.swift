@@ -130,7 +130,8 @@ enum ChangeChecks {
         let rest = try await flaky.giveBack(Line(a, quantity: 2), of: shop.confirm(new))
         try await shop.rig.expect(a, held: 0, sold: 3)
         try same(try await flaky.giveBack(Line(a, quantity: 3), of: rest, key: "rest").state, .returned, "The rest")
-        try same(calls.value, 6, "Calls of the store")
+        // Each call twice. The last return also asks whether its own key has returned the order.
+        try same(calls.value, 8, "Calls of the store")
         try await shop.rig.expect(a, held: 0)
     }
 

@@ -4,6 +4,7 @@ enum FeedChecks {
     static let all = [
         shopCheck("The feed tells each step once and in order, in pages of any size", kinds),
         shopCheck("The feed passes over stock, and refuses a cursor that it never gave", cursors),
+        shopCheck("A bookmark continues where its cursor does, and a damaged one is refused", bookmarks),
         shopCheck("Who follows the feed beside many buyers misses nothing", following),
         StoreConformance.queueCheck("Carts that one transaction holds or ends are one event each", batches),
     ]
@@ -60,6 +61,30 @@ enum FeedChecks {
         async let awaited = feed.page(after: end.cursor, wait: shop.rig.patience)
         try await shop.confirm(hold)
         try same(try await awaited.events.map(\.kind), [.confirmed], "Waited for")
+    }
+
+    private static func bookmarks(_ shop: ShopChecker) async throws {
+        let feed = shop.service.feed
+        let empty = try await feed.page()
+        let seats = try await shop.seats(4)
+        let stocked = try await feed.page(after: empty.bookmark)
+        try await shop.buy(Line(seats[0]), Line(seats[1]))
+        _ = try await shop.stock("a", 1)
+        let page = try await feed.page(after: stocked.bookmark)
+        try same(page.events.map(\.kind), [.held, .confirmed], "Events")
+        try same(try await feed.page(after: page.events[0].bookmark).events, [page.events[1]], "After an event")
+        try same(try await feed.page(limit: 1).bookmark, page.events[0].bookmark, "The bookmark of a full page")
+        try same(try await feed.page(after: page.cursor).bookmark, page.bookmark, "The bookmark for a cursor")
+        let hold = try await shop.hold(Line(seats[2]))
+        for text in [page.bookmark, "\(page.cursor)"] {
+            try same(try await feed.page(after: text).events.map(\.reservation), [hold], "After \(text)")
+        }
+        let otherDigit = page.bookmark.dropLast() + (page.bookmark.hasSuffix("0") ? "1" : "0")
+        for text in [
+            "", "-1", "b", "b-1-", "\(page.bookmark.dropLast())", "\(otherDigit)", "b\(Int64.max)-0123456789abcdef",
+        ] {
+            try await refused(as: "invalid-request") { try await feed.page(after: text, wait: shop.rig.patience) }
+        }
     }
 
     private static func following(_ shop: ShopChecker) async throws {

@@ -5,6 +5,7 @@ enum ReturnChecks {
     static let all = [
         shopCheck("A partial return leaves a confirmed rest with the same reference", partial),
         shopCheck("A partial return that is repeated with the id of the rest returns nothing more", keyOfOrder),
+        shopCheck("Of partial returns with different keys, only one gives back the last units", lastUnits),
         shopCheck("Nothing is returned that was not bought", refusals),
         shopCheck("A late sale is linked to its hold, and returned in part by either id", late),
         shopCheck("A payment is known after its key was forgotten", forgotten),
@@ -35,6 +36,25 @@ enum ReturnChecks {
             try check(last.id == rest.id && last.state == .returned && last.replacedBy == nil, "With no rest: \(last)")
         }
         try await shop.rig.expect(a, held: 1)
+    }
+
+    private static func lastUnits(_ shop: ShopChecker) async throws {
+        let seats = try await shop.seats(4)
+        let rest = try await shop.giveBack(Line(seats[0]), of: shop.buy(Line(seats[0]), Line(seats[1])))
+        for (sale, seat) in [(rest, seats[1]), (try await shop.buy(Line(seats[2])), seats[2])] {
+            let refusals = try await together(4) { index in
+                try await refusalCode { try await shop.giveBack(Line(seat), of: sale, key: "refund \(index)") }?.name
+            }
+            try same(refusals.compactMap(\.self), Array(repeating: "already-returned", count: 3), "Refusals")
+            try await refused(as: "already-returned") {
+                try await shop.service.acting(as: "eve", reason: "refund").giveBack(
+                    [Line(seat)], of: sale.id, key: "own")
+            }
+            try same(
+                try await shop.service.giveBack(sale.id, for: "ann", key: "all").state, .returned, "A whole return")
+        }
+        let whole = try await shop.service.giveBack(shop.buy(Line(seats[3])).id, for: "ann")
+        try await refused(as: "already-returned") { try await shop.giveBack(Line(seats[3]), of: whole) }
     }
 
     private static func keyOfOrder(_ shop: ShopChecker) async throws {

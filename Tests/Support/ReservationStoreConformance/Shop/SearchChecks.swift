@@ -3,10 +3,40 @@ import Reservations
 
 enum SearchChecks {
     static let all = [
+        shopCheck("Old reservations of an item or a state are found behind many newer ones", behindOthers),
         shopCheck("Reservations are found by holder, state, item and reference, in every combination", filters),
         shopCheck("Pages have each reservation once, newest first, while others are made", pages),
         shopCheck("A search compares bytes, and refuses what no name can be", texts),
     ]
+
+    private static func behindOthers(_ shop: ShopChecker) async throws {
+        let seats = try await shop.seats(9)
+        let other = try await shop.stock("other", 100)
+        try await shop.buy(Line(seats[8]), Line(seats[0]))
+        try await shop.outlive(shop.hold(Line(seats[7])))
+        for seat in seats[1...5] { try await shop.buy(Line(seat)) }
+        _ = try await shop.service.giveBack(shop.buy(Line(seats[6])).id, for: "ann")
+        try await shop.hold(Line(seats[6]), Line(other))
+        for _ in 1...35 { try await shop.hold(Line(other), by: "bob") }
+        let all = try await shop.service.orders.find().reservations
+        for state in [nil] + Reservation.State.allCases.map(Optional.some) {
+            for item in ["hall", nil] where state != nil || item != nil {
+                var found: [Reservation] = []
+                var last: ReservationID?
+                repeat {
+                    let page = try await shop.service.orders.find(
+                        .init(state: state, item: item), after: last, limit: 2)
+                    found += page.reservations
+                    last = page.next
+                } while last != nil
+                let expected = all.filter { order in
+                    order.state == state ?? order.state
+                        && order.lines.contains { $0.bucket.item == item ?? $0.bucket.item }
+                }
+                try same(found, expected, "\(state as Any) of \(item as Any)")
+            }
+        }
+    }
 
     private static func filters(_ shop: ShopChecker) async throws {
         let (a, seats) = (try await shop.stock("a", 99), try await shop.seats(3))

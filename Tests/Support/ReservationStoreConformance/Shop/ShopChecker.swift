@@ -4,7 +4,7 @@ extension StoreConformance {
     /// The contracts of ``OrderStore`` and ``InventoryStore``, for stores that keep them.
     package static var shopChecks: [ConformanceCheck] {
         ChangeChecks.all + ReturnChecks.all + OrderRaceChecks.all + SearchChecks.all + BuyerLimitChecks.all
-            + InventoryChecks.all + FeedChecks.all
+            + InventoryChecks.all + FeedChecks.all + StocktakeChecks.all + ErasureChecks.all
     }
 }
 

@@ -3,6 +3,9 @@ package enum SchemaSource {
     /// A new step is added at the end; one that has landed is never changed. The first makes ``firstVersion``.
     package static let steps = [PackageResources.schema_6_sql, PackageResources.schema_7_sql].map(text)
 
+    /// By version, the table that its step locks against all other use.
+    static let alteredTables = [7: "reservation"]
+
     /// Those before it were drafts that no release had: they are not brought up to date.
     static let firstVersion = 6
 
@@ -14,7 +17,7 @@ package enum SchemaSource {
 
     /// Raise it with every step, and every change of a function. Older programs go on calling them: one with other parameters or answers gets a new name.
     /// A function that is no longer needed is not dropped at once: a call that is under way during the migration may still use it.
-    package static let revision = 4
+    package static let revision = 5
 
     /// Needed by the steps.
     package static let triggerFunctions = text(PackageResources.triggers_sql)
@@ -24,8 +27,11 @@ package enum SchemaSource {
         PackageResources.answers_sql, PackageResources.hold_sql, PackageResources.admit_sql, PackageResources.claim_sql,
         PackageResources.resolve_sql, PackageResources.resolve_batch_sql,
         PackageResources.audit_sql, PackageResources.queue_sql, PackageResources.decide_sql,
-        PackageResources.inventory_sql, PackageResources.orders_sql,
+        PackageResources.inventory_sql, PackageResources.orders_sql, PackageResources.erase_sql,
     ].map(text)
+
+    /// Runs after an upgrade.
+    static let rights = text(PackageResources.rights_sql)
 
     private static func text(_ bytes: [UInt8]) -> String { String(decoding: bytes, as: UTF8.self) }
 

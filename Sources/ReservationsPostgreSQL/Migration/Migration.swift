@@ -2,47 +2,59 @@ import Logging
 
 /// Brings a schema's tables and functions up to date, in one transaction.
 struct Migration {
-    /// How long to wait for another process that migrates, how long a step may take, and for how long it is tried.
-    static let patience: Duration = .seconds(300)
     /// While a step waits for a table, every claim waits behind it.
     private static let lockTimeout: Duration = .milliseconds(250)
 
     private let transaction: Transaction
-    private let schema: String
-    private let logger: Logger
+    private let configuration: PostgreSQLReservationStore.Configuration
+    private var schema: String { configuration.schema }
+    private var logger: Logger { configuration.logger }
     private var quoted: String { ClientConfiguration.quoted(schema) }
 
     /// Lets go and tries again while others have a table that it needs.
-    static func run(by client: PostgreSQLClient, schema: String, logger: Logger) async throws(DatabaseError) {
-        let end = ContinuousClock.now + patience
+    static func run(by client: PostgreSQLClient, _ configuration: PostgreSQLReservationStore.Configuration)
+        async throws(DatabaseError)
+    {
+        let deadline = ContinuousClock.now + configuration.migrationTimeout
+        var blockers = BlockerLog(logger: configuration.logger)
         while true {
             do throws(DatabaseError) {
-                return try await client.withTransaction(timeout: patience) {
+                let found = try await client.withTransaction(
+                    timeout: configuration.migrationStatementTimeout + .seconds(5)
+                ) {
                     (transaction) async throws(DatabaseError) in
-                    try await Migration(transaction: transaction, schema: schema, logger: logger).run()
+                    try await Migration(transaction: transaction, configuration: configuration).run()
                 }
+                guard !found.isEmpty else { return }
+                blockers.report(found)
             } catch {
-                guard error.sqlState == "55P03", .now < end else { throw error }
-                // A cancelled task is refused by the next transaction.
-                try? await Task.sleep(for: lockTimeout * Double.random(in: 2...4))
+                // A lock timeout, or a deadlock with a transaction that began meanwhile.
+                guard error.sqlState == "55P03" || error.sqlState == "40P01" else { throw error }
+                blockers.report(try await Blocker.ofTables(in: configuration.schema, asking: client))
             }
+            guard .now < deadline else { throw blockers.timeout }
+            // A cancelled task is refused by the next transaction.
+            try? await Task.sleep(for: lockTimeout * Double.random(in: 2...4))
         }
     }
 
-    private func run() async throws(DatabaseError) {
+    /// Returns the transactions for which it has to wait. If there are any, it has changed nothing.
+    private func run() async throws(DatabaseError) -> [Blocker] {
         // One lock for each schema until the commit: other processes that migrate wait, and find nothing to do. That may take long,
         // and holds up nobody else.
+        let timeout = ClientConfiguration.milliseconds(configuration.migrationStatementTimeout)
         _ = try await transaction.run([
             Statement("SELECT set_config('lock_timeout', '0', true)"),
-            Statement(
-                "SELECT set_config('statement_timeout', $1, true)", [ClientConfiguration.milliseconds(Self.patience)]),
+            Statement("SELECT set_config('statement_timeout', $1, true)", [timeout]),
             Statement("SELECT pg_advisory_xact_lock(hashtextextended($1, 5090))", [schema]),
-            Statement(
-                "SELECT set_config('lock_timeout', $1, true)", [ClientConfiguration.milliseconds(Self.lockTimeout)]),
+            Self.shortLockTimeout,
         ])
         let version = try await version()
         try await checkEncoding(isNew: version == 0)
-        guard version <= SchemaSource.latestVersion else { return try await checkNewer(version) }
+        guard version <= SchemaSource.latestVersion else {
+            try await checkNewer(version)
+            return []
+        }
         guard version == 0 || version >= SchemaSource.firstVersion else {
             throw DatabaseError(
                 .refused,
@@ -50,7 +62,47 @@ struct Migration {
                     + "you need of it, drop it with DROP SCHEMA \(quoted) CASCADE, and migrate again.")
         }
         // Steps come with a revision, and need the same rights.
-        guard try await version == 0 ? true : replacesFunctions() else { return }
+        guard version > 0 else {
+            try await install(after: version)
+            _ = try await transaction.run(SearchIndexes.forEmptyTables)
+            return []
+        }
+        guard try await replacesFunctions() else { return [] }
+        for table in SchemaSource.alteredTables.filter({ $0.key > version }).values {
+            let blockers = try await lock(table)
+            guard blockers.isEmpty else { return blockers }
+        }
+        _ = try await value(Self.noteExistingObjects, [schema])
+        try await install(after: version)
+        try await execute(SchemaSource.rights)
+        return []
+    }
+
+    private static let shortLockTimeout = Statement(
+        "SELECT set_config('lock_timeout', $1, true)", [ClientConfiguration.milliseconds(lockTimeout)])
+
+    private static let noteExistingObjects = """
+        SELECT set_config('reservations.existing', (
+            ARRAY(SELECT p.oid FROM pg_proc p WHERE p.pronamespace = n.oid) || ARRAY(SELECT c.oid FROM pg_class c WHERE c.relnamespace = n.oid)
+        )::text, true) FROM pg_namespace n WHERE n.nspname = $1
+        """
+
+    /// Locks a table exclusively, unless long transactions are using it: sales would queue behind our request. Returns those.
+    private func lock(_ table: String) async throws(DatabaseError) -> [Blocker] {
+        let lingering = try await Blocker.lingering(on: table, for: Self.lockTimeout, in: transaction)
+        guard lingering.isEmpty else { return lingering }
+        // An autovacuum gives way only to a request that has waited for `deadlock_timeout`. Sales pass a request in this mode.
+        let outlastsAutovacuum =
+            "(extract(epoch FROM current_setting('deadlock_timeout')::interval) * 1000 + 2000)::int::text"
+        _ = try await transaction.run([
+            Statement("SELECT set_config('lock_timeout', \(outlastsAutovacuum), true)"),
+            Statement("LOCK TABLE \(table) IN SHARE UPDATE EXCLUSIVE MODE", isPrepared: false), Self.shortLockTimeout,
+            Statement("LOCK TABLE \(table) IN ACCESS EXCLUSIVE MODE", isPrepared: false),
+        ])
+        return []
+    }
+
+    private func install(after version: Int) async throws(DatabaseError) {
         try await execute(SchemaSource.triggerFunctions)
         for (step, next) in zip(SchemaSource.steps, SchemaSource.firstVersion...) where next > version {
             try await execute(step)

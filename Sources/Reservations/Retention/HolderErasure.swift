@@ -1,0 +1,50 @@
+/// The result of ``ReservationService/eraseHolder(_:)``.
+public struct HolderErasure: Sendable, Hashable {
+    /// The random name that the holder's reservations have from now on.
+    public let pseudonym: String
+    /// How many reservations were the holder's. It is 0 for a holder who is unknown, or was erased before.
+    public let reservations: Int
+}
+
+/// What a store answers to ``OrderStore/erase(holder:pseudonym:)``.
+public enum ErasureOutcome: Sendable, Hashable {
+    /// The holder is stored no more, and this many reservations have the pseudonym.
+    case erased(reservations: Int)
+    /// Nothing was changed, because the holder has this many live holds and waiting requests.
+    case active(holds: Int, waiting: Int)
+}
+
+/// Replaces a holder by a pseudonym.
+struct HolderEraser {
+    let caller: StoreCaller
+
+    func erase(_ holder: String) async throws(ReservationError) -> HolderErasure {
+        let limits = caller.configuration.limits
+        try limits.check(holder: holder, key: nil)
+        let store = try caller.store(as: (any OrderStore).self)
+        // Chosen once, so that a repetition after a lost answer counts the same reservations.
+        let digits = (0..<24).map { _ in String(Int.random(in: 0..<16), radix: 16) }.joined()
+        let pseudonym = String("erased-\(digits)".prefix(limits.textLength))
+        return try await caller.withDeadline("erase", isLimited: false) { () async throws(ReservationError) in
+            let start = ContinuousClock.now
+            var retry = caller.makeRetry()
+            let outcome = try await retry.call(refusal: \.refusal) { () async throws(StoreError) in
+                try await store.erase(holder: holder, pseudonym: pseudonym)
+            }
+            switch outcome {
+            case .erased(let reservations):
+                caller.telemetry.done("erase", since: start)
+                return HolderErasure(pseudonym: pseudonym, reservations: reservations)
+            case .active(let holds, let waiting):
+                throw ReservationError(
+                    .holderActive(holds: holds, waiting: waiting),
+                    "The holder is still active (live holds: \(holds), waiting requests: \(waiting)). "
+                        + "Cancel them or wait until they end, and then erase again.", attempts: retry.attempts)
+            }
+        }
+    }
+}
+
+extension ErasureOutcome {
+    fileprivate var refusal: Refusal? { if case .active = self { Refusal() } else { nil } }
+}

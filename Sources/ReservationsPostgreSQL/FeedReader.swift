@@ -1,0 +1,82 @@
+import Reservations
+
+/// Reads the ledger as events, up to an entry before which no other can appear any more.
+///
+/// PostgreSQL numbers entries before they commit. So a gap in the numbers was either rolled back or is still to come, and that is
+/// known once all transactions that are writing now have ended.
+struct FeedReader {
+    let store: PostgreSQLReservationStore
+
+    /// How many entries one read examines for gaps.
+    private static let window = 5_000
+
+    /// The newest entry, the last one before the first gap, and the writers. The statement's snapshot is older than its list of writers.
+    private static let probe = """
+        SELECT n.sequence, n.reservation_id, micros(n.at), g.sequence, g.reservation_id, micros(g.at), pg_is_in_recovery(),
+            CASE WHEN n.sequence > run.last AND run.last - $1 < \(window) THEN ledger_writers() END
+        FROM (
+            SELECT $1::bigint + count(*) AS last FROM (
+                SELECT e.sequence - row_number() OVER (ORDER BY e.sequence) AS start
+                FROM ledger e WHERE e.sequence > $1 ORDER BY e.sequence LIMIT \(window)
+            ) s WHERE s.start = $1
+        ) run
+        LEFT JOIN (SELECT * FROM ledger e WHERE e.sequence > 0 ORDER BY e.sequence DESC LIMIT 1) n ON true
+        LEFT JOIN LATERAL (SELECT * FROM ledger e WHERE e.sequence <= run.last ORDER BY e.sequence DESC LIMIT 1) g ON true
+        """
+
+    func events(after cursor: Int64, limit: Int) async throws(StoreError) -> EventPage {
+        let probe = try await store.readInIndexOrder(Self.probe, ["\(cursor)"])
+        guard probe[0, 6] == "f" else {
+            throw StoreError(.failed, "A standby cannot see who is writing: read the feed from the primary.")
+        }
+        let newest = try Self.bookmark(in: probe, at: 0)
+        var end = try Self.bookmark(in: probe, at: 3)
+        if let writers = probe[0, 7] {
+            // Entries before the gap are delivered without a wait.
+            if writers == "{}" {
+                end = newest
+            } else if end.sequence <= cursor, try await outwait(writers) {
+                end = newest
+            }
+        }
+        guard end.sequence > cursor else { return EventPage(emptyAt: min(cursor, newest.sequence), end: end) }
+        return EventPage(
+            try await steps(after: cursor, through: end.sequence, limit: limit), after: cursor, limit: limit, end: end)
+    }
+
+    /// Whether these transactions end within `lockTimeout`. It holds no connection between its questions, since an import may
+    /// keep many readers waiting for long.
+    private func outwait(_ writers: String) async throws(StoreError) -> Bool {
+        let deadline = ContinuousClock.now + store.configuration.lockTimeout
+        var pause = Duration.milliseconds(5)
+        while .now < deadline {
+            // A cancelled task is refused by the next read.
+            try? await Task.sleep(until: min(deadline, .now + pause))
+            if try await store.read("SELECT $1::text[] && ledger_writers()", [writers])[0, 0] == "f" { return true }
+            pause = min(pause * 2, .milliseconds(200))
+        }
+        return false
+    }
+
+    private func steps(after cursor: Int64, through end: Int64, limit: Int) async throws(StoreError) -> [EventPage.Step]
+    {
+        let rows = try await store.readInIndexOrder(
+            """
+            SELECT e.sequence, e.kind, reservation_json(e.reservation_id), e.actor, micros(e.at) FROM ledger e
+            WHERE e.sequence > $1 AND e.sequence <= $2
+                AND e.bucket_id = (SELECT min(l.bucket_id) FROM reservation_line l WHERE l.reservation_id = e.reservation_id)
+            ORDER BY e.sequence LIMIT $3
+            """, ["\(cursor)", "\(end)", Answers.limit(limit)])
+        return try rows.map { (row) throws(StoreError) -> EventPage.Step in
+            guard let kind = row[1].flatMap(LedgerEntry.Kind.init), let actor = row[3] else { throw .nonsense }
+            return try (Answers.number(row[0]), kind, Answers.reservation(row[2]), actor, Answers.date(row[4]))
+        }
+    }
+
+    private static func bookmark(in rows: Rows, at column: Int) throws(StoreError) -> Bookmark {
+        guard let sequence = rows[0, column] else { return Bookmark(cursor: 0) }
+        return try Bookmark(
+            sequence: Answers.number(sequence), reservation: rows[0, column + 1].flatMap(ReservationID.init),
+            at: Answers.date(rows[0, column + 2]))
+    }
+}

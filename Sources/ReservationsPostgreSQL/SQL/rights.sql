@@ -1,0 +1,38 @@
+-- Gives what an upgrade has added the owner and the rights of what was there. Without this, a database that withholds EXECUTE from
+-- PUBLIC would stop selling, and after an administrator's upgrade the owner could not do the next one.
+-- The setting `reservations.existing` lists the functions and tables from before the upgrade.
+
+DO $$
+DECLARE
+    existing CONSTANT oid[] := current_setting('reservations.existing')::oid[];
+    here CONSTANT oid := (SELECT n.oid FROM pg_namespace n WHERE n.nspname = current_schema());
+    me CONSTANT oid := (SELECT r.oid FROM pg_roles r WHERE r.rolname = current_user);
+    owner CONSTANT regrole := (SELECT c.relowner FROM pg_class c WHERE c.oid = 'bucket'::regclass);
+    -- Those who may sell or read. The functions run with their caller's rights, so EXECUTE gives nobody more power.
+    callers CONSTANT text[] := ARRAY(
+        SELECT DISTINCT CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END
+        FROM pg_proc p, aclexplode(coalesce(p.proacl, acldefault('f', p.proowner))) a
+        WHERE p.pronamespace = here AND p.proname IN ('claim', 'resolve', 'reservation_json') AND p.oid = ANY (existing));
+    added text;
+BEGIN
+    FOR added IN
+        SELECT 'FUNCTION ' || p.oid::regprocedure FROM pg_proc p WHERE p.pronamespace = here AND p.proowner = me AND p.oid <> ALL (existing)
+        UNION ALL
+        SELECT 'TABLE ' || c.oid::regclass FROM pg_class c
+        WHERE c.relnamespace = here AND c.relkind = 'r' AND c.relowner = me AND c.oid <> ALL (existing)
+    LOOP
+        IF owner <> me THEN
+            BEGIN
+                EXECUTE format('ALTER %s OWNER TO %s', added, owner);
+            EXCEPTION WHEN insufficient_privilege THEN
+                -- The owner may not create anything in this schema, so it cannot be the one who upgrades.
+                NULL;
+            END;
+        END IF;
+        IF added LIKE 'FUNCTION %' AND callers <> '{}' THEN
+            EXECUTE format('REVOKE EXECUTE ON %s FROM PUBLIC', added);
+            EXECUTE format('GRANT EXECUTE ON %s TO %s', added, array_to_string(callers, ', '));
+        END IF;
+    END LOOP;
+END
+$$;

@@ -1,0 +1,145 @@
+import InMemoryLogging
+import Logging
+import Reservations
+import ReservationsPostgreSQL
+import TestSupport
+import Testing
+
+@Suite("Migrations of a database that is in use", .serialized, .timeLimit(.minutes(5)))
+struct LiveMigrationTests {
+    private static let backToSchema6 = [
+        "ALTER TABLE reservation DROP reference, DROP replaces, DROP replaced_by", "DROP TABLE reservation_item",
+        "DROP INDEX reservation_resolved_of, reservation_by_state, reservation_line_resolved",
+        "DELETE FROM schema_version WHERE version = 7", "DROP FUNCTION function_revision",
+    ]
+    private static let validIndexes = """
+        SELECT count(*) FROM pg_index
+        WHERE indisvalid AND indexrelid IN (to_regclass('reservation_by_state'), to_regclass('reservation_line_resolved'))
+        """
+
+    private func run(_ statements: [String], on store: PostgreSQLReservationStore) async throws {
+        _ = try await store.client.run(
+            statements.map { Statement($0, isPrepared: false) }, mayCommit: true, timeout: .seconds(120))
+    }
+
+    private func value(_ sql: String, in store: PostgreSQLReservationStore) async throws -> String? {
+        try await store.client.query(sql)[0, 0]
+    }
+
+    @Test("it gets past an autovacuum")
+    func autovacuum() async throws {
+        var options = PostgreSQLTestCluster.Options()
+        options.configuration = [
+            "autovacuum = on", "autovacuum_naptime = 1s", "autovacuum_vacuum_cost_delay = 100ms",
+            "autovacuum_vacuum_cost_limit = 1",
+            "autovacuum_max_workers = 10", "autovacuum_analyze_threshold = 10000",
+            "autovacuum_vacuum_threshold = 10000",
+        ]
+        try await PostgreSQLTestCluster.with(options) { cluster in
+            try await withStore(url: cluster.url, { $0.migrationTimeout = .seconds(120) }) { store in
+                let fill = """
+                    INSERT INTO reservation (id, holder, state, expires_at, hard_deadline)
+                    SELECT gen_random_uuid(), repeat('x', 200), 'held', now(), now() FROM generate_series(1, 50000)
+                    """
+                try await run(Self.backToSchema6 + [fill], on: store)
+                try await waitUntil("a vacuum runs") {
+                    try await value(
+                        "SELECT 1 FROM pg_stat_progress_vacuum WHERE relid = 'reservation'::regclass", in: store) != nil
+                }
+                try await store.migrate()
+                #expect(try await value("SELECT max(version) FROM schema_version", in: store) == "7")
+                #expect(try await value(Self.validIndexes, in: store) == "2")
+            }
+        }
+    }
+
+    @Test("it names a long reader, asks for no lock behind it, and goes on when the reader has ended")
+    func longReader() async throws {
+        let log = InMemoryLogHandler()
+        try await withStore(
+            settings: ["application_name": "nightly report"], { $0.logger = Logger(label: "test") { _ in log } }
+        ) { store in
+            try await run(Self.backToSchema6, on: store)
+            let migration = try await Bystander(client: store.client).during(
+                ["SELECT FROM reservation"], commits: false
+            ) {
+                let migration = Task { try await store.migrate() }
+                try await waitUntil("it names the reader") {
+                    let queued =
+                        "SELECT count(*) FROM pg_locks WHERE NOT granted AND relation = 'reservation'::regclass"
+                    let waiters = try await value(queued, in: store)
+                    #expect(waiters == "0")
+                    return log.entries.contains {
+                        $0.metadata["blockers"]?.description.contains("(nightly report, postgres)") == true
+                    }
+                }
+                return migration
+            }
+            try await migration.value
+            #expect(try await value("SELECT max(version) FROM schema_version", in: store) == "7")
+        }
+    }
+
+    @Test(
+        "it gives up with the blocker's process id",
+        arguments: ["SELECT FROM reservation", "LOCK TABLE schema_version"])
+    func timeout(statement: String) async throws {
+        try await withStore({ $0.migrationTimeout = .milliseconds(1) }) { store in
+            try await run(Self.backToSchema6, on: store)
+            let error = try await Bystander(client: store.client).during([statement], commits: false) {
+                await #expect(throws: StoreError.self) { try await store.migrate() }
+            }
+            #expect(error?.code == .busy && error?.message.contains("because process ") == true, "\(error as Any)")
+            #expect(try await value("SELECT max(version) FROM schema_version", in: store) == "6")
+        }
+    }
+
+    @Test("sales and searches go on while the indexes wait for a writer, and an interrupted build is repeated")
+    func indexes() async throws {
+        let log = InMemoryLogHandler()
+        try await withStore({ $0.logger = Logger(label: "test") { _ in log } }) { store in
+            try await run(["DROP INDEX reservation_by_state, reservation_line_resolved"], on: store)
+            try await stock(store, 1)
+            let service = try ReservationService(store: store)
+            try await Bystander(client: store.client).during(
+                ["LOCK TABLE reservation IN ROW EXCLUSIVE MODE"], commits: false
+            ) {
+                let migration = Task { try await store.migrate() }
+                try await waitUntil("it names the writer") { log.entries.contains { $0.metadata["blockers"] != nil } }
+                // Another process finds the build under way, and starts.
+                try await store.migrate()
+                let hold = try await service.reserve([Line(.counted("shirt"))], for: "ann", key: "k")
+                #expect(
+                    try await service.orders.find(ReservationQuery(state: .held, item: "shirt")).reservations == [hold])
+                migration.cancel()
+                try await migration.value
+            }
+            #expect(log.entries.last?.message.description.contains("migrate again") == true)
+            #expect(try await value(Self.validIndexes, in: store) == "0")
+            try await store.migrate()
+            #expect(try await value(Self.validIndexes, in: store) == "2")
+        }
+    }
+
+    @Test("what an administrator's upgrade adds belongs to the schema's owner")
+    func ownership() async throws {
+        try await withStore { store in
+            let owner = "owner_\(freshSchema())"
+            let schema = try #require(try await value("SELECT current_schema()", in: store))
+            let handover = [
+                "CREATE ROLE \(owner)", "GRANT ALL ON SCHEMA \(schema) TO \(owner)",
+                "ALTER TABLE bucket OWNER TO \(owner)",
+            ]
+            try await run(Self.backToSchema6 + handover, on: store)
+            try await store.migrate()
+            #expect(
+                try await value(
+                    "SELECT proowner::regrole FROM pg_proc WHERE oid = 'function_revision'::regproc", in: store)
+                    == owner)
+            #expect(
+                try await value(
+                    "SELECT relowner::regrole FROM pg_class WHERE oid = 'reservation_item'::regclass", in: store)
+                    == owner)
+        }
+    }
+}

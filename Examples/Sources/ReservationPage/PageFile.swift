@@ -54,7 +54,7 @@ package struct PageFile: Sendable {
         script("operator-common.js", PackageResources.operator_common_js),
         script("operator-diagnostics.js", PackageResources.operator_diagnostics_js),
         script("operator-dialog.js", PackageResources.operator_dialog_js),
-        script("operator-entry.js", PackageResources.operator_entry_js),
+        script("operator-reservation.js", PackageResources.operator_reservation_js),
         script("operator-items.js", PackageResources.operator_items_js),
         script("operator-lines.js", PackageResources.operator_lines_js),
         script("operator-nights.js", PackageResources.operator_nights_js),

@@ -33,7 +33,7 @@ package struct Catalogue: Sendable {
 
         /// `nil` for terms that no import has written.
         fileprivate init?(imported terms: ItemTerms) {
-            guard let kind = terms.attributes["kind"].flatMap(Bucket.Kind.init(rawValue:)) else { return nil }
+            guard let kind = terms.kind else { return nil }
             let name = terms.attributes["name"] ?? terms.item
             let strategy = terms.attributes["strategy"].flatMap(StrategyName.init(rawValue:))
             self.init(terms.item, kind, english: name, korean: name, strategy: strategy, stock: [])

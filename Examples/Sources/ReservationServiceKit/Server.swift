@@ -59,9 +59,8 @@ package struct Server: Sendable {
     ) async throws {
         var settings = settings
         settings.limits.fit(openFiles: OpenFiles.limit)
-        let store = try await StoreChoice.open(settings.store, schema: settings.schema)
+        let store = try await StoreChoice.openAndMigrate(settings.store, schema: settings.schema)
         do {
-            try await store.migrate()
             // The store keeps the number that it got first.
             let partitions = try await store.lag().count
             if partitions > 0 { settings.linePartitions = partitions }

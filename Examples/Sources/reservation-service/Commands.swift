@@ -33,13 +33,7 @@ struct MigrateCommand: AsyncParsableCommand {
     @OptionGroup var store: StoreOption
 
     func run() async throws {
-        let store = try await store.open()
-        do {
-            try await store.migrate()
-        } catch {
-            await store.close()
-            throw error
-        }
+        let store = try await StoreChoice.openAndMigrate(store.value, schema: store.schema)
         await store.close()
         Console.print("The schema is up to date.")
     }

@@ -8,10 +8,10 @@ extension Reservation.State: @retroactive ExpressibleByArgument {}
 
 struct ExportCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "export", abstract: "Writes reservations as CSV to standard output, newest first.",
+        commandName: "export", abstract: "Writes the reservations or the stock as CSV to standard output.",
         discussion: """
-            One row for each line of a reservation; times are in UTC. Text that a
-            spreadsheet would run or convert gets an apostrophe in front.
+            There is one row for each line of a reservation, newest first, and times are in
+            UTC. Text that a spreadsheet would run or convert gets an apostrophe in front.
 
             EXIT STATUS
               0   done
@@ -38,17 +38,32 @@ struct ExportCommand: AsyncParsableCommand {
     @Flag(help: "For programs: no apostrophes and no byte order mark. Not safe to open in a spreadsheet.")
     var verbatim = false
 
+    @Flag(help: "Write capacities and terms instead, as a file that you can edit and import.")
+    var stock = false
+
+    func validate() throws {
+        if stock, state != nil || holder != nil || reference != nil {
+            throw ValidationError("--state, --holder and --reference select reservations: leave them out with --stock.")
+        }
+    }
+
     func run() async throws {
         let query = ReservationQuery(holder: holder, state: state, item: item, reference: reference)
         try await store.with(createsFile: false) { store in
+            guard !stock else { return try await writeStock(of: store) }
             let orders = try ReservationService(store: store).orders
-            do {
-                try await ReservationExport(orders: orders, query: query, isVerbatim: verbatim).write(to: output)
-            } catch let error as ReservationError {
-                guard case .invalidRequest = error.code else { throw error }
-                throw Failure(.usage, error.message)
-            }
+            try await ReservationExport(orders: orders, query: query, isVerbatim: verbatim).write(to: output)
         }
+    }
+
+    private func writeStock(of store: any ReservationStore) async throws {
+        let result = try await StockExport(of: store, isVerbatim: verbatim).write(only: item, to: output)
+        if item != nil, result.written == 0 {
+            throw Failure(.usage, "--item names no imported item: check its spelling")
+        }
+        guard result.omitted > 0 else { return }
+        let note = "Left out \(result.omitted) items that were never imported, such as those of the demonstration.\n"
+        try? FileHandle.standardError.write(contentsOf: Data(note.utf8))
     }
 
     private func output(_ text: String) throws {
@@ -70,6 +85,9 @@ extension StoreOption {
             return value
         } catch {
             await store.close()
+            if let error = error as? ReservationError, case .invalidRequest = error.code {
+                throw Failure(.usage, error.message)
+            }
             // The library's advice is for programmers.
             guard (error as? ReservationError)?.message.contains("`migrate()`") == true else { throw error }
             throw Failure(

@@ -6,14 +6,35 @@ import Reservations
 
 extension DateOrder: ExpressibleByArgument {}
 
+/// `on_hand=Stock`
+struct ColumnTitle {
+    let column: StockColumn
+    let title: String
+
+    init(_ argument: String) throws {
+        let parts = argument.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+        guard parts.count == 2,
+            let column = StockColumn(rawValue: parts[0].trimmingCharacters(in: .whitespaces).lowercased())
+        else {
+            let names = StockColumn.allCases.map(\.rawValue).joined(separator: ", ")
+            throw ValidationError("Write COLUMN=TITLE, such as item=SKU, where COLUMN is one of \(names).")
+        }
+        self.column = column
+        title = String(parts[1])
+    }
+}
+
 struct ImportCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "import", abstract: "Sets the stock to what a CSV file says: all of it, or nothing.",
         discussion: """
-            The columns are item, name, seat, night, capacity, limit and strategy. A row
-            with a seat is a seat, one with a night a room's night, any other counted
-            stock. Capacities are set, not added; what the file does not list is kept.
-            At most \(Inventory.maximumLevels) rows and \(StockFile.maximumBytes >> 20) MiB.
+            The columns are item, name, seat, night, capacity, on_hand, limit and strategy.
+            A row with a seat describes a seat, a row with a night describes a room's
+            night, and any other row describes counted stock.
+
+            A capacity includes the units that are sold, and on_hand does not. Both are set,
+            not added. What the file does not list is kept. A file may have
+            at most \(Inventory.maximumLevels) rows and \(StockFile.maximumBytes >> 20) MiB.
 
             EXIT STATUS
               0   done
@@ -39,10 +60,35 @@ struct ImportCommand: AsyncParsableCommand {
     @Option(help: "The file's encoding, as iconv names it. UTF-8, UTF-16, CP949 and CP1252 are recognized without it.")
     var encoding: String?
 
+    @Option(
+        name: .customLong("column"),
+        help: ArgumentHelp(
+            "Read a column from the file's column with this title, as in item=SKU. An empty title says that the file has no such column.",
+            valueName: "column=title"), transform: ColumnTitle.init)
+    var columns: [ColumnTitle] = []
+
+    @Flag(
+        name: .customLong("allow-similar-ids"),
+        help: "Add items and seats even if they look like other spellings of known ones, such as 1 and 01.")
+    var allowsSimilarIDs = false
+
+    @Flag(help: "Apply on_hand although the same counts were imported before. Use it only if you have counted again.")
+    var countAgain = false
+
+    private var titles: [StockColumn: String] {
+        Dictionary(columns.map { ($0.column, $0.title) }) { first, _ in first }
+    }
+
+    func validate() throws {
+        if let twice = columns.first(where: { titles[$0.column] != $0.title }) {
+            throw ValidationError("--column names two titles for \(twice.column): keep one.")
+        }
+    }
+
     func run() async throws {
         do {
-            // Before the store is opened, so that a refused file leaves none behind.
-            let stock = try StockFile(bytes(), encoding: encoding, dateOrder: dateOrder, progress: tell)
+            let stock = try StockFile(
+                bytes(), encoding: encoding, dateOrder: dateOrder, columns: titles, progress: tell)
             for note in stock.notes { tell(note) }
             Console.print(try await apply(stock).joined(separator: "\n"))
         } catch let refusal as ImportRefusal {
@@ -67,16 +113,25 @@ struct ImportCommand: AsyncParsableCommand {
     }
 
     private func apply(_ stock: StockFile) async throws -> [String] {
-        let report = { (target: any ReservationStore) in
-            try await StockImport(stock, into: target).run(dryRun: dryRun, progress: tell)
-        }
-        if dryRun, try await isStoreNew() {
-            tell("The store does not exist yet: an import would make it.")
-            return try await report(InMemoryReservationStore())
-        }
-        return try await store.with(createsFile: !dryRun) { target in
-            if !dryRun { try await target.migrate() }
-            return try await report(target)
+        let options = StockImport.Options(allowsSimilarIDs: allowsSimilarIDs, countsAgain: countAgain)
+        do {
+            if try await isStoreNew() {
+                // Before the store is made, so that a refused file leaves none behind.
+                let rehearsal = try StockImport(stock, into: InMemoryReservationStore(), options: options)
+                if dryRun {
+                    tell("The store does not exist yet: an import would make it.")
+                    return try await rehearsal.run(dryRun: true, progress: tell)
+                }
+                try await rehearsal.check()
+            }
+            return try await store.with(createsFile: !dryRun) { target in
+                if !dryRun { try await target.migrate() }
+                return try await StockImport(stock, into: target, options: options).run(dryRun: dryRun, progress: tell)
+            }
+        } catch  where !(error is ImportRefusal) {
+            // The file's own mistakes can be mended while the store is away.
+            try stock.refusal.throwIfAny()
+            throw error
         }
     }
 

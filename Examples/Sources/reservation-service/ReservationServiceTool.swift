@@ -16,7 +16,8 @@ struct ReservationServiceTool: AsyncParsableCommand {
             file is used: `reservation-service serve` works alone.
             """,
         subcommands: [
-            ServeCommand.self, ImportCommand.self, ExportCommand.self, MigrateCommand.self, AuditCommand.self,
+            ServeCommand.self, ImportCommand.self, ExportCommand.self, EraseCommand.self, MigrateCommand.self,
+            AuditCommand.self,
             BackupCommand.self, RestoreCommand.self, RushCommand.self, DemoCommand.self, PausedHolderCommand.self,
         ])
 

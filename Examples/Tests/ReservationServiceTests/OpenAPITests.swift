@@ -239,6 +239,8 @@ private final class Walk {
         let stock = "/v1/admin/items/{id}/stock"
         let poster = ["id": "poster"]
         try await ask(.GET, "/v1/admin/overview", token: token, expect: 200)
+        try await ask(.GET, "/v1/admin/items", token: token, expect: 200)
+        try await ask(.POST, "/v1/admin/holders/erase", token: token, body: #"{"holder":"nobody"}"#, expect: 200)
         try await ask(.GET, "/v1/admin/overview", expect: 401)
         try await ask(.GET, "/v1/admin/overview", token: "guessed", expect: 403)
         for (delta, reason, status) in [(3, "found", 200), (-999, "lost", 409), (1, "", 422)] {

@@ -39,4 +39,44 @@ struct OperatorOrderTests {
             }
         }
     }
+
+    @Test(
+        "A buyer is erased once the hold has ended, and the backend's bookmark goes on", arguments: StoreKind.allCases)
+    func erasure(kind: StoreKind) async throws {
+        try await TestService.with(kind) { service in
+            let erase = { try await service.admin(.POST, "/v1/admin/holders/erase", body: #"{"holder":"ann"}"#) }
+            let held = try await service.backend(
+                .POST, "/v1/reservations", for: "ann", key: "k", body: TestService.posters(1))
+            let bookmark = try #require(
+                try await service.backend(.GET, "/v1/backend/events").json["bookmark"] as? String)
+            let refusal = try await erase()
+            #expect(
+                refusal.status == 409 && refusal.json["code"] as? String == "holder-active"
+                    && refusal.json["holds"] as? Int == 1)
+            #expect(try await service.backend(.DELETE, held.path(), for: "ann").status == 200)
+            let pseudonym = try #require(try await erase().json["pseudonym"] as? String)
+            let page = try await service.backend(.GET, "/v1/backend/events?after=\(bookmark)")
+            #expect(page.each("actor", of: "events") == [pseudonym] && page.each("bookmark", of: "events").count == 1)
+            #expect(try await service.backend(.GET, "/v1/backend/events?after=\(bookmark)0").status == 422)
+        }
+    }
+
+    @Test("Items are listed without stock, have a label that tells namesakes apart, and can be chosen for the overview")
+    func items() async throws {
+        try await TestService.with { service in
+            for (id, name) in [("shirt-s", "Shirt"), ("shirt+m", "Shirt"), ("cap", "Cap")] {
+                try await service.shop.service.importItem([.counted(id)], ["name": name])
+            }
+            #expect(
+                try await service.admin(.POST, "/v1/admin/items/shirt-s/close", body: #"{"reason":"r"}"#).status == 200)
+            let all = try await service.admin(.GET, "/v1/admin/items")
+            #expect(all.each("label", of: "items") == ["Cap", "Shirt (shirt+m)", "Shirt (shirt-s)"])
+            #expect(try await service.send(.GET, "/v1/shop").each("label", of: "items") == ["Cap", "Shirt (shirt+m)"])
+            for (query, ids) in [
+                ("?item=shirt%2Bm&item=none", ["shirt+m"]), ("?item=", []), ("", ["cap", "shirt+m", "shirt-s"]),
+            ] {
+                #expect(try await service.admin(.GET, "/v1/admin/overview\(query)").each("id", of: "items") == ids)
+            }
+        }
+    }
 }

@@ -3,7 +3,7 @@ import { Refusal } from './api.js';
 import { byId } from './dom.js';
 import { itemNamed, itemsMatching } from './operator-catalogue.js';
 import { download, explain } from './operator-common.js';
-import { entry } from './operator-entry.js';
+import { entry } from './operator-reservation.js';
 import { findOrders } from './operator-orders.js';
 import { phrase, states, t } from './operator-words.js';
 

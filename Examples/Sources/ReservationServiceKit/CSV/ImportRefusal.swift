@@ -20,8 +20,10 @@ package struct ImportRefusal: Error {
         first.append((row, "row \(row)\(column.map { ", column \($0)" } ?? ""): \(sentence)"))
     }
 
-    func throwIfAny() throws(ImportRefusal) {
-        if count > 0 { throw self }
+    var isEmpty: Bool { first.isEmpty }
+
+    package func throwIfAny() throws(ImportRefusal) {
+        if !isEmpty { throw self }
     }
 
     package var lines: [String] {

@@ -3,57 +3,88 @@ import Reservations
 /// An item of a file beside what the store has of it.
 struct ItemUpdate {
     private static let shownChanges = 10
+    private static let holdsAdvice = "wait until the holds end, or cancel them"
 
-    private let item: ListedItem
+    let item: ListedItem
     private let stored: [Bucket: BucketState]
     private let isClosed: Bool
     private let oldTerms: ItemTerms
     let terms: ItemTerms
+    /// The terms whose cells are empty, and which stay because the file lists only a part of the item.
+    private let keptTerms: [StockColumn]
 
     init(_ item: ListedItem, header: StockHeader, state: ItemState?, buckets: [BucketState]) {
         self.item = item
         stored = Dictionary(buckets.map { ($0.bucket, $0) }) { first, _ in first }
         isClosed = state?.isClosed ?? false
         oldTerms = state?.terms ?? ItemTerms(item.id)
+        let listed = Set(item.rows.map(\.bucket))
+        let isWhole = buckets.allSatisfy { $0.bucket.kind != item.kind || listed.contains($0.bucket) }
         var terms = oldTerms
-        terms.attributes["kind"] = item.kind.rawValue
-        // An empty column removes a term; a missing one says nothing about it.
-        for column in StockRow.termColumns where header.has(column) { terms[column] = item.terms[column]?.value }
+        terms.kind = item.kind
+        // A column that is empty in all rows of the item removes a term. A missing one says nothing about it.
+        let columns = StockRow.termColumns.filter(header.has)
+        for column in columns { terms[column] = item.terms[column]?.value ?? (isWhole ? nil : terms[column]) }
         self.terms = terms
+        keptTerms = columns.filter { item.terms[$0] == nil && terms[$0] != nil }
     }
-
-    var firstRow: Int { item.firstRow }
 
     var changesTerms: Bool { terms.limitPerBuyer != oldTerms.limitPerBuyer || terms.attributes != oldTerms.attributes }
 
     /// Takes off sale what the demonstration has stocked under the same id, and the file does not list.
     var withdrawals: [StockLevel] {
-        guard oldTerms.attributes["kind"] == nil, let demo = Catalogue.demo.item(item.id) else { return [] }
+        guard oldTerms.kind == nil, let demo = Catalogue.demo.item(item.id) else { return [] }
         let listed = Set(item.rows.map(\.bucket))
         return demo.stock.compactMap { listed.contains($0.bucket) ? nil : stored[$0.bucket] }
             .filter { $0.available > 0 }.map { StockLevel($0.bucket, capacity: $0.held + $0.sold) }
     }
 
+    /// Whether a capacity is too low for what is held. Some of those holds may be over.
+    var isBelowHolds: Bool {
+        isCountBelowHolds || item.rows.contains { shortfall(of: $0) != nil && stored[$0.bucket]?.held != 0 }
+    }
+
+    var isCountBelowHolds: Bool {
+        guard let row = item.rows.first, case .onHand(let count) = row.units else { return false }
+        return count < stored[row.bucket]?.held ?? 0
+    }
+
+    func checkCount(refusal: inout ImportRefusal) {
+        guard isCountBelowHolds, let held = stored[.counted(item.id)]?.held else { return }
+        refusal.add(
+            row: item.firstRow, .onHand, "the count is below the \(held) held of \(item.id): \(Self.holdsAdvice)")
+    }
+
     func check(refusal: inout ImportRefusal) {
-        if let other = stored.keys.first(where: { $0.kind != item.kind }) {
+        if oldTerms.kind != item.kind, let other = stored.keys.first(where: { $0.kind != item.kind }) {
             return refusal.add(
                 row: item.firstRow, .item,
                 "\"\(item.id)\" has \(item.kind.stockName) here and \(other.kind.stockName) in the store: use another item"
             )
         }
-        let seats = StoredNames(stored.keys.map(\.label))
         for row in item.rows {
-            if let flaw = seats.flaw(of: row.bucket.label) { refusal.add(row: row.number, .seat, flaw) }
-            // Holds are left to the store, which knows those whose time is up.
-            guard let sold = stored[row.bucket]?.sold, sold > row.capacity else { continue }
-            refusal.add(
-                row: row.number, .capacity,
-                "\(row.capacity) is below the \(sold) sold of \(row.bucket): a capacity includes what is sold")
+            if let sentence = shortfall(of: row) { refusal.add(row: row.number, .capacity, sentence) }
         }
     }
 
+    private func shortfall(of row: StockRow) -> String? {
+        guard case .capacity(let capacity) = row.units, let state = stored[row.bucket],
+            capacity < state.held + state.sold
+        else {
+            return nil
+        }
+        guard capacity < state.sold else {
+            return
+                "\(capacity) is below the \(state.held + state.sold) held and sold of \(row.bucket): \(Self.holdsAdvice)"
+        }
+        let hint = item.kind == .counted ? ". For a count of the shelf, use the column on_hand" : ""
+        return "\(capacity) is below the \(state.sold) sold of \(row.bucket): a capacity includes what is sold\(hint)"
+    }
+
     /// No lines when there is nothing to say.
-    func report(_ changes: [CapacityChange]) -> [String] {
+    ///
+    /// - Parameter available: how many units a count has left for sale; `nil` if none was applied.
+    func report(_ changes: [CapacityChange], available: Int?) -> [String] {
         var lines: [String] = []
         let added = changes.filter { $0.before == nil }
         if !added.isEmpty {
@@ -69,6 +100,15 @@ struct ItemUpdate {
             lines.append("\(place): \(change.before ?? 0) -> \(change.after)")
         }
         if changed.count > Self.shownChanges { lines.append("and \(changed.count - Self.shownChanges) more") }
+        if let available {
+            lines.append("available: \(available)")
+        } else if item.kind == .counted, let change = changed.first, let state = stored[change.bucket],
+            state.held + state.sold > 0
+        {
+            // Shows the mistake of importing a count as a capacity.
+            lines.append(
+                "available: \(change.after - state.held - state.sold), with \(state.held) held and \(state.sold) sold")
+        }
         for column in StockRow.termColumns where terms[column] != oldTerms[column] {
             let before = stored.isEmpty ? "" : "\(oldTerms[column] ?? "(none)") -> "
             lines.append("\(column): \(before)\(terms[column] ?? "(none)")")
@@ -80,38 +120,18 @@ struct ItemUpdate {
     /// What the file's author may not expect.
     private var remarks: [String] {
         var lines: [String] = []
-        if !stored.isEmpty, oldTerms.attributes["kind"] == nil { lines.append("was in the store before any import") }
+        if !stored.isEmpty, oldTerms.kind == nil { lines.append("was in the store before any import") }
         let listed = Set(item.rows.map(\.bucket) + withdrawals.filter { $0.capacity == 0 }.map(\.bucket))
         let unlisted = stored.values.count { $0.capacity > 0 && !listed.contains($0.bucket) }
         if unlisted > 0 { lines.append("keeps \(places(unlisted)) that the file does not list") }
+        if !keptTerms.isEmpty {
+            lines.append(
+                "keeps its \(keptTerms.map(\.rawValue).joined(separator: ", ")): only a file with all its \(item.kind.stockName) removes terms"
+            )
+        }
         if isClosed { lines.append("stays closed: reopen it on the operator's page") }
         return lines
     }
 
     private func places(_ count: Int) -> String { "\(count) \(item.kind)\(count == 1 ? "" : "s")" }
-}
-
-/// Finds the stored name of which a new one is another spelling: `1a` beside `1A` would sell one seat twice.
-struct StoredNames {
-    private let names: [String: [String]]
-
-    init(_ names: [String]) { self.names = Dictionary(grouping: names, by: CellText.likeness) }
-
-    func flaw(of name: String) -> String? {
-        guard !names.isEmpty, let alike = names[CellText.likeness(name)], !alike.contains(name) else { return nil }
-        return "\"\(name)\" is \"\(alike[0])\" in the store: spell it so"
-    }
-}
-
-extension ItemTerms {
-    fileprivate subscript(column: StockColumn) -> String? {
-        get { column == .limit ? limitPerBuyer.map { String($0) } : attributes[column.rawValue] }
-        set {
-            if column == .limit {
-                limitPerBuyer = newValue.flatMap { Int($0) }
-            } else {
-                attributes[column.rawValue] = newValue
-            }
-        }
-    }
 }

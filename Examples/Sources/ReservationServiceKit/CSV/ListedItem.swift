@@ -1,31 +1,52 @@
 import Reservations
 
-/// The rows of one item, which must agree with each other.
+/// The rows of one item, which must agree with each other, with their seats spelled as in the store.
 struct ListedItem {
     let id: String
     let kind: Bucket.Kind
     let firstRow: Int
     private(set) var rows: [StockRow] = []
     private(set) var terms: [StockColumn: (value: String, row: Int)] = [:]
-    /// Indexes of `rows`, by the likeness of their seat or night.
-    private var places: [String: Int] = [:]
 
-    init(startingAt row: StockRow) {
-        (id, kind, firstRow) = (row.bucket.item, row.bucket.kind, row.number)
+    /// - Parameter listed: at least one row.
+    init(_ id: String, listed: [StockRow], stored: [BucketState], allowsSimilarIDs: Bool, refusal: inout ImportRefusal)
+    {
+        self.id = id
+        kind = listed[0].bucket.kind
+        firstRow = listed[0].number
+        var seats = IDMatcher(
+            .seat, stored: stored.map(\.bucket.label), cells: listed.map(\.bucket.label),
+            allowsSimilar: allowsSimilarIDs)
+        var firstRows: [Bucket: Int] = [:]
+        for var row in listed where hasSameKind(row, refusal: &refusal) {
+            addTerms(of: row, refusal: &refusal)
+            let seat = seats.id(in: row.bucket.label)
+            row.bucket = kind == .seat ? .seat(id, seat) : kind == .night ? .night(id, row.bucket.night) : .counted(id)
+            // Even with the same capacity: two rows of 5 may mean 10, and a second 1A may be a mistyped 1B.
+            if let earlier = firstRows[row.bucket] {
+                refusal.add(row: row.number, kind.column, "\(row.bucket) is already in row \(earlier): keep one row")
+                continue
+            }
+            if kind == .seat, !seats.isStored(seat),
+                let flaw = row.doubts[.seat] ?? seats.flaw(of: seat, row: row.number)
+            {
+                refusal.add(row: row.number, .seat, flaw)
+            }
+            firstRows[row.bucket] = row.number
+            rows.append(row)
+        }
     }
 
-    mutating func add(_ row: StockRow, refusal: inout ImportRefusal) {
-        let bucket = row.bucket
-        guard bucket.item == id else {
-            return refusal.add(
-                row: row.number, .item, "\"\(bucket.item)\" is \"\(id)\" in row \(firstRow): spell both alike")
-        }
-        guard bucket.kind == kind else {
-            return refusal.add(
-                row: row.number, (bucket.kind == .counted ? kind : bucket.kind).column,
-                "\"\(id)\" has \(bucket.kind.stockName) here and \(kind.stockName) in row \(firstRow): an item has one kind"
-            )
-        }
+    private func hasSameKind(_ row: StockRow, refusal: inout ImportRefusal) -> Bool {
+        let other = row.bucket.kind
+        guard other != kind else { return true }
+        refusal.add(
+            row: row.number, (other == .counted ? kind : other).column,
+            "\"\(id)\" has \(other.stockName) here and \(kind.stockName) in row \(firstRow): an item has one kind")
+        return false
+    }
+
+    private mutating func addTerms(of row: StockRow, refusal: inout ImportRefusal) {
         for column in StockRow.termColumns {
             guard let value = row.terms[column] else { continue }
             let first = terms[column] ?? (value: value, row: row.number)
@@ -35,14 +56,5 @@ struct ListedItem {
                 row: row.number, column,
                 "\"\(value)\" contradicts \"\(first.value)\" in row \(first.row): \"\(id)\" has one \(column)")
         }
-        let place = CellText.likeness(bucket.label) + bucket.night
-        // Even with the same capacity: two rows of 5 may mean 10, and a second 1A may be a mistyped 1B.
-        if let earlier = places[place].map({ rows[$0] }) {
-            let other = earlier.capacity == row.capacity ? "" : ", with capacity \(earlier.capacity)"
-            return refusal.add(
-                row: row.number, kind.column, "\(bucket) is already in row \(earlier.number)\(other): keep one row")
-        }
-        places[place] = rows.count
-        rows.append(row)
     }
 }

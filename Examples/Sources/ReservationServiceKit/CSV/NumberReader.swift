@@ -21,6 +21,10 @@ struct NumberReader {
     }
 
     func read(_ cell: String, in range: ClosedRange<Int>) throws(CellFlaw) -> Int {
+        if cell.hasPrefix("+") {
+            throw CellFlaw(
+                cell, "may mean that many more, but an import sets and never adds: write the total without a sign")
+        }
         if let number = Int(cell), range.contains(number) { return number }
         let readings = Self.readings(of: cell)
         var value = readings.values.first
@@ -43,7 +47,7 @@ struct NumberReader {
     }
 
     /// What the cell means, for each mark of thousands with which it is a number.
-    private static func readings(of cell: String) -> [Character: Double] {
+    static func readings(of cell: String) -> [Character: Double] {
         let text = CellText.folded(cell)
         let mantissa = text.prefix { $0 != "e" }
         let exponent = text[mantissa.endIndex...]

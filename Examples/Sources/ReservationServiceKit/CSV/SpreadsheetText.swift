@@ -18,6 +18,14 @@ package enum SpreadsheetText {
         return (isAtRisk(text) ? "'" : "") + String(result)
     }
 
+    /// Undoes ``protecting(_:)``. An apostrophe that it would not have added is part of the text.
+    static func unprotecting(_ cell: String) -> String {
+        guard cell.utf8.contains(UInt8(ascii: "'")) else { return cell }
+        let inner = cell.replacing(#/(;[ "]*)'(?=[-=+@＝＋－＠])/#.matchingSemantics(.unicodeScalar)) { $0.output.1 }
+        let candidates = [String(inner.unicodeScalars.dropFirst()), inner]
+        return candidates.first { protecting($0) == cell } ?? cell
+    }
+
     private static func isAtRisk(_ text: String) -> Bool {
         let folded = CellText.folded(text)
         guard let first = folded.first else { return false }

@@ -1,49 +1,41 @@
-import Reservations
-
-/// A shop's stock as its spreadsheet has it, checked as far as that is possible without a store.
+/// A shop's stock as its spreadsheet has it, with each row checked by itself.
 package struct StockFile {
     package static let maximumBytes = 64 << 20
     /// Progress is told once for so many rows, and not at all for fewer.
     static let progressStep = 10_000
 
     let header: StockHeader
-    private(set) var items: [ListedItem] = []
+    private(set) var rows: [StockRow] = []
+    /// What is wrong with it so far. ``StockImport`` adds what the comparison with the store shows, and refuses all at once.
+    package private(set) var refusal: ImportRefusal
     /// What was ignored or concluded in reading it.
     package let notes: [String]
 
+    /// Throws only if its rows cannot be judged.
+    ///
+    /// - Parameter columns: for each column, the title under which the file has it; an empty title if it has no such column.
     package init(
-        _ bytes: [UInt8], encoding: String? = nil, dateOrder: DateOrder? = nil, progress: (String) -> Void = { _ in }
+        _ bytes: [UInt8], encoding: String? = nil, dateOrder: DateOrder? = nil, columns: [StockColumn: String] = [:],
+        progress: (String) -> Void = { _ in }
     ) throws(ImportRefusal) {
         guard bytes.count <= Self.maximumBytes else {
             throw ImportRefusal("the file has more than \(Self.maximumBytes >> 20) MiB: split it")
         }
         let saved = try SavedText(bytes, encoding: encoding)
-        let table = try StockTable(saved.text, progress: progress)
+        let table = try StockTable(saved.text, mapping: columns, progress: progress)
         let reader = StockRowReader(table, dateOrder: dateOrder)
         header = table.header
-        let ignored = table.header.ignored.map { "Ignored the column \(CellText.quoted($0))." }
-        notes = [saved.note].compactMap(\.self) + ignored + reader.notes
-
-        var refusal = ImportRefusal()
-        var indexes: [String: Int] = [:]
+        refusal = table.refusal
+        let ignored = table.header.ignored.map(CellText.quoted)
+        let ignoredNote =
+            ignored.isEmpty
+            ? nil : "Ignored the column\(ignored.count == 1 ? "" : "s") \(ignored.joined(separator: ", "))."
+        notes = [saved.note, ignoredNote].compactMap(\.self) + reader.notes
         for (done, cells) in table.rows.enumerated() {
             if done > 0, done.isMultiple(of: Self.progressStep) {
                 progress("Checked \(done) of \(table.rows.count) rows")
             }
-            guard let row = reader.read(cells, refusal: &refusal) else { continue }
-            let likeness = CellText.likeness(row.bucket.item)
-            let index = indexes[likeness] ?? items.count
-            if index == items.count {
-                indexes[likeness] = index
-                items.append(ListedItem(startingAt: row))
-            }
-            items[index].add(row, refusal: &refusal)
+            if let row = reader.read(cells, refusal: &refusal) { rows.append(row) }
         }
-        try refusal.throwIfAny()
     }
-
-    /// Item by item, and else in the order of the file.
-    package var levels: [StockLevel] { rows.map { StockLevel($0.bucket, capacity: $0.capacity) } }
-
-    var rows: [StockRow] { items.flatMap(\.rows) }
 }

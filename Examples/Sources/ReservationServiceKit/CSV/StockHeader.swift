@@ -1,68 +1,115 @@
-enum StockColumn: String, CaseIterable {
-    case item, name, seat, night, capacity, limit, strategy
-
-    /// Whether a title was probably meant for this column: `limt`, `Seat no.`, `qty`.
-    fileprivate func resembles(_ title: String) -> Bool {
-        CellText.folded(title).split { !$0.isLetter }.contains { word in
-            synonyms.contains(word)
-                || (word.first == rawValue.first && word.count < 12 && word.difference(from: rawValue).count <= 2)
-        }
-    }
-
-    private var synonyms: [Substring] {
-        switch self {
-        case .item: ["sku", "product", "상품"]
-        case .name: ["title", "이름", "상품명"]
-        case .seat: ["좌석"]
-        case .night: ["date", "day", "날짜"]
-        case .capacity: ["quantity", "qty", "stock", "수량", "재고"]
-        case .limit: ["max", "maximum", "한도"]
-        case .strategy: ["strategies", "전략"]
-        }
-    }
-}
-
 /// Where the columns of a stock file are.
 struct StockHeader {
+    /// For each column, the title under which the file has it. An empty title says that the file has no such column.
+    typealias Mapping = [StockColumn: String]
+
     static let advice = "the columns are \(StockColumn.allCases.map(\.rawValue).joined(separator: ", "))"
 
+    let titles: [String]
+    private let mapping: Mapping
     private(set) var positions: [StockColumn: Int] = [:]
-    private(set) var ignored: [String] = []
-    private let titles: [String]
+    private var repeated: [StockColumn] = []
 
-    init(_ titles: [String], row: Int) throws(ImportRefusal) {
+    init(_ titles: [String], mapping: Mapping = [:]) {
         self.titles = titles
-        var refusal = ImportRefusal()
-        for (position, title) in titles.enumerated() where !title.isEmpty {
-            if let column = StockColumn(rawValue: CellText.folded(title)) {
-                let earlier = positions.updateValue(position, forKey: column)
-                if earlier != nil { refusal.add(row: row, column, "there are two such columns: keep one") }
-            } else {
-                ignored.append(title)
+        self.mapping = mapping.mapValues(CellText.tidy)
+        let folded = titles.map(CellText.folded)
+        let chosen = self.mapping.mapValues(CellText.folded)
+        for column in StockColumn.allCases {
+            var wanted = chosen[column] ?? (chosen.values.contains(column.rawValue) ? "" : column.rawValue)
+            // Beside a capacity or seats, `On hand` is one of the shop's own columns.
+            if column == .onHand, chosen[column] == nil, !has(.capacity), !has(.seat), !folded.contains(wanted) {
+                wanted =
+                    folded.first { ["on hand", "on-hand", "onhand"].contains($0) && !chosen.values.contains($0) } ?? ""
             }
+            let found = folded.indices.filter { !wanted.isEmpty && folded[$0] == wanted }
+            positions[column] = found.first
+            if found.count > 1 { repeated.append(column) }
         }
-        // To ignore `limt` would sell without a limit. But a date beside seats is that of the show.
-        for column in StockColumn.allCases where !has(column) && !(column == .night && has(.seat) && !has(.capacity)) {
-            if let title = ignored.first(where: column.resembles) {
-                refusal.add(
-                    row: row,
-                    "the column \(CellText.quoted(title)) is unknown: call it \"\(column)\" if it is that, else remove it"
-                )
-            } else if column == .item || (column == .capacity && !has(.seat)) {
-                refusal.add(row: row, "the column \"\(column)\" is missing; \(Self.advice)")
-            }
-        }
-        try refusal.throwIfAny()
     }
 
     func has(_ column: StockColumn) -> Bool { positions[column] != nil }
+
+    var ignored: [String] {
+        titles.indices.filter { !titles[$0].isEmpty && !positions.values.contains($0) }.map { titles[$0] }
+    }
+
+    /// How much this row looks like the header. It is 0 if no title suggests a column.
+    var score: Int {
+        positions.count * 2 + [StockColumn.item, .capacity].count { !has($0) && ignored.contains(where: $0.resembles) }
+    }
+
+    /// Whether the rows can be judged.
+    var isUsable: Bool { has(.item) && (hasUnits || has(.seat)) && repeated.isEmpty && unmatched.isEmpty }
+
+    private var hasUnits: Bool { has(.capacity) || has(.onHand) }
+
+    private var unmatched: [StockColumn] { StockColumn.allCases.filter { mapping[$0]?.isEmpty == false && !has($0) } }
+
+    func check(row: Int, refusal: inout ImportRefusal) {
+        for column in repeated { refusal.add(row: row, column, "there are two such columns: keep one") }
+        var causes = unmatched.map {
+            "no column has the title \(CellText.quoted(mapping[$0] ?? "")), which --column \($0) names"
+        }
+        if !has(.item), !unmatched.contains(.item) { causes.append(missing(.item, or: nil)) }
+        if !hasUnits, !has(.seat), !unmatched.contains(.capacity), !unmatched.contains(.onHand) {
+            causes.append(missing(.capacity, or: .onHand))
+        }
+        if let last = causes.popLast() { causes.append("\(last). \(titleList)") }
+        for cause in causes + StockColumn.allCases.compactMap(overlooked) { refusal.add(row: row, cause) }
+    }
+
+    var titleList: String {
+        let filled = titles.filter { !$0.isEmpty }
+        return "The titles are \(filled.prefix(80).map(CellText.quoted).joined(separator: ", "))"
+            + (filled.count > 80 ? ", ..." : "")
+    }
+
+    /// A title such as `qty` may mean either column, so it is never guessed.
+    private func missing(_ column: StockColumn, or alternative: StockColumn?) -> String {
+        let title = ignored.first(where: column.resembles) ?? "TITLE"
+        let options = [alternative, column].compactMap(\.self).map {
+            "\(Self.option($0, title)) if that column \($0.meaning)"
+        }
+        return
+            "the column \"\(column)\"\(alternative.map { " or \"\($0)\"" } ?? "") is missing: pass \(options.joined(separator: ", or "))"
+    }
+
+    /// To ignore `limt` would sell without a limit.
+    private func overlooked(_ column: StockColumn) -> String? {
+        guard !has(column), mapping[column] == nil else { return nil }
+        // Another program's export has many columns that merely mention one of ours.
+        let isForeign = !mapping.isEmpty || !isUsable
+        switch column {
+        case .item, .onHand: return nil
+        case .capacity: guard has(.seat), !hasUnits, !isForeign else { return nil }
+        // A date beside seats is that of the show.
+        case .night: guard !has(.seat) || hasUnits else { return nil }
+        case .name: guard !isForeign else { return nil }
+        case .seat, .limit, .strategy: break
+        }
+        guard let title = ignored.first(where: isForeign ? column.resembles : column.isMentioned) else { return nil }
+        return
+            "the column \(CellText.quoted(title)) is unknown: pass \(Self.option(column, title)) if it \(column.meaning), "
+            + "or \(Self.option(column, "")) to ignore it"
+    }
+
+    /// As it is typed in a shell.
+    static func option(_ column: StockColumn, _ title: String) -> String {
+        let shown = String(
+            String.UnicodeScalarView(title.unicodeScalars.filter { !CellText.isControl($0) }.prefix(100)))
+        let isPlain = shown.allSatisfy { $0.isLetter || $0.isNumber || $0 == "_" }
+        return isPlain ? "--column \(column)=\(shown)" : "--column '\(column)=\(shown.replacing("'", with: "'\\''"))'"
+    }
 
     /// Whether a separator in a cell seems to have pushed the others to the right.
     func isOverrun(by cells: [String]) -> Bool {
         let width = (titles.lastIndex { !$0.isEmpty } ?? 0) + 1
         if cells.dropFirst(width).contains(where: { !$0.isEmpty }) { return true }
         // 1,500 without quotes, where the cell that it pushed out is empty.
-        guard cells.count > titles.count, let capacity = positions[.capacity] else { return false }
-        return cells[capacity + 1].count == 3 && CellText.isDigits(cells[capacity + 1])
+        return cells.count > titles.count
+            && [positions[.capacity], positions[.onHand]].compactMap(\.self).contains {
+                cells[$0 + 1].count == 3 && CellText.isDigits(cells[$0 + 1])
+            }
     }
 }

@@ -1,88 +1,111 @@
+import Foundation
 import Reservations
 
 /// Makes a store agree with a stock file, in one transaction.
 package struct StockImport {
+    package struct Options {
+        /// Whether new ids may look like other spellings of known ones.
+        package var allowsSimilarIDs: Bool
+        /// Whether counts are applied although the same counts were applied before.
+        package var countsAgain: Bool
+
+        package init(allowsSimilarIDs: Bool = false, countsAgain: Bool = false) {
+            self.allowsSimilarIDs = allowsSimilarIDs
+            self.countsAgain = countsAgain
+        }
+    }
+
     private let file: StockFile
     private let store: any ReservationStore
     private let service: ReservationService
+    private let options: Options
 
-    package init(_ file: StockFile, into store: any ReservationStore) throws(ReservationError) {
+    package init(_ file: StockFile, into store: any ReservationStore, options: Options = Options())
+        throws(ReservationError)
+    {
         self.file = file
         self.store = store
+        self.options = options
         service = try ReservationService(store: store)
     }
 
-    /// Answers the lines of a report. Throws ``ImportRefusal`` where the file does not fit the store.
+    /// Throws ``ImportRefusal`` with all that is wrong with the file, by itself and beside the store.
+    package func check() async throws { _ = try await compare() }
+
+    /// Answers the lines of a report. Throws as ``check()`` does.
     package func run(dryRun: Bool = false, progress: (String) -> Void = { _ in }) async throws -> [String] {
-        var levels = file.levels
-        let isLarge = levels.count >= StockFile.progressStep
-        if isLarge { progress("Comparing \(levels.count) rows with the store") }
-        let updates = try await compare()
-        levels += updates.flatMap(\.withdrawals)
-        let newTerms = updates.filter(\.changesTerms)
+        let isLarge = file.rows.count >= StockFile.progressStep
+        if isLarge { progress("Comparing \(file.rows.count) rows with the store") }
+        let plan = ImportPlan(try await compare())
         if isLarge, !dryRun { progress("Writing, in one transaction") }
-        let changes: [CapacityChange]
         do throws(ReservationError) {
-            changes = try await service.inventory.set(
-                levels, terms: newTerms.map(\.terms), actor: "import", dryRun: dryRun)
+            return plan.report(try await apply(plan, dryRun: dryRun), isDryRun: dryRun)
         } catch {
-            try refusal(for: error, termRows: newTerms.map(\.firstRow)).throwIfAny()
+            try plan.refusal(for: error).throwIfAny()
             throw error
         }
-        let byItem = Dictionary(grouping: changes, by: \.bucket.item)
-        let added = changes.count { $0.before == nil }
-        let outcome =
-            dryRun ? "Dry run, nothing written" : changes.isEmpty && newTerms.isEmpty ? "Nothing to change" : "Imported"
-        let total =
-            "\(outcome). Capacities: \(added) new, \(changes.count - added) changed, \(levels.count - changes.count) unchanged."
-        return updates.flatMap { $0.report(byItem[$0.terms.item] ?? []) } + [total]
     }
 
-    private func compare() async throws -> [ItemUpdate] {
-        let states = Dictionary(try await service.inventory.items().map { ($0.terms.item, $0) }) { first, _ in first }
-        let ids = try await storedItems()
-        let (known, names) = (Set(ids), StoredNames(ids))
-        var (updates, refusal) = ([ItemUpdate](), ImportRefusal())
-        for item in file.items {
-            if let flaw = names.flaw(of: item.id) { refusal.add(row: item.firstRow, .item, flaw) }
-            let buckets = known.contains(item.id) ? try await service.allBuckets(of: item.id) : []
-            let update = ItemUpdate(item, header: file.header, state: states[item.id], buckets: buckets)
+    private func compare(hasSwept: Bool = false) async throws -> [ItemUpdate] {
+        let stored = try await StoredItems(store, service)
+        var items = IDMatcher(
+            .item, stored: stored.ids, cells: file.rows.map(\.bucket.item), allowsSimilar: options.allowsSimilarIDs)
+        var refusal = file.refusal
+        var updates: [ItemUpdate] = []
+        let groups = Dictionary(grouping: file.rows) { items.id(in: $0.bucket.item) }
+        for (id, rows) in groups.sorted(by: { $0.value[0].number < $1.value[0].number }) {
+            let isStored = items.isStored(id)
+            if !isStored, let flaw = rows[0].doubts[.item] ?? items.flaw(of: id, row: rows[0].number) {
+                refusal.add(row: rows[0].number, .item, flaw)
+            }
+            let buckets = isStored ? try await service.allBuckets(of: id) : []
+            let item = ListedItem(
+                id, listed: rows, stored: buckets, allowsSimilarIDs: options.allowsSimilarIDs, refusal: &refusal)
+            let update = ItemUpdate(item, header: file.header, state: stored.states[id], buckets: buckets)
             update.check(refusal: &refusal)
             updates.append(update)
+        }
+        if !hasSwept, updates.contains(where: \.isBelowHolds), try await service.sweep() > 0 {
+            return try await compare(hasSwept: true)
+        }
+        // Counts that were applied before are skipped, however much is held now.
+        if updates.contains(where: \.isCountBelowHolds), try await !skipsCounts(of: ImportPlan(updates)) {
+            for update in updates { update.checkCount(refusal: &refusal) }
         }
         try refusal.throwIfAny()
         return updates
     }
 
-    private func storedItems() async throws(StoreError) -> [String] {
-        var ids: [String] = []
-        while true {
-            let page = try await store.items(after: ids.last, limit: 1_000)
-            if page.isEmpty { return ids }
-            ids += page
+    private func skipsCounts(of plan: ImportPlan) async throws(ReservationError) -> Bool {
+        guard !options.countsAgain else { return false }
+        return try await wasApplied(plan)
+    }
+
+    private func wasApplied(_ plan: ImportPlan) async throws(ReservationError) -> Bool {
+        do throws(ReservationError) {
+            return try await service.inventory.count(plan.counts, actor: "import", key: plan.countKey, dryRun: true)
+                .isRepetition
+        } catch {
+            // A repetition is never refused for its numbers.
+            switch error.code {
+            case .capacityBelowCommitments, .invalidRequest: return false
+            default: throw error
+            }
         }
     }
 
-    /// The library's refusal by row and column; empty when the file is not to blame.
-    private func refusal(for error: ReservationError, termRows: [Int]) -> ImportRefusal {
-        var refusal = ImportRefusal()
-        let rows = file.rows
-        if case .capacityBelowCommitments(let bucket, let committed) = error.code,
-            let row = rows.first(where: { $0.bucket == bucket })
-        {
-            refusal.add(
-                row: row.number, .capacity,
-                "\(row.capacity) is below the \(committed) held and sold of \(bucket): raise it, or cancel holds first")
-        } else if case .invalidRequest(let flaws) = error.code {
-            for flaw in flaws {
-                let path = flaw.pointer.split(separator: "/")
-                guard path.count > 1, let index = Int(path[1]) else { continue }
-                if path[0] == "levels" {
-                    refusal.add(row: rows[index].number, rows[index].bucket.kind.column, flaw.detail)
-                }
-                if path[0] == "terms" { refusal.add(row: termRows[index], .item, flaw.detail) }
-            }
+    private func apply(_ plan: ImportPlan, dryRun: Bool) async throws(ReservationError) -> StocktakeResult {
+        let inventory = service.inventory
+        guard !plan.counts.isEmpty else {
+            let changes = try await inventory.set(plan.levels, terms: plan.terms, actor: "import", dryRun: dryRun)
+            return StocktakeResult(isRepetition: false, changes: changes, available: [])
         }
-        return refusal
+        var key = plan.countKey
+        // A first use keeps its key even with the option, or the next import without it would count again.
+        if options.countsAgain, try await wasApplied(plan) {
+            key = UUID().uuidString
+        }
+        return try await inventory.count(
+            plan.counts, levels: plan.levels, terms: plan.terms, actor: "import", key: key, dryRun: dryRun)
     }
 }

@@ -2,11 +2,20 @@ import Reservations
 
 /// What one row of a stock file says.
 struct StockRow {
+    enum Units {
+        case capacity(Int)
+        case onHand(Int)
+    }
+
     let number: Int
-    let bucket: Bucket
-    let capacity: Int
+    /// With the ids as the cells have them, until ``ListedItem`` has matched them with the store's.
+    var bucket: Bucket
+    /// `nil` if the cell is flawed. The file is refused then, but the row's other mistakes can still be found.
+    let units: Units?
     /// The cells of ``termColumns`` that are filled, in their usual spelling.
     let terms: [StockColumn: String]
+    /// Why its item or seat is probably none. That does not count if the store has it.
+    let doubts: [StockColumn: String]
 
     /// They are about the whole item.
     static let termColumns: [StockColumn] = [.name, .limit, .strategy]
@@ -35,24 +44,23 @@ struct StockRowReader {
     private static let nameLength = 256
     private static let largest = Bucket.counted("any").maximumCapacity
 
-    /// What a spreadsheet makes of a bar code, or of the seats 1E5 and 1-2.
-    private let converted =
-        #/\d([.,]\d+)?E\+\d\d|\d\d?-(Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)|\d\d월 \d\d일/#
     private let table: StockTable
     private let capacities: NumberReader
+    private let counts: NumberReader
     private let limits: NumberReader
     private let nights: DateReader
 
     init(_ table: StockTable, dateOrder: DateOrder?) {
         self.table = table
         capacities = NumberReader(column: table.values(of: .capacity), separator: table.separator)
+        counts = NumberReader(column: table.values(of: .onHand), separator: table.separator)
         limits = NumberReader(column: table.values(of: .limit), separator: table.separator)
         nights = DateReader(column: table.values(of: .night), order: dateOrder)
     }
 
-    var notes: [String] { [capacities.note, limits.note, nights.note].compactMap(\.self) }
+    var notes: [String] { [capacities.note, counts.note, limits.note, nights.note].compactMap(\.self) }
 
-    /// `nil` when the row has flaws, all of which are added to `refusal`.
+    /// Adds all flaws of the row to `refusal`. Returns `nil` if it cannot tell which bucket is meant.
     func read(_ row: StockTable.Row, refusal: inout ImportRefusal) -> StockRow? {
         guard !table.header.isOverrun(by: row.cells) else {
             refusal.add(
@@ -61,20 +69,40 @@ struct StockRowReader {
             )
             return nil
         }
-        var (values, isSound) = ([StockColumn: String](), true)
+        var values: [StockColumn: String] = [:]
+        var flawed: Set<StockColumn> = []
         for column in StockColumn.allCases {
             do {
                 values[column] = try value(of: column, in: row)
             } catch {
                 refusal.add(row: row.number, column, error.sentence)
-                isSound = false
+                flawed.insert(column)
             }
         }
-        guard isSound, let item = values[.item] else { return nil }
+        guard flawed.isDisjoint(with: [.seat, .night]), let item = values[.item] else { return nil }
+        // Without units, it may be a seat whose label was forgotten.
+        guard values[.seat] != nil || !table[row, .capacity].isEmpty || !table[row, .onHand].isEmpty else { return nil }
         let bucket = values[.seat].map { Bucket.seat(item, $0) } ?? values[.night].map { Bucket.night(item, $0) }
+        let units: StockRow.Units =
+            values[.onHand].flatMap { Int($0) }.map { .onHand($0) }
+            ?? .capacity(values[.capacity].flatMap { Int($0) } ?? 1)
         return StockRow(
-            number: row.number, bucket: bucket ?? .counted(item), capacity: values[.capacity].flatMap { Int($0) } ?? 1,
-            terms: values.filter { StockRow.termColumns.contains($0.key) })
+            number: row.number, bucket: bucket ?? .counted(item),
+            units: flawed.isDisjoint(with: [.capacity, .onHand]) ? units : nil,
+            terms: values.filter { StockRow.termColumns.contains($0.key) }, doubts: doubts(about: row))
+    }
+
+    private func doubts(about row: StockTable.Row) -> [StockColumn: String] {
+        var doubts: [StockColumn: String] = [:]
+        let item = table[row, .item]
+        if table[row, .name].isEmpty, Self.totals.contains(String(item.lowercased().prefix { $0 != ":" })) {
+            doubts[.item] =
+                CellFlaw(item, "looks like a row of totals: remove it, or give it a name if it is an item").sentence
+        }
+        if case let seat = table[row, .seat], Self.placeholders.contains(seat.lowercased()) {
+            doubts[.seat] = CellFlaw(seat, "is no seat: leave the cell empty").sentence
+        }
+        return doubts
     }
 
     /// In its usual spelling; `nil` for a cell that may be empty, and is.
@@ -82,25 +110,18 @@ struct StockRowReader {
         let cell = table[row, column]
         var isSeat: Bool { !table[row, .seat].isEmpty }
         if cell.isEmpty {
-            if column == .item { throw CellFlaw("it is empty: name the item in every row") }
-            guard column == .capacity, !isSeat else { return nil }
-            throw CellFlaw(table[row, .item], "has no seat in this row, so it needs a capacity")
+            try checkEmpty(column, in: row)
+            return nil
         }
         if Self.errorValues.contains(cell) { throw CellFlaw(cell, "is a spreadsheet's error: mend its formula") }
         switch column {
-        case .item:
-            if table[row, .name].isEmpty, Self.totals.contains(String(cell.lowercased().prefix { $0 != ":" })) {
-                throw CellFlaw(cell, "looks like a row of totals: remove it, or give it a name if it is an item")
-            }
-            return try identifier(cell, of: .counted(cell))
+        case .item: return try identifier(cell) { .counted($0) }
         case .seat:
-            if Self.placeholders.contains(cell.lowercased()) {
-                throw CellFlaw(cell, "is no seat: leave the cell empty")
-            }
-            if CellText.isDigits(cell), table.header.positions[.capacity] ?? 0 >= row.cells.count {
+            let unitsPosition = table.header.positions[.capacity] ?? table.header.positions[.onHand] ?? 0
+            if CellText.isDigits(cell), unitsPosition >= row.cells.count {
                 throw CellFlaw(cell, "may be a capacity, for the row is shorter than the header: add the missing cells")
             }
-            return try identifier(cell, of: .seat("any", cell))
+            return try identifier(cell) { .seat("any", $0) }
         case .night:
             if isSeat { throw CellFlaw("a row has a seat or a night, not both: make each show an item of its own") }
             return try nights.read(cell)
@@ -110,27 +131,44 @@ struct StockRowReader {
                 throw CellFlaw(cell, "is too much for a seat: write 1, or 0 to take it off sale")
             }
             return String(capacity)
+        case .onHand:
+            guard !isSeat, table[row, .night].isEmpty else {
+                throw CellFlaw("it is for counted stock: give seats and nights a capacity, which includes what is sold")
+            }
+            guard table[row, .capacity].isEmpty else {
+                throw CellFlaw(
+                    "the row also has a capacity: fill only one of the two, or pass --column capacity= or --column on_hand= to ignore one"
+                )
+            }
+            return String(try counts.read(cell, in: 0...Self.largest))
         case .limit: return String(try limits.read(cell, in: 1...Self.largest))
         case .name:
-            if cell.utf8.count > Self.nameLength { throw CellFlaw(cell, "has more than \(Self.nameLength) bytes") }
-            if cell.unicodeScalars.contains(where: CellText.isControl) {
+            let name = SpreadsheetText.unprotecting(cell)
+            if name.utf8.count > Self.nameLength { throw CellFlaw(cell, "has more than \(Self.nameLength) bytes") }
+            if name.unicodeScalars.contains(where: CellText.isControl) {
                 throw CellFlaw(cell, "has a control character")
             }
-            return cell
+            return name
         case .strategy:
             if let strategy = StrategyName(rawValue: CellText.likeness(cell)) { return strategy.rawValue }
             throw CellFlaw(cell, "is none of \(StrategyName.allCases.map(\.rawValue).joined(separator: ", "))")
         }
     }
 
-    private func identifier(_ cell: String, of bucket: Bucket) throws(CellFlaw) -> String {
-        if cell.first?.isNumber == true, cell.utf8.count > 4, cell.wholeMatch(of: converted) != nil {
-            throw CellFlaw(
-                cell, "was made a number or a date by a spreadsheet: format the column as text, and retype it")
+    private func checkEmpty(_ column: StockColumn, in row: StockTable.Row) throws(CellFlaw) {
+        if column == .item { throw CellFlaw("it is empty: name the item in every row, or remove the row") }
+        let unitsColumn: StockColumn = table.header.has(.onHand) && !table.header.has(.capacity) ? .onHand : .capacity
+        guard column == unitsColumn, [.seat, .capacity, .onHand].allSatisfy({ table[row, $0].isEmpty }) else { return }
+        guard column == .onHand else {
+            throw CellFlaw(table[row, .item], "has no seat in this row, so it needs a capacity")
         }
+        throw CellFlaw("it is empty, which may mean none or not counted: write the number, or remove the row")
+    }
+
+    private func identifier(_ cell: String, of bucket: (String) -> Bucket) throws(CellFlaw) -> String {
         do {
             // The library's rules for names, which `Inventory.set` applies only once there is a store.
-            _ = try Cart(merging: [Line(bucket)], limits: ReservationLimits())
+            _ = try Cart(merging: [Line(bucket(SpreadsheetText.unprotecting(cell)))], limits: ReservationLimits())
         } catch {
             throw CellFlaw(cell, "cannot be used. \(error.message)")
         }

@@ -1,5 +1,4 @@
 import Reservations
-import SwiftCSV
 
 /// The cells of a stock file: what is below its header, without the empty rows.
 struct StockTable {
@@ -14,22 +13,38 @@ struct StockTable {
 
     let separator: Character
     let header: StockHeader
-    let rows: [Row]
+    private(set) var rows: [Row] = []
+    /// What is wrong with the header and with quotes.
+    private(set) var refusal = ImportRefusal()
 
-    init(_ text: String, progress: (String) -> Void) throws(ImportRefusal) {
-        let lines = Self.filledLines(in: text)
+    /// Throws only if the rows cannot be judged.
+    init(_ text: String, mapping: StockHeader.Mapping, progress: (String) -> Void) throws(ImportRefusal) {
+        let bytes = Array(text.utf8)
+        let lines = Self.filledLines(in: bytes)
         guard lines > 0 else { throw ImportRefusal("the file is empty") }
         let tooLong = ImportRefusal("the file has more than \(Inventory.maximumLevels) rows: split it")
         guard lines <= Inventory.maximumLevels + Self.headerRows else { throw tooLong }
-        let start = try Self.findHeader(in: text)
-        separator = start.separator
-        header = try StockHeader(start.titles, row: start.row)
+        let start = try Self.findHeader(in: bytes, mapping: mapping)
+        separator = Character(Unicode.Scalar(start.separator))
+        header = start.header
+        var above = CSVReader(bytes[..<start.offset], separator: start.separator)
+        let headerRow = AnyIterator { above.next() }.count { _ in true } + 1
+        header.check(row: headerRow, refusal: &refusal)
+        guard header.isUsable else { throw refusal }
         if lines >= StockFile.progressStep { progress("Reading \(lines) lines") }
-        let all = try Self.parse(text[start.index...], separator: start.separator, firstRow: start.row)
-        // Files that were joined repeat their header, and a pasted one may end with its code fence.
-        rows = all.filter { $0.cells != start.titles && $0.cells != ["```"] }
-        guard rows.count <= Inventory.maximumLevels else { throw tooLong }
-        guard !rows.isEmpty else { throw ImportRefusal(row: start.row, "there are no rows below this header") }
+        var reader = CSVReader(bytes[start.offset...], separator: start.separator)
+        for (number, record) in zip(headerRow..., AnyIterator { reader.next() }) {
+            if let flaw = record.flaw {
+                refusal.add(row: number, flaw)
+            } else if record.cells.contains(where: { !$0.isEmpty }), record.cells != header.titles,
+                record.cells != ["```"]
+            {
+                // Files that were joined repeat their header, and a pasted one may end with its code fence.
+                rows.append(Row(number: number, cells: record.cells))
+            }
+            guard rows.count <= Inventory.maximumLevels else { throw tooLong }
+        }
+        if rows.isEmpty, refusal.isEmpty { throw ImportRefusal(row: headerRow, "there are no rows below this header") }
     }
 
     /// Empty also where the file has no such column.
@@ -41,14 +56,19 @@ struct StockTable {
         header.has(column) ? Set(rows.lazy.map { self[$0, column] }) : []
     }
 
-    /// Lines with a digit or a letter: counted in a fraction of the time that parsing takes.
-    private static func filledLines(in text: String) -> Int {
-        var (count, isCounted) = (0, false)
-        for byte in text.utf8 {
-            if byte == 0x0A || byte == 0x0D {
-                isCounted = false
+    /// Lines with a digit or a letter, other than those within quotes: counted in a fraction of the time that parsing takes.
+    private static func filledLines(in bytes: [UInt8]) -> Int {
+        var count = 0
+        var isCounted = false
+        var isQuoted = false
+        for byte in bytes {
+            if byte == UInt8(ascii: "\"") {
+                isQuoted.toggle()
+            } else if byte == 0x0A || byte == 0x0D {
+                isCounted = isCounted && isQuoted
             } else if !isCounted, byte >= 0x30, byte != 0x3B {
-                (count, isCounted) = (count + 1, true)
+                count += 1
+                isCounted = true
             }
         }
         return count
@@ -56,48 +76,26 @@ struct StockTable {
 
     /// The line and separator that give the most known columns. So a title and Excel's `sep=;` need not be valid CSV.
     private static func findHeader(
-        in text: String
-    ) throws(ImportRefusal) -> (row: Int, index: String.Index, separator: Character, titles: [String]) {
-        let lines = text.prefix(65_536).split(
-            maxSplits: headerRows, omittingEmptySubsequences: false, whereSeparator: \.isNewline)
-        var best: (row: Int, index: String.Index, separator: Character, titles: [String])?
-        var most = 0
-        for (offset, line) in lines.prefix(headerRows).enumerated() {
-            for separator in ",;\t|" {
-                let titles = (try? parse(line, separator: separator, firstRow: 1))?.first?.cells ?? []
-                let known = Set(titles.compactMap { StockColumn(rawValue: CellText.folded($0)) })
-                if known.count > most { (best, most) = ((offset + 1, line.startIndex, separator, titles), known.count) }
-                if known.count > 1, known.contains(.item) { return (offset + 1, line.startIndex, separator, titles) }
-            }
-        }
-        guard let best else {
-            throw ImportRefusal("none of the first \(headerRows) rows is a header; \(StockHeader.advice)")
-        }
-        return best
-    }
-
-    private static func parse(_ text: Substring, separator: Character, firstRow: Int) throws(ImportRefusal) -> [Row] {
-        // SwiftCSV silently takes all that follows an unclosed quote for one cell. Then this last row does not arrive.
-        let end = "end"
-        var (rows, number) = ([Row](), firstRow)
-        let advice = "put the whole cell in quotes and double those within, as in \"12\"\" record\""
-        do {
-            // Its own list of rows pads short ones, and is lost on an error.
-            let csv = try EnumeratedCSV(
-                string: "\(text)\n\(end)", delimiter: .character(separator), loadColumns: false, rowLimit: 0)
-            try csv.enumerateAsArray(startAt: 0, rowLimit: nil) { fields in
-                let cells = fields.map(CellText.tidy)
-                if cells.contains(where: { !$0.isEmpty }) {
-                    rows.append(Row(number: number, cells: cells))
+        in bytes: [UInt8], mapping: StockHeader.Mapping
+    ) throws(ImportRefusal) -> (offset: Int, separator: UInt8, header: StockHeader) {
+        let top = bytes.prefix(65_536)
+        var best: (offset: Int, separator: UInt8, header: StockHeader)?
+        for line in top.split(whereSeparator: { $0 == 0x0A || $0 == 0x0D }).prefix(headerRows) {
+            for separator in ",;\t|".utf8 {
+                var reader = CSVReader(top[line.startIndex...], separator: separator)
+                guard let record = reader.next(), record.flaw == nil else { continue }
+                let header = StockHeader(record.cells, mapping: mapping)
+                if header.positions.count > 1, header.has(.item) { return (line.startIndex, separator, header) }
+                // Without any known title, the first of the widest rows is shown.
+                if (header.score, header.titles.count) > (best?.header.score ?? 0, best?.header.titles.count ?? 0) {
+                    best = (line.startIndex, separator, header)
                 }
-                number += 1
             }
-        } catch {
-            throw ImportRefusal(row: number, "a quote (\") is out of place or not closed: \(advice)")
         }
-        guard rows.popLast()?.cells == [end] else {
-            throw ImportRefusal(row: number - 1, "a quote (\") is not closed: \(advice)")
-        }
-        return rows
+        if let best, best.header.score > 0 || !mapping.isEmpty { return best }
+        throw ImportRefusal(
+            "none of the first \(headerRows) rows is a header that the import knows; \(StockHeader.advice). Add a header, or pass "
+                + "--column item=TITLE and either --column on_hand=TITLE for the units that are not sold yet or --column "
+                + "capacity=TITLE for all units. \(best?.header.titleList ?? "")")
     }
 }

@@ -76,3 +76,16 @@ struct OperatorReturn: Decodable {
         lines = try members.decodeIfPresent([ReservationRequest.Line].self, forKey: .lines)
     }
 }
+
+/// The holder is in the body, so that it stays out of access logs.
+struct ErasureRequest: Decodable {
+    let holder: String
+
+    private enum Member: String, CodingKey, CaseIterable {
+        case holder
+    }
+
+    init(from decoder: any Decoder) throws {
+        holder = try decoder.members(Member.self, of: "An erasure").decode(String.self, forKey: .holder)
+    }
+}

@@ -33,6 +33,7 @@ extension Problem {
         case .alreadyCancelled(let time): [("state", .string("cancelled")), ("resolvedAt", .time(time))]
         case .alreadyReturned(let time): [("state", .string("returned")), ("resolvedAt", .time(time))]
         case .alreadyChanged(let id): [("replacedBy", .string("\(id)"))]
+        case .holderActive(let holds, let waiting): [("holds", .int(holds)), ("waiting", .int(waiting))]
         case .itemClosed(let item): [("item", .string(item))]
         case .buyerLimit(let item, let limit, let current):
             [("item", .string(item)), ("limit", .int(limit)), ("current", .int(current))]

@@ -26,6 +26,23 @@ struct AdminOrderRoutes {
             guard let lines = body.lines else { return answer(try await actions.giveBack(id)) }
             return answer(try await actions.giveBack(lines.cart(), of: id, key: request.requiredKey.text))
         }
+        router.post("/v1/admin/holders/erase") { request, _ in
+            try await erase(request.decoded(ErasureRequest.self, upTo: bytes).holder)
+        }
+    }
+
+    private func erase(_ holder: String) async throws -> Response {
+        do throws(ReservationError) {
+            let erasure = try await shop.service.eraseHolder(holder)
+            return .json(
+                .object([("pseudonym", .string(erasure.pseudonym)), ("reservations", .int(erasure.reservations))]))
+        } catch {
+            guard error.code == .misconfigured else { throw error }
+            // A service usually runs as a user who may only sell. Unlike a buyer, the operator can act on the cause.
+            throw Problem(code: Problem.Own.forbidden.rawValue, status: .forbidden, isRetryable: false) { _ in
+                "This service cannot erase a holder: run `reservation-service erase` as the owner of the tables. \(error.message)"
+            }
+        }
     }
 
     private func acting(_ reason: Reason) -> OperatorActions {

@@ -28,29 +28,31 @@ struct BackendRoutes {
 
     private func events(_ request: Request) async throws -> Response {
         let query = try Query(request, names: ["after", "limit", "wait"])
-        let after = Int64(try query.number("after") ?? 0)
+        let after = try query.text("after") ?? "0"
         let limit = try query.number("limit") ?? 100
         // The rest of the request's time is for the last read.
         let wait = min(.seconds(try query.number("wait") ?? 0), shop.settings.limits.requestTime * 0.75)
         do {
-            let page = try await cancelWhenGracefulShutdown {
-                try await shop.service.feed.page(after: after, limit: limit, wait: wait)
-            }
-            return answer(page.events, cursor: page.cursor)
+            return answer(
+                try await cancelWhenGracefulShutdown {
+                    try await shop.service.feed.page(after: after, limit: limit, wait: wait)
+                })
         } catch  where Task.isShuttingDownGracefully {
-            return answer([], cursor: after)
+            return answer(try await shop.service.feed.page(after: after, limit: limit))
         }
     }
 
-    private func answer(_ events: [ReservationEvent], cursor: Int64) -> Response {
-        let events = events.map { event in
+    private func answer(_ page: EventPage) -> Response {
+        let events = page.events.map { event in
             JSON.object([
-                ("cursor", .int(event.cursor)), ("kind", .string(event.kind.rawValue)),
+                ("cursor", .int(event.cursor)), ("bookmark", .string(event.bookmark)),
+                ("kind", .string(event.kind.rawValue)),
                 ("partialReturn", .bool(event.isPartialReturn)), ("actor", .string(event.actor)),
                 ("at", .time(event.at)),
                 ("reservation", shop.json(event.reservation, for: nil)),
             ])
         }
-        return .json(.object([("events", .array(events)), ("cursor", .int(cursor))]))
+        return .json(
+            .object([("events", .array(events)), ("cursor", .int(page.cursor)), ("bookmark", .string(page.bookmark))]))
     }
 }

@@ -21,7 +21,10 @@ package enum StoreChoice {
         if !createsFile, argument.hasPrefix("sqlite:") { _ = try existingFile(of: argument) }
         do throws(StoreError) {
             if argument.hasPrefix("sqlite:") {
-                return try await SQLiteReservationStore.open(String(argument.dropFirst("sqlite:".count)))
+                var configuration = SQLiteReservationStore.Configuration()
+                configuration.logger = Logger(label: "reservation-service")
+                return try await SQLiteReservationStore.open(
+                    String(argument.dropFirst("sqlite:".count)), configuration: configuration)
             }
             if argument.hasPrefix("postgres://") || argument.hasPrefix("postgresql://") {
                 var configuration = PostgreSQLReservationStore.Configuration()
@@ -33,6 +36,29 @@ package enum StoreChoice {
             throw Failure(error)
         }
         throw Failure(.usage, "--store is sqlite:PATH or postgres://..., and not what was given")
+    }
+
+    /// Opening a SQLite file may have to wait for a writer too, so it gets as much time as the migration.
+    package static func openAndMigrate(_ argument: String, schema: String?) async throws -> any ShopStore {
+        let deadline = ContinuousClock.now + SQLiteReservationStore.Configuration().migrationTimeout
+        while true {
+            let store: any ShopStore
+            do throws(Failure) {
+                store = try await open(argument, schema: schema)
+            } catch {
+                guard error.status == .notObtained, .now < deadline, !Task.isCancelled else { throw error }
+                Logger(label: "reservation-service").warning(
+                    "The store is busy, trying again", metadata: ["reason": "\(error.sentence)"])
+                continue
+            }
+            do {
+                try await store.migrate()
+                return store
+            } catch {
+                await store.close()
+                throw error
+            }
+        }
     }
 
     package static func backup(_ argument: String, to path: String) async throws {

@@ -9,7 +9,7 @@ struct ReleasedColumnTests {
     func imported() throws {
         let titles = StockColumn.allCases.map(\.rawValue).filter { title in
             let others = ["item", "capacity"].filter { $0 != title }
-            return (try? StockHeader([title] + others, row: 1))?.ignored.isEmpty == true
+            return StockHeader([title] + others).ignored.isEmpty
         }
         try Released.expect("import", of: "csv.txt", in: titles.map { "import \($0)" })
     }

@@ -43,4 +43,33 @@ struct ReservationExportTests {
         let expected = "\(order.id),confirmed,\(mark)=ann,\(mark)007,\"봄, \"\"밤\"\"\",\(mark)1E5,,1,"
         #expect(rows.contains { $0.hasPrefix(expected) }, "\(rows)")
     }
+
+    @Test(
+        "Replaced rows are changed, and the returned quantities add up to what came back",
+        arguments: [nil, Reservation.State.returned])
+    func outcomes(state: Reservation.State?) async throws {
+        let service = try await TestShop("item,capacity\na,20\nb,20").service
+        let a = { (quantity: Int) in Line(.counted("a"), quantity: quantity) }
+        var cart = try await service.reserve([a(1)], for: "ann", key: "k")
+        cart = try await service.orders.change(cart.id, to: [a(5), Line(.counted("b"))], for: "ann", key: "k")
+        var order = try await service.confirm(cart.id, for: "ann")
+        for key in ["1", "2"] { order = try await service.orders.giveBack([a(1)], of: order.id, for: "ann", key: key) }
+        let whole = try await service.confirm(service.reserve([a(4)], for: "bob", key: "k").id, for: "bob")
+        _ = try await service.giveBack(whole.id, for: "bob")
+        var text = ""
+        try await ReservationExport(orders: service.orders, query: .init(state: state), pageSize: 2).write {
+            text += $0
+        }
+        let rows = text.split(whereSeparator: \.isNewline).dropFirst().map {
+            $0.split(separator: ",", omittingEmptySubsequences: false)
+        }
+        let returned = [
+            "a returned changed 1", "a returned changed 1", "a returned returned 4", "b returned changed 0",
+            "b returned changed 0",
+        ]
+        let others = ["a cancelled changed 0", "a confirmed confirmed 0", "b confirmed confirmed 0"]
+        #expect(
+            rows.map { "\($0[4]) \($0[1]) \($0[13]) \($0[14])" }.sorted()
+                == (returned + (state == nil ? others : [])).sorted())
+    }
 }

@@ -42,6 +42,30 @@ struct ShopWalkTests {
         }
     }
 
+    @Test(
+        "Another shop's count is imported once, the stock is exported, and a buyer is erased",
+        arguments: StoreKind.allCases)
+    func maintenance(kind: StoreKind) async throws {
+        let output = try await shell(
+            """
+            printf 'sku,qty\\n007,5' >count.csv
+            count() { reservation-service import count.csv --column item=sku "$@"; echo "status $?"; }
+            count --column onhand=qty; count --column item=qty; count --column on_hand=qty; count --column on_hand=qty
+            reservation-service export --stock | tee stock.csv; reservation-service import stock.csv
+            reservation-service export --stock --item 7; echo "unknown $?"
+            reservation-service erase ann; echo "erased $?"
+            reservation-service erase ''; echo "empty $?"
+            """, store: kind == .sqlite ? "" : try await TestService.makeDatabase())
+        var rest = output[...]
+        for expected in [
+            "status 64", "status 64", "available: 5", "status 0", "--count-again", "status 0", "'007,,,,5,,",
+            "Nothing to change",
+            "unknown 64", "no reservations", "erased 0", "empty 64",
+        ] {
+            rest = try #require(rest.range(of: expected).map { rest[$0.upperBound...] }, "\(expected) in \(output)")
+        }
+    }
+
     @Test("Neither a dry run nor a refused file nor an export makes a store", arguments: StoreKind.allCases)
     func noStore(kind: StoreKind) async throws {
         let output = try await shell(

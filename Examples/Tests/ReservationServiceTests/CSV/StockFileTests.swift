@@ -1,7 +1,8 @@
 import Foundation
-import ReservationServiceKit
 import Reservations
 import Testing
+
+@testable import ReservationServiceKit
 
 @Suite("A stock file as people save it")
 struct StockFileTests {
@@ -23,9 +24,11 @@ struct StockFileTests {
         try StockFile(Array(text.utf8), dateOrder: order)
     }
 
-    private func causes(_ bytes: some Sequence<UInt8>) throws -> [String] {
+    private func causes(_ bytes: some Sequence<UInt8>) async throws -> [String] {
         let bytes = Array(bytes)
-        return try #require(throws: ImportRefusal.self) { try StockFile(bytes) }.lines
+        return try await #require(throws: ImportRefusal.self) {
+            try await StockImport(StockFile(bytes), into: InMemoryReservationStore()).check()
+        }.lines
     }
 
     @Test("Separators, titles, spaces and the order of columns make no difference", arguments: spellings)
@@ -34,14 +37,14 @@ struct StockFileTests {
     }
 
     @Test("UTF-16 is read with and without a mark", arguments: ["", "\u{FEFF}"], [true, false])
-    func utf16(mark: String, isBigEndian: Bool) throws {
+    func utf16(mark: String, isBigEndian: Bool) async throws {
         let data = try #require((mark + Self.clean).data(using: isBigEndian ? .utf16BigEndian : .utf16LittleEndian))
         #expect(try StockFile(Array(data)).levels == Self.levels)
-        #expect(try causes(data.dropLast())[0].contains("cut off"))
+        #expect(try await causes(data.dropLast())[0].contains("cut off"))
     }
 
     @Test("The code pages of Korean and Western Excel are recognized, and others must be named")
-    func codePages() throws {
+    func codePages() async throws {
         let file = { (item: [UInt8]) in Array("capacity,item\n1,".utf8) + item }
         let korean = try StockFile(file([0xB0, 0xF8, 0xBF, 0xAC]))
         #expect(korean.levels[0].bucket.item == "공연")
@@ -49,7 +52,7 @@ struct StockFileTests {
         // Valid CP949, too.
         #expect(try StockFile(file([0x47, 0x72, 0xF6, 0xDF, 0x65])).levels[0].bucket.item == "Größe")
         let russian = file([0xC7, 0xE0, 0xEB, 0xFB])
-        #expect(try causes(russian)[0].hasPrefix("row 2: this is not UTF-8"))
+        #expect(try await causes(russian)[0].hasPrefix("row 2: this is not UTF-8"))
         #expect(try StockFile(russian, encoding: "CP1251").levels[0].bucket.item == "Залы")
     }
 
@@ -71,12 +74,12 @@ struct StockFileTests {
     }
 
     @Test("Another row or the option says whether the day comes first, but not rows that disagree")
-    func dateOrder() throws {
+    func dateOrder() async throws {
         let text = "item,night,capacity\nroom,03/04/2031,1\n"
         #expect(try read(text, order: .mdy).levels[0].bucket.night == "2031-03-04")
         #expect(try read(text.replacing("2031", with: "31"), order: .dmy).levels[0].bucket.night == "2031-04-03")
         #expect(try read(text + "room,25/04/2031,1").levels[0].bucket.night == "2031-04-03")
-        #expect(try causes("\(text)room,25/04/2031,1\nroom,04/26/2031,1".utf8)[0].contains("ambiguous"))
+        #expect(try await causes("\(text)room,25/04/2031,1\nroom,04/26/2031,1".utf8)[0].contains("ambiguous"))
     }
 
     private static let mistakes: [(String, String)] = [
@@ -84,10 +87,10 @@ struct StockFileTests {
         ("PK\u{3}\u{4}", "this is a workbook (.xlsx"),
         ("shirt,5", "none of the first 100 rows is a header"),
         ("item,seat\n", "row 1: there are no rows"),
-        ("item,seat,limt\na,1,2", "row 1: the column \"limt\" is unknown: call it \"limit\""),
-        ("item,date,capacity\na,2031-03-04,2", "row 1: the column \"date\" is unknown: call it \"night\""),
+        ("item,seat,limt\na,1,2", "row 1: the column \"limt\" is unknown: pass --column limit=limt if"),
+        ("item,date,capacity\na,2031-03-04,2", "row 1: the column \"date\" is unknown: pass --column night=date if"),
         ("item,seat,Seat\na,1,2", "row 1, column seat: there are two"),
-        ("item,name\na,b", "row 1: the column \"capacity\" is missing"),
+        ("item,name\na,b", "row 1: the column \"capacity\" or \"on_hand\" is missing"),
         ("item,seat\na,\"1\na,2\n", "row 2: a quote (\") is not closed"),
         ("item,capacity\na,1\n12\" record,1", "row 3: a quote (\") is out of place"),
         ("item,capacity\na,1,000", "row 2: it has more cells"),
@@ -101,9 +104,15 @@ struct StockFileTests {
         ("item,capacity\na,1e99", "row 2, column capacity: \"1e99\" is no whole number"),
         ("item,capacity\na,", "row 2, column capacity: \"a\" has no seat"),
         ("item,capacity\na,5\nTotal,5", "row 3, column item: \"Total\" looks like a row of totals"),
-        ("item,capacity\na,5\na,6", "row 3, column item: a is already in row 2, with capacity 5"),
+        ("item,capacity\na,5\na,6", "row 3, column item: a is already in row 2"),
         ("item,capacity\n#REF!,5", "row 2, column item: \"#REF!\" is a spreadsheet's error"),
-        ("item,seat\na,1A\na,1a", "row 3, column seat: a seat 1a is already in row 2"),
+        ("item,seat\na,1A\na,1a", "row 3, column seat: \"1a\" is \"1A\" in row 2"),
+        ("item,seat\na,01\na,1", "row 3, column seat: \"1\" is \"01\" in row 2"),
+        ("item,capacity\na,+5", "row 2, column capacity: \"+5\" may mean that many more"),
+        ("item,capacity,on_hand\na,5,5", "row 2, column on_hand: the row also has a capacity"),
+        ("item,on_hand\na,", "row 2, column on_hand: it is empty"),
+        ("item,seat,on_hand\na,1A,1", "row 2, column on_hand: it is for counted stock"),
+        ("item,night,on_hand\na,2031-03-04,1", "row 2, column on_hand: it is for counted stock"),
         ("item,seat\na,1\nA,2", "row 3, column item: \"A\" is \"a\" in row 2"),
         ("item,seat\na,1.00E+05", "row 2, column seat: \"1.00E+05\" was made a number"),
         ("item,seat\na,\u{1B}[1m", "row 2, column seat: \"\u{FFFD}[1m\" cannot be used"),
@@ -118,23 +127,47 @@ struct StockFileTests {
     ]
 
     @Test("A mistake is refused with its place and cause", arguments: mistakes)
-    func mistake(text: String, cause: String) throws {
-        let lines = try causes(text.utf8)
+    func mistake(text: String, cause: String) async throws {
+        let lines = try await causes(text.utf8)
         #expect(lines.count == 1 && lines[0].hasPrefix(cause), "\(lines)")
     }
 
+    @Test(
+        "Whatever is valid CSV is read",
+        arguments: [
+            ("\"\u{301}a\"", "\u{301}a"), ("\u{301}a", "\u{301}a"), ("\"\u{1F3FD}\"", "\u{1F3FD}"),
+            ("a\u{2028}b", "a b"),
+            ("a\u{85}b", "a b"), ("a\u{C}b", "a b"), ("\"\"\"a\"\"\"", "\"a\""), ("\"a,\r\nb\"", "a, b"),
+            ("a\u{600}", "a\u{600}"),
+        ])
+    func validCSV(cell: String, name: String) throws {
+        let file = try read("\"Spring\nstock\"\nitem,\"own\nnote\",name,capacity\ncap,\"\",\(cell),5\nhat,,,\"6\"")
+        #expect(file.rows.map { $0.terms[.name] } == [name, nil])
+        #expect(file.rows.map(\.number) == [3, 4] && file.levels.map(\.capacity) == [5, 6])
+    }
+
     @Test("Mistakes are told together, by the rows of the spreadsheet, up to fifty")
-    func several() throws {
+    func several() async throws {
         let text = "Stock\n\nitem,name,capacity,strategy\na,\"two\nlines\",x,fast\n\n"
-        let lines = try causes((text + String(repeating: ",,1\n", count: 60)).utf8)
+        let lines = try await causes((text + String(repeating: ",,1\n", count: 60)).utf8)
         let places = lines.prefix(3).map { String($0.prefix { $0 != ":" }) }
         #expect(places == ["row 4, column capacity", "row 4, column strategy", "row 6, column item"])
         #expect(lines.last == "and 12 more")
     }
 
     @Test("Too many rows are refused before any is parsed")
-    func tooLong() throws {
+    func tooLong() async throws {
         let text = String(repeating: "a\n", count: Inventory.maximumLevels + 200)
-        #expect(try causes(text.utf8) == ["the file has more than 500000 rows: split it"])
+        #expect(try await causes(text.utf8) == ["the file has more than 500000 rows: split it"])
+    }
+}
+
+extension StockFile {
+    /// Empty if the file has a flaw.
+    fileprivate var levels: [StockLevel] {
+        rows.compactMap { row in
+            guard refusal.isEmpty, case .capacity(let capacity) = row.units else { return nil }
+            return StockLevel(row.bucket, capacity: capacity)
+        }
     }
 }

@@ -6,25 +6,16 @@ import Testing
 struct StockImportTests {
     private static let stock = "item,name,seat,capacity,limit,strategy\ngala,Gala,1A,,4,Atomic\ngala,,1B\nshirt,,,5"
 
-    private let store = InMemoryReservationStore()
-    private let service: ReservationService
+    private let shop: TestShop
+    private var service: ReservationService { shop.service }
 
     init() async throws {
-        service = try ReservationService(store: store)
-        _ = try await load(Self.stock)
+        shop = try await TestShop(Self.stock)
     }
 
-    private func load(_ text: String, dryRun: Bool = false) async throws -> [String] {
-        try await StockImport(StockFile(Array(text.utf8)), into: store).run(dryRun: dryRun)
-    }
-
-    private func causes(_ text: String) async throws -> [String] {
-        try await #require(throws: ImportRefusal.self) { try await load(text) }.lines
-    }
-
-    @Test("Twice is as once")
+    @Test("An import of capacities is idempotent")
     func twice() async throws {
-        #expect(try await load(Self.stock) == ["Nothing to change. Capacities: 0 new, 0 changed, 3 unchanged."])
+        #expect(try await shop.load(Self.stock) == ["Nothing to change. Capacities: 0 new, 0 changed, 3 unchanged."])
         #expect(try await service.ledger().count == 3)
     }
 
@@ -32,49 +23,70 @@ struct StockImportTests {
     func dryRun() async throws {
         let text = "item,capacity,limit\nshirt,7,2"
         let report = ["shirt", "  capacity: 5 -> 7", "  limit: (none) -> 2"]
-        #expect(try await load(text, dryRun: true).starts(with: report))
-        #expect(try await load(text).starts(with: report))
+        #expect(try await shop.load(text, dryRun: true).starts(with: report))
+        #expect(try await shop.load(text).starts(with: report))
         #expect(try await service.allBuckets(of: "shirt").map(\.capacity) == [7])
     }
 
     @Test("A missing column keeps a term, an empty one removes it, and a closed item stays closed")
     func terms() async throws {
         try await service.inventory.close("gala", actor: "test")
-        let report = try await load("item,seat,strategy\ngala,1C,")
+        let report = try await shop.load("item,seat,strategy\ngala,1A,\ngala,1B,\ngala,1C,")
         #expect(
             report == [
                 "gala", "  adds 1 seat, capacity 1", "  strategy: atomic -> (none)",
-                "  keeps 2 seats that the file does not list", "  stays closed: reopen it on the operator's page",
-                "Imported. Capacities: 1 new, 0 changed, 0 unchanged.",
+                "  stays closed: reopen it on the operator's page",
+                "Imported. Capacities: 1 new, 0 changed, 2 unchanged.",
             ])
         let terms = ItemTerms("gala", limitPerBuyer: 4, attributes: ["kind": "seat", "name": "Gala"])
         #expect(try await service.inventory.items().first == ItemState(terms: terms, isClosed: true))
+    }
+
+    @Test(
+        "A file that lists only a part of an item removes none of its terms",
+        arguments: ["gala,,1A,,0,,", "gala,,1C,,,,", "room,,,2031-03-05,0,,"])
+    func part(row: String) async throws {
+        try await shop.load("item,name,night,capacity,limit\nroom,Room,2031-03-04,1,2\nroom,,2031-03-05,1,")
+        let before = try await service.inventory.items()
+        let report = try await shop.load("item,name,seat,night,capacity,limit,strategy\n\(row)")
+        #expect(try await service.inventory.items() == before)
+        #expect(report.contains { $0.hasPrefix("  keeps its name, limit") }, "\(report)")
+    }
+
+    @Test("The header, quotes, cells, spellings, sales and holds are refused at once")
+    func allCauses() async throws {
+        try await shop.load("item,capacity\ncap,5\nhat,5\nbag,5")
+        try await shop.buy(3, of: "shirt")
+        for item in ["cap", "hat", "bag"] { try await shop.buy(3, of: item, confirms: false) }
+        let causes = try await shop.causes(
+            "item,capacity,on_hand,limt\n12\" lp,1\nGala,x\nshirt,2\ncap,2\nhat,2\nbag,,2\n7\" lp,1")
+        #expect(causes.map { String($0.prefix(5)) } == [1, 2, 3, 3, 4, 5, 6, 7, 8].map { "row \($0)" }, "\(causes)")
     }
 
     @Test("The demonstration's seats do not become seats of an import with its id")
     func overDemo() async throws {
         try await service.inventory.set(
             ["A1", "A2", "Own"].map { StockLevel(.seat("concert", $0), capacity: 1) }, actor: "test")
-        #expect(try await load("item,seat\nconcert,A1").contains("  seat A2: 1 -> 0"))
+        #expect(try await shop.load("item,seat\nconcert,A1").contains("  seat A2: 1 -> 0"))
         #expect(try await service.allBuckets(of: "concert").map(\.capacity) == [1, 0, 1])
     }
 
     @Test("Another kind or spelling than the store's is refused")
     func conflicts() async throws {
+        let causes = try await shop.causes("item,seat\ngala,1a\nshirt,1")
+        #expect(causes[0].hasPrefix("row 2, column seat: \"1a\" is \"1A\" in the store: spell it so"))
         #expect(
-            try await causes("item,seat\ngala,1a\nshirt,1") == [
-                "row 2, column seat: \"1a\" is \"1A\" in the store: spell it so",
-                "row 3, column item: \"shirt\" has seats here and counted stock in the store: use another item",
-            ])
-        #expect(try await causes("item,seat\nGala,1A")[0].hasPrefix("row 2, column item: \"Gala\" is \"gala\""))
+            causes[1] == "row 3, column item: \"shirt\" has seats here and counted stock in the store: use another item"
+        )
+        #expect(try await shop.causes("item,seat\nGala,1A")[0].hasPrefix("row 2, column item: \"Gala\" is \"gala\""))
     }
 
     @Test("A capacity below what is held or sold refuses the whole file", arguments: [false, true])
     func commitments(isSold: Bool) async throws {
         let hold = try await service.reserve([Line(.counted("shirt"), quantity: 3)], for: "ann", key: "k")
         if isSold { _ = try await service.confirm(hold.id, for: "ann") }
-        let lines = try await causes("item,capacity\ncap,9\nshirt,2")
+        let lines = try await shop.causes("item,capacity\ncap,9\nshirt,2")
         #expect(lines[0].hasPrefix("row 3, column capacity: 2 is below the 3"))
-        #expect(try await store.items(after: nil, limit: 9) == ["gala", "shirt"])
+        #expect(try await shop.store.items(after: nil, limit: 9) == ["gala", "shirt"])
     }
 }

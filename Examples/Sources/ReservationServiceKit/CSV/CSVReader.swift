@@ -1,0 +1,79 @@
+/// Reads the records of RFC 4180 from UTF-8, with any line end.
+///
+/// It works on bytes. A parser that works on `Character`s, as SwiftCSV does, overlooks a quote or a separator that an accent or
+/// an emoji modifier follows, and ends a row at any Unicode line separator.
+struct CSVReader {
+    struct Record {
+        var cells: [String] = []
+        /// What is wrong with its quotes.
+        var flaw: String?
+    }
+
+    private static let quote = UInt8(ascii: "\"")
+    private static let advice = "put the whole cell in quotes and double those within, as in \"12\"\" record\""
+
+    private var rest: ArraySlice<UInt8>
+    private let separator: UInt8
+
+    init(_ bytes: ArraySlice<UInt8>, separator: UInt8) {
+        rest = bytes
+        self.separator = separator
+    }
+
+    /// The cells are tidied. After a stray quote it goes on with the next cell, so that later mistakes are found too.
+    mutating func next() -> Record? {
+        guard !rest.isEmpty else { return nil }
+        var record = Record()
+        while true {
+            record.cells.append(CellText.tidy(readCell(flaw: &record.flaw)))
+            let end = rest.popFirst()
+            if end == separator { continue }
+            if end == 0x0D, rest.first == 0x0A { rest.removeFirst() }
+            return record
+        }
+    }
+
+    private mutating func readCell(flaw: inout String?) -> String {
+        let start = readPlain(stoppingAtQuote: true)
+        guard rest.first == Self.quote else { return start }
+        guard CellText.tidy(start).isEmpty else {
+            let parts = (start + readPlain(stoppingAtQuote: false)).utf8.split(
+                separator: Self.quote, omittingEmptySubsequences: false)
+            // Some programs double the quotes of a cell without enclosing it.
+            let isDoubled =
+                !parts.count.isMultiple(of: 2)
+                && stride(from: 1, to: parts.count, by: 2).allSatisfy { parts[$0].isEmpty }
+            if !isDoubled { flaw = "a quote (\") is out of place: \(Self.advice)" }
+            return stride(from: 0, to: parts.count, by: 2).map { String(decoding: parts[$0], as: UTF8.self) }.joined(
+                separator: "\"")
+        }
+        guard let text = readQuoted() else {
+            flaw = "a quote (\") is not closed: \(Self.advice)"
+            return ""
+        }
+        if !CellText.tidy(readPlain(stoppingAtQuote: false)).isEmpty {
+            flaw = "a quote (\") is out of place or not closed: \(Self.advice)"
+        }
+        return text
+    }
+
+    private mutating func readPlain(stoppingAtQuote: Bool) -> String {
+        let text = rest.prefix { $0 != separator && $0 != 0x0A && $0 != 0x0D && !(stoppingAtQuote && $0 == Self.quote) }
+        rest = rest[text.endIndex...]
+        return String(decoding: text, as: UTF8.self)
+    }
+
+    /// `nil` if the text ends before the closing quote.
+    private mutating func readQuoted() -> String? {
+        var text: [UInt8] = []
+        rest.removeFirst()
+        while let byte = rest.popFirst() {
+            if byte == Self.quote {
+                guard rest.first == Self.quote else { return String(decoding: text, as: UTF8.self) }
+                rest.removeFirst()
+            }
+            text.append(byte)
+        }
+        return nil
+    }
+}

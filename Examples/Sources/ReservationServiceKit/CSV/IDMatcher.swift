@@ -1,0 +1,103 @@
+/// Matches the ids of a file with those of the store: all items, or the seats of one item.
+///
+/// A new id that is another spelling of a known one would stock the same thing twice.
+struct IDMatcher {
+    private typealias Value = SpreadsheetReading.Value
+
+    /// The stored ids that the file does not list, by what a spreadsheet may make of them.
+    private struct Readings {
+        var byValue: [Value: [(id: String, form: String)]] = [:]
+        var byRelative: [Value: [(id: String, form: String)]] = [:]
+    }
+
+    private let column: StockColumn
+    private let stored: Set<String>
+    /// For ids that a program has stored with characters that a cell loses.
+    private let storedByTidyText: [String: String]
+    private let allowsSimilar: Bool
+    private var listed: Set<String> = []
+    /// The first row of each new id, by its spelling.
+    private var newIDs: [String: (id: String, row: Int)] = [:]
+    private lazy var storedBySpelling = Dictionary(
+        stored.map { (Self.spelling(of: $0, in: column), $0) }, uniquingKeysWith: min)
+    private lazy var readings = stored.subtracting(listed).sorted().reduce(into: Readings()) { readings, id in
+        let reading = SpreadsheetReading(id)
+        for value in reading.values { readings.byValue[value, default: []].append((id, reading.form)) }
+        for value in reading.relatives { readings.byRelative[value, default: []].append((id, reading.form)) }
+    }
+
+    init(_ column: StockColumn, stored: [String], cells: [String], allowsSimilar: Bool) {
+        self.column = column
+        self.stored = Set(stored)
+        storedByTidyText = Dictionary(
+            stored.map { (CellText.tidy($0), $0) }.filter { $0.0 != $0.1 }, uniquingKeysWith: min)
+        self.allowsSimilar = allowsSimilar
+        listed = Set(cells.map(id))
+    }
+
+    /// The id that a cell stands for. The apostrophe of an export is no part of it, unless the store has it only so.
+    func id(in cell: String) -> String {
+        let plain = SpreadsheetText.unprotecting(cell)
+        for text in [plain, cell] {
+            if let id = stored.firstIndex(of: text).map({ stored[$0] }) ?? storedByTidyText[text] { return id }
+        }
+        return plain
+    }
+
+    func isStored(_ id: String) -> Bool { stored.contains(id) }
+
+    /// Why this id must not be added. Call it once for each id of the file.
+    mutating func flaw(of id: String, row: Int) -> String? {
+        guard !allowsSimilar, !isStored(id) else { return nil }
+        let quoted = CellText.quoted(id)
+        let override = "Only if it is another \(column), pass --allow-similar-ids"
+        let spelling = Self.spelling(of: id, in: column)
+        if let other = storedBySpelling[spelling] ?? storedOriginal(of: id) {
+            return
+                "\(quoted) is \(CellText.quoted(other)) in the store: spell it so, in a column that is formatted as text. \(override)"
+        }
+        if let earlier = newIDs[spelling] {
+            return "\(quoted) is \(CellText.quoted(earlier.id)) in row \(earlier.row): spell both alike. \(override)"
+        }
+        newIDs[spelling] = (id, row)
+        guard Self.looksConverted(id) else { return nil }
+        return "\(quoted) was made a number or a date by a spreadsheet: format the column as text, and retype it. "
+            + "Only if it is right, pass --allow-similar-ids"
+    }
+
+    /// An id that the file lists as well was evidently not converted.
+    private mutating func storedOriginal(of id: String) -> String? {
+        guard !readings.byValue.isEmpty else { return nil }
+        let reading = SpreadsheetReading(id)
+        let candidates =
+            reading.values.map { ($0, readings.byValue[$0, default: []] + readings.byRelative[$0, default: []]) }
+            + reading.relatives.map { ($0, readings.byValue[$0, default: []]) }
+        for (value, others) in candidates {
+            if let other = others.first(where: { !value.needsAnotherForm || $0.form != reading.form }) {
+                return other.id
+            }
+        }
+        return nil
+    }
+
+    /// The same for `1A`, `1a`, `01A` and `'1A`. The items `dress-0` and `dress-00` stay apart.
+    private static func spelling(of id: String, in column: StockColumn) -> String {
+        let text = CellText.likeness(id).drop { $0 == "'" }
+        guard text.contains("0"), column == .seat || !text.contains(where: \.isLetter) else { return String(text) }
+        var result = ""
+        for (character, next) in zip(text, text.dropFirst() + " ") {
+            let continuesNumber = result.last.map { $0.isNumber || $0 == "." || $0 == "," } ?? false
+            if character != "0" || continuesNumber || !next.isNumber { result.append(character) }
+        }
+        return result
+    }
+
+    /// What a spreadsheet makes of a bar code, or of the seats 1E5 and 1-2.
+    private static func looksConverted(_ id: String) -> Bool {
+        guard id.first?.isNumber == true, id.utf8.count > 4, id.utf8.contains(where: { "+- ".utf8.contains($0) }) else {
+            return false
+        }
+        return id.wholeMatch(
+            of: #/\d([.,]\d+)?E\+\d\d|\d\d?-(Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)|\d\d월 \d\d일/#) != nil
+    }
+}

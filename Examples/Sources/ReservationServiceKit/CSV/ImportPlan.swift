@@ -1,0 +1,80 @@
+import Reservations
+
+/// What an import asks of the library, and how the answer reads in terms of the file.
+struct ImportPlan {
+    private let updates: [ItemUpdate]
+    private(set) var counts: [StockCount] = []
+    private(set) var levels: [StockLevel] = []
+    private(set) var terms: [ItemTerms] = []
+    /// The row of each of those, by the name that the library's errors give the list.
+    private var rows: [Substring: [StockRow]] = [:]
+
+    init(_ updates: [ItemUpdate]) {
+        self.updates = updates
+        for row in updates.flatMap(\.item.rows) {
+            switch row.units {
+            case .onHand(let count):
+                counts.append(StockCount(row.bucket.item, onHand: count))
+                rows["counts", default: []].append(row)
+            case .capacity(let capacity):
+                levels.append(StockLevel(row.bucket, capacity: capacity))
+                rows["levels", default: []].append(row)
+            case nil: break
+            }
+        }
+        levels += updates.flatMap(\.withdrawals)
+        let changing = updates.filter(\.changesTerms)
+        terms = changing.map(\.terms)
+        rows["terms"] = changing.map { $0.item.rows[0] }
+    }
+
+    /// The idempotency key depends on the counts alone. Saving the file again, sorting it or correcting a name makes no new count.
+    /// Stores keep these keys for good, so the text must not change.
+    var countKey: String {
+        let lines = counts.sorted { $0.bucket < $1.bucket }.map { "\($0.bucket.item)\t\($0.onHand)\n" }
+        return "import-" + shortDigest(of: lines.joined())
+    }
+
+    func report(_ result: StocktakeResult, isDryRun: Bool) -> [String] {
+        let changes = result.changes
+        let isCounted = !counts.isEmpty && !result.isRepetition
+        let byItem = Dictionary(grouping: changes, by: \.bucket.item)
+        let available = Dictionary(zip(counts.map(\.bucket.item), isCounted ? result.available : [])) { first, _ in
+            first
+        }
+        var lines = updates.flatMap { $0.report(byItem[$0.item.id] ?? [], available: available[$0.item.id]) }
+        if result.isRepetition {
+            lines.append(
+                "Skipped on_hand: the same counts were imported before. If you have counted again, pass --count-again.")
+        }
+        let isIdle = changes.isEmpty && terms.isEmpty && !isCounted
+        let outcome = isDryRun ? "Dry run, nothing written" : isIdle ? "Nothing to change" : "Imported"
+        let added = changes.count { $0.before == nil }
+        let unchanged = counts.count + levels.count - changes.count
+        return lines + [
+            "\(outcome). Capacities: \(added) new, \(changes.count - added) changed, \(unchanged) unchanged."
+        ]
+    }
+
+    /// The library's refusal by row and column. It is empty if the file is not to blame.
+    func refusal(for error: ReservationError) -> ImportRefusal {
+        var refusal = ImportRefusal()
+        if case .capacityBelowCommitments(let bucket, let committed) = error.code,
+            let row = updates.lazy.flatMap(\.item.rows).first(where: { $0.bucket == bucket })
+        {
+            refusal.add(
+                row: row.number,
+                "\(bucket) has \(committed) held and sold by now, which is more than this row leaves: import again when the holds have ended"
+            )
+        } else if case .invalidRequest(let flaws) = error.code {
+            for flaw in flaws {
+                let path = flaw.pointer.split(separator: "/")
+                guard path.count > 1, let index = Int(path[1]), let row = rows[path[0]]?.dropFirst(index).first else {
+                    continue
+                }
+                refusal.add(row: row.number, path[0] == "levels" ? row.bucket.kind.column : .item, flaw.detail)
+            }
+        }
+        return refusal
+    }
+}

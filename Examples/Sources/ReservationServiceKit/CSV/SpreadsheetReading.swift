@@ -1,0 +1,112 @@
+import Foundation
+
+/// What a spreadsheet may take an id for. It saves that value in its own spelling, which is then another id.
+struct SpreadsheetReading {
+    enum Value: Hashable {
+        case number(String)
+        /// A month, and a day or the last two digits of a year.
+        case monthAnd(Int, Int)
+        /// Day, month and year, sorted, since their order depends on the country.
+        case date([Int])
+        case minuteOfDay(Int)
+        case text(String)
+
+        /// `1-2` and `2-1` may be the same day, but neither is what a spreadsheet makes of the other.
+        var needsAnotherForm: Bool {
+            switch self {
+            case .number, .text: false
+            case .monthAnd, .date, .minuteOfDay: true
+            }
+        }
+    }
+
+    private static let otherMonths: [Substring: Int] = [
+        "ene": 1, "janv": 1, "gen": 1, "févr": 2, "mrz": 3, "mär": 3, "mars": 3, "abr": 4, "avr": 4, "mai": 5, "mag": 5,
+        "juin": 6,
+        "giu": 6, "juil": 7, "lug": 7, "ago": 8, "août": 8, "okt": 10, "ott": 10, "dez": 12, "dic": 12, "déc": 12,
+    ]
+
+    /// What the id may mean.
+    private(set) var values: [Value] = []
+    /// What may be left of it after rounding or a wrong encoding, or what it may have been before a year was added.
+    private(set) var relatives: [Value] = []
+    /// The id with one sign for each number and word: `9-9`, `9-a`.
+    let form: String
+
+    init(_ id: String) {
+        let text = CellText.folded(id).drop { $0 == "'" }
+        form = text.reduce(into: "") { form, character in
+            let sign: Character = character.isNumber ? "9" : character.isLetter ? "a" : character
+            if form.last != sign { form.append(sign) }
+        }
+        readEncoding(id)
+        guard form.contains("9") else { return }
+        readNumber(text)
+        if !readTime(text) { readDate(text) }
+    }
+
+    private mutating func readEncoding(_ id: String) {
+        let isASCII = id.utf8.allSatisfy { $0 < 0x80 }
+        if !isASCII || id.contains("?") { values.append(.text(id)) }
+        guard !isASCII else { return }
+        relatives.append(.text(String(id.unicodeScalars.map { $0.isASCII ? Character($0) : "?" })))
+        if let misread = String(data: Data(id.utf8), encoding: .windowsCP1252) {
+            relatives.append(.text(CellText.tidy(misread)))
+        }
+    }
+
+    private mutating func readNumber(_ text: Substring) {
+        let isNegative = text.hasPrefix("-") || (text.hasPrefix("(") && text.hasSuffix(")"))
+        let digits = text.trimmingCharacters(in: CharacterSet(charactersIn: "+-() %$€£₩"))
+        guard digits.first?.isLetter == false else { return }
+        let number = { (value: Double) in Value.number((isNegative ? -value : value).description) }
+        guard CellText.isDigits(digits), digits.count > 11, let value = Double(digits) else {
+            values += NumberReader.readings(of: digits.hasPrefix(".") ? "0\(digits)" : digits).values.map(number)
+            return
+        }
+        // Spreadsheets keep 15 digits, and may save only the 6 or 3 that they show.
+        let significant = digits.drop { $0 == "0" }
+        let truncated = significant.prefix(15) + String(repeating: "0", count: max(significant.count - 15, 0))
+        values.append(truncated == significant ? number(value) : .number(String(significant)))
+        let rounded = ["%.14e", "%.5e", "%.2e"].map { String(format: $0, value) }
+        relatives += (rounded + [String(truncated)]).compactMap { Double($0) }.map(number)
+    }
+
+    private mutating func readTime(_ text: Substring) -> Bool {
+        guard form.hasPrefix("9:") || form == "9 a",
+            let match = text.wholeMatch(of: #/(\d\d?)(?::(\d\d?))?(?::00)? ?([ap])?m?/#), let hour = Int(match.output.1)
+        else { return false }
+        let hourOfDay = match.output.3.map { hour % 12 + ($0 == "p" ? 12 : 0) } ?? hour
+        values.append(.minuteOfDay(hourOfDay * 60 + (match.output.2.flatMap { Int($0) } ?? 0)))
+        return true
+    }
+
+    private mutating func readDate(_ text: Substring) {
+        if form == "9", let serial = Int(text), (36_526...73_050).contains(serial) {
+            // Day 25,569 is the first of January 1970.
+            let day = Date(timeIntervalSince1970: Double(serial - 25_569) * 86_400).ISO8601Format()
+            return readDate(day.prefix(10))
+        }
+        let date = text.hasSuffix(" 00:00:00") ? text.dropLast(9) : text
+        let words = date.split { !$0.isLetter }.filter { !["년", "월", "일"].contains($0) }
+        let month = words.first.flatMap { DateReader.month(named: $0) ?? Self.otherMonths[$0] }
+        guard words.count == (month == nil ? 0 : 1) else { return }
+        var numbers = date.split { !$0.isNumber }.compactMap { Int($0) }
+        let pairs = { (numbers: [Int]) -> [Value] in
+            if let month { return [.monthAnd(month, numbers[0] % 100)] }
+            return zip(numbers, numbers.reversed()).filter { (1...12).contains($0.0) }.map {
+                .monthAnd($0.0, $0.1 % 100)
+            }
+        }
+        guard numbers.allSatisfy({ $0 < 3_000 }) else { return }
+        if numbers.count + words.count == 2 { values += pairs(numbers) }
+        guard numbers.count + words.count == 3 else { return }
+        values.append(.date((numbers + [month].compactMap(\.self)).map { $0 % 100 }.sorted()))
+        let year = numbers.remove(at: numbers.firstIndex { $0 > 999 } ?? numbers.count - 1)
+        relatives += pairs(numbers)
+        // A month and a year become the first of that month.
+        if let first = numbers.firstIndex(of: 1) {
+            relatives.append(.monthAnd(month ?? numbers[1 - first], year % 100))
+        }
+    }
+}

@@ -1,0 +1,92 @@
+import ReservationServiceKit
+import Reservations
+import Testing
+
+@Suite("Ids that have been through a spreadsheet")
+struct SpellingTests {
+    private static let similar = StockImport.Options(allowsSimilarIDs: true)
+    private static let conversions: [(String, String)] = [
+        ("01", "1"), ("0017", "17"), ("17", "17.0"), ("1.10", "1.1"), ("1.5", "1,5"), ("1,000", "1000"), ("+44", "44"),
+        ("(5)", "-5"),
+        ("5%", "5.00%"), ("1E5", "100000"), ("1E5", "1.00E+05"), ("8801234567893", "8.80123E+12"),
+        ("8801234567893", "8801230000000"),
+        ("1234567890123456", "1234567890123450"), ("1234567890123456", "1234567890123460"), ("1-2", "2-Jan"),
+        ("1-2", "01월 02일"),
+        ("1-2", "1/2/2026"), ("1-2", "2026-01-02"), ("1-2", "46024"), ("1.3", "01. Mrz"), ("1-45", "Jan-45"),
+        ("1-45", "01.01.1945"),
+        ("MAR1", "Mar-01"), ("1-2-3", "1/2/2003"), ("2031-03-04", "3/4/2031"), ("19:30", "7:30:00 PM"),
+        ("1 A", "1:00 AM"),
+        ("true", "TRUE"), ("가1", "?1"), ("É1", "Ã‰1"), ("80", "'80"), ("1A", "'1A"),
+    ]
+
+    private static func files(with id: String) -> [String] {
+        ["item,capacity\n\"\(id)\",1", "item,seat\ncoach,\"\(id)\""]
+    }
+
+    @Test(
+        "Another spelling of a stored id is refused, naming both, until the option says that it is meant",
+        arguments: conversions)
+    func converted(original: String, saved: String) async throws {
+        for (stored, new) in [(original, saved), (saved, original)] {
+            for (first, second) in zip(Self.files(with: stored), Self.files(with: new)) {
+                let shop = try await TestShop()
+                try await shop.load(first, options: Self.similar)
+                let causes = try await shop.causes(second)
+                #expect(
+                    causes.count == 1 && causes[0].contains("\"\(new)\" is \"\(stored)\" in the store"), "\(causes)")
+                #expect(try await shop.load(second, options: Self.similar).last?.contains("1 new") == true)
+                #expect(try await shop.load(second).last?.hasPrefix("Nothing to change") == true)
+            }
+        }
+    }
+
+    @Test(
+        "Ids that only look alike to a careless rule are added",
+        arguments: [
+            ("1-2", "2-1"), ("1.05", "1.5"), ("10", "100"), ("1A", "1P"), ("2031-03-04", "2031-04-03"),
+            ("jan-5", "May 1"), ("가1", "나1"),
+            ("1234567890123456", "1234567890123457"), ("8801234567893", "8801234567894"), ("1-10", "1-1"),
+            ("46024", "46389"),
+        ])
+    func different(stored: String, new: String) async throws {
+        for (first, second) in zip(Self.files(with: stored), Self.files(with: new)) {
+            #expect(try await TestShop(first).load(second).last?.contains("1 new") == true)
+        }
+    }
+
+    @Test("A file that lists both spellings shows that they were not converted")
+    func bothListed() async throws {
+        let shop = try await TestShop("item,seat,capacity\nhall,1.1,\ndress-0,,5")
+        #expect(
+            try await shop.load("item,seat,capacity\nhall,1.1,\nhall,1.10,\ndress-00,,5").last?.contains("2 new")
+                == true)
+    }
+
+    @Test(
+        "The exported stock is read back without a change, and makes the same shop in an empty store",
+        arguments: [false, true])
+    func roundTrip(isVerbatim: Bool) async throws {
+        let shop = try await TestShop(
+            """
+            item,name,seat,night,capacity,limit,strategy
+            0017,"=1;-2, ""x\"\"",,,1000,3,queued
+            coach,'t Hooft,01,,,,
+            coach,,1E5,,0,,
+            coach,,'90s,,,,
+            객실,1-2,,2031-03-04,8,,
+            """)
+        try await shop.buy(2, of: "0017")
+        try await shop.service.restock(.counted("never imported"), by: 1, actor: "test", key: "k")
+        let text = try await shop.exportedStock(isVerbatim: isVerbatim)
+        #expect(text.contains("'0017,") != isVerbatim && !text.contains("never"))
+        let copy = try await TestShop(text)
+        #expect(try await copy.service.inventory.items() == shop.service.inventory.items())
+        #expect(try await copy.exportedStock(isVerbatim: isVerbatim) == text)
+        // A program can stock what a file could not.
+        for seat in ["1", "n/a", "2-Jan", "a\u{A0}b", "e\u{301}"] + (isVerbatim ? [] : ["'01"]) {
+            try await shop.service.restock(.seat("coach", seat), by: 1, actor: "test", key: "k")
+        }
+        let report = try await shop.load(shop.exportedStock(isVerbatim: isVerbatim))
+        #expect(report.count == 1 && report[0].hasPrefix("Nothing to change"), "\(report)")
+    }
+}

@@ -1,0 +1,83 @@
+import ReservationServiceKit
+import Reservations
+import Testing
+
+@Suite("Counts, and the files of other shops")
+struct StocktakeTests {
+    private static let wooCommerce = """
+        ID,Type,SKU,Name,Published,Date sale price starts,In stock?,Stock,Low stock amount,Download limit,Download expiry days
+        44,simple,woo-cap,Cap,1,,1,12,2,,
+        """
+
+    @Test("A count leaves the shelf for sale, and is applied once however the file is saved")
+    func once() async throws {
+        let shop = try await TestShop("item,capacity\nshirt,10\ncap,1")
+        try await shop.buy(3, of: "shirt")
+        try await shop.buy(1, of: "shirt", confirms: false)
+        let text = "item,on_hand\nshirt,6\ncap,1"
+        let report = ["shirt", "  capacity: 10 -> 9", "  available: 5", "cap", "  available: 1"]
+        #expect(try await shop.load(text, dryRun: true).starts(with: report))
+        #expect(try await shop.load(text, options: .init(countsAgain: true)).starts(with: report))
+        try await shop.buy(2, of: "shirt")
+        for file in [text, "On hand;Item;Name\r\n1;cap;Cap\r\n6.0;shirt;"] {
+            #expect(try await shop.load(file).contains { $0.contains("--count-again") })
+        }
+        #expect(try await shop.service.allBuckets(of: "shirt").map(\.available) == [3])
+        #expect(try await shop.service.inventory.items().first?.terms.attributes["name"] == "Cap")
+        try await shop.load(text, options: .init(countsAgain: true))
+        #expect(try await shop.service.allBuckets(of: "shirt").map(\.available) == [5])
+    }
+
+    @Test("A repetition is skipped even if more is held by now")
+    func heldSince() async throws {
+        let shop = try await TestShop("item,on_hand\nshirt,1")
+        try await shop.load("item,capacity\nshirt,9")
+        try await shop.buy(5, of: "shirt", confirms: false)
+        #expect(try await shop.load("item,on_hand\nshirt,1").last?.hasPrefix("Nothing to change") == true)
+        #expect(
+            try await shop.causes("item,on_hand\nshirt,2")[0].hasPrefix(
+                "row 2, column on_hand: the count is below the 5 held"))
+    }
+
+    @Test("A capacity's report shows what it leaves for sale")
+    func capacity() async throws {
+        let shop = try await TestShop("item,capacity\nshirt,10")
+        try await shop.buy(3, of: "shirt")
+        #expect(try await shop.load("item,capacity\nshirt,7").contains("  available: 4, with 0 held and 3 sold"))
+    }
+
+    @Test(
+        "A refusal names the titles and the options, and these work",
+        arguments: [
+            ("sku,qty\nwoo-cap,12", "sku", "qty"), (wooCommerce, "SKU", "Stock"), ("상품코드;재고\nwoo-cap;12", "상품코드", "재고"),
+            (
+                "Handle,Title,Variant SKU,Variant Inventory Tracker,Variant Inventory Qty\nc,Cap,woo-cap,x,12",
+                "Variant SKU", "Variant Inventory Qty"
+            ),
+        ])
+    func foreign(text: String, item: String, units: String) async throws {
+        let shop = try await TestShop()
+        let causes = try await shop.causes(text)
+        let advised = causes.joined().matches(of: #/--column (?:'([^']*)'|(\S*))/#).map { String($0.1 ?? $0.2 ?? "") }
+        #expect(advised == ["item=\(item)", "on_hand=\(units)", "capacity=\(units)"], "\(causes)")
+        #expect(causes.last?.contains("\"\(units)\"") == true)
+        try await shop.load(text, columns: [.item: item.uppercased(), .onHand: units])
+        #expect(try await shop.service.allBuckets(of: "woo-cap").map(\.available) == [12])
+    }
+
+    @Test("A flag is never advised as a number, a wrong title is named, and an empty one ignores a column")
+    func advice() async throws {
+        let shop = try await TestShop()
+        #expect(try await shop.causes("item,In stock?\ncap,1")[0].contains("--column on_hand=TITLE if"))
+        #expect(try await shop.causes("Artikel,Menge\ncap,1")[0].hasSuffix("The titles are \"Artikel\", \"Menge\""))
+        #expect(
+            try await shop.causes("sku,qty\ncap,1", columns: [.item: "sku", .onHand: "qt"])[0].contains(
+                "no column has the title \"qt\""))
+        let limited = "sku,qty,Max per customer\ncap,1,2"
+        #expect(
+            try await shop.causes(limited, columns: [.item: "sku", .capacity: "qty"])[0].contains(
+                "--column limit= to ignore"))
+        try await shop.load(limited, columns: [.item: "sku", .capacity: "qty", .limit: ""])
+        #expect(try await shop.service.inventory.items().map(\.terms.limitPerBuyer) == [nil])
+    }
+}

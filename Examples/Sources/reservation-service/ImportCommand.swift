@@ -72,7 +72,7 @@ struct ImportCommand: AsyncParsableCommand {
         help: "Add items and seats even if they look like other spellings of known ones, such as 1 and 01.")
     var allowsSimilarIDs = false
 
-    @Flag(help: "Apply on_hand although the same counts were imported before. Use it only if you have counted again.")
+    @Flag(help: "Apply on_hand although the same counts were imported before. Use it only if they are right today.")
     var countAgain = false
 
     private var titles: [StockColumn: String] {

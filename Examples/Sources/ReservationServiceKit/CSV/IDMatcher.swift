@@ -80,9 +80,10 @@ struct IDMatcher {
         return nil
     }
 
-    /// The same for `1A`, `1a`, `01A` and `'1A`. The items `dress-0` and `dress-00` stay apart.
+    /// The same for `1A`, `1a`, `01A`, `'1A` and the formula `="1A"`. The items `dress-0` and `dress-00` stay apart.
     private static func spelling(of id: String, in column: StockColumn) -> String {
-        let text = CellText.likeness(id).drop { $0 == "'" }
+        var text = CellText.likeness(id).drop { $0 == "'" }
+        if text.hasPrefix("=\""), text.hasSuffix("\"") { text = text.dropFirst(2).dropLast() }
         guard text.contains("0"), column == .seat || !text.contains(where: \.isLetter) else { return String(text) }
         var result = ""
         for (character, next) in zip(text, text.dropFirst() + " ") {
@@ -94,10 +95,13 @@ struct IDMatcher {
 
     /// What a spreadsheet makes of a bar code, or of the seats 1E5 and 1-2.
     private static func looksConverted(_ id: String) -> Bool {
-        guard id.first?.isNumber == true, id.utf8.count > 4, id.utf8.contains(where: { "+- ".utf8.contains($0) }) else {
+        guard id.first?.isNumber == true, id.utf8.count > 4, id.utf8.contains(where: { "+- .,".utf8.contains($0) })
+        else {
             return false
         }
         return id.wholeMatch(
-            of: #/\d([.,]\d+)?E\+\d\d|\d\d?-(Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)|\d\d월 \d\d일/#) != nil
+            of:
+                #/\d([.,]\d+)?[Ee]\+\d\d\d?|\d[.,]\d+[Ee]\d\d|\d\d?-(Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)|\d\d월 \d\d일/#
+        ) != nil
     }
 }

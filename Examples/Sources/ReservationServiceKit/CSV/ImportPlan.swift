@@ -45,7 +45,8 @@ struct ImportPlan {
         var lines = updates.flatMap { $0.report(byItem[$0.item.id] ?? [], available: available[$0.item.id]) }
         if result.isRepetition {
             lines.append(
-                "Skipped on_hand: the same counts were imported before. If you have counted again, pass --count-again.")
+                "Skipped on_hand: the same counts were imported before. If they are right today, as after a new count or a correction, pass --count-again."
+            )
         }
         let isIdle = changes.isEmpty && terms.isEmpty && !isCounted
         let outcome = isDryRun ? "Dry run, nothing written" : isIdle ? "Nothing to change" : "Imported"

@@ -102,6 +102,13 @@ struct ItemUpdate {
         if changed.count > Self.shownChanges { lines.append("and \(changed.count - Self.shownChanges) more") }
         if let available {
             lines.append("available: \(available)")
+            if let change = changed.first, change.after > change.before ?? 0, stored[change.bucket]?.sold ?? 0 > 0 {
+                lines.append(
+                    "the count is higher than the store expected: check that it was taken after the latest sales")
+            }
+        } else if case .onHand(let count) = item.rows.first?.units, let state = stored[.counted(item.id)] {
+            let onHand = state.capacity - state.sold
+            if onHand != count { lines.append("keeps \(onHand) on hand, not the file's \(count)") }
         } else if item.kind == .counted, let change = changed.first, let state = stored[change.bucket],
             state.held + state.sold > 0
         {

@@ -4,6 +4,8 @@ import Foundation
 struct SpreadsheetReading {
     enum Value: Hashable {
         case number(String)
+        /// A number with an exponent, which may have any precision. Plain digits may not: bar codes that end in 0 and 3 are neighbours.
+        case rounded(Double)
         /// A month, and a day or the last two digits of a year.
         case monthAnd(Int, Int)
         /// Day, month and year, sorted, since their order depends on the country.
@@ -14,7 +16,7 @@ struct SpreadsheetReading {
         /// `1-2` and `2-1` may be the same day, but neither is what a spreadsheet makes of the other.
         var needsAnotherForm: Bool {
             switch self {
-            case .number, .text: false
+            case .number, .rounded, .text: false
             case .monthAnd, .date, .minuteOfDay: true
             }
         }
@@ -61,15 +63,18 @@ struct SpreadsheetReading {
         guard digits.first?.isLetter == false else { return }
         let number = { (value: Double) in Value.number((isNegative ? -value : value).description) }
         guard CellText.isDigits(digits), digits.count > 11, let value = Double(digits) else {
-            values += NumberReader.readings(of: digits.hasPrefix(".") ? "0\(digits)" : digits).values.map(number)
+            let readings = NumberReader.readings(of: digits.hasPrefix(".") ? "0\(digits)" : digits).values
+            values += readings.map(number) + (digits.contains("e") ? readings.map { .rounded($0) } : [])
             return
         }
-        // Spreadsheets keep 15 digits, and may save only the 6 or 3 that they show.
+        // Spreadsheets keep 15 digits, and may save only those that they show. Other programs keep a `Double`.
         let significant = digits.drop { $0 == "0" }
         let truncated = significant.prefix(15) + String(repeating: "0", count: max(significant.count - 15, 0))
         values.append(truncated == significant ? number(value) : .number(String(significant)))
-        let rounded = ["%.14e", "%.5e", "%.2e"].map { String(format: $0, value) }
-        relatives += (rounded + [String(truncated)]).compactMap { Double($0) }.map(number)
+        let rounded = (2...16).map { String(format: "%.\($0)e", value) }
+        relatives += rounded.compactMap { Double($0) }.map { .rounded($0) }
+        relatives += [rounded[0], rounded[3], rounded[12], String(truncated)].compactMap { Double($0) }.map(number)
+        relatives.append(.number(String(format: "%.0f", value)))
     }
 
     private mutating func readTime(_ text: Substring) -> Bool {

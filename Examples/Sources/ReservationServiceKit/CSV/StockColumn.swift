@@ -20,8 +20,14 @@ package enum StockColumn: String, CaseIterable, Sendable, CustomStringConvertibl
         }
     }
 
-    /// Whether any word of a title suggests this column: `Download limit`, `In stock?`.
-    func isMentioned(in title: String) -> Bool { Self.words(of: title).contains(where: isKeyword) }
+    /// Whether any word of a title suggests this column: `Max tickets`, `Check-in date`.
+    func isMentioned(in title: String) -> Bool {
+        let words = Self.words(of: title)
+        return words.contains(where: isKeyword) && !words.contains(where: Self.otherSubjects.contains)
+    }
+
+    /// A title with one of these words is about something else: `Download limit`, `Date sale price starts`.
+    private static let otherSubjects: Set<Substring> = ["download", "price", "created", "modified", "updated", "low"]
 
     /// Whether the whole title was probably meant for this column: `limt`, `Seat no.`, `Variant SKU`.
     func resembles(_ title: String) -> Bool {

@@ -16,12 +16,7 @@ struct StockHeader {
         let folded = titles.map(CellText.folded)
         let chosen = self.mapping.mapValues(CellText.folded)
         for column in StockColumn.allCases {
-            var wanted = chosen[column] ?? (chosen.values.contains(column.rawValue) ? "" : column.rawValue)
-            // Beside a capacity or seats, `On hand` is one of the shop's own columns.
-            if column == .onHand, chosen[column] == nil, !has(.capacity), !has(.seat), !folded.contains(wanted) {
-                wanted =
-                    folded.first { ["on hand", "on-hand", "onhand"].contains($0) && !chosen.values.contains($0) } ?? ""
-            }
+            let wanted = chosen[column] ?? (chosen.values.contains(column.rawValue) ? "" : column.rawValue)
             let found = folded.indices.filter { !wanted.isEmpty && folded[$0] == wanted }
             positions[column] = found.first
             if found.count > 1 { repeated.append(column) }
@@ -78,17 +73,19 @@ struct StockHeader {
     /// To ignore `limt` would sell without a limit.
     private func overlooked(_ column: StockColumn) -> String? {
         guard !has(column), mapping[column] == nil else { return nil }
-        // Another program's export has many columns that merely mention one of ours.
-        let isForeign = !mapping.isEmpty || !isUsable
+        let isForeign = mapping.values.contains { !$0.isEmpty } || !isUsable
         switch column {
         case .item, .onHand: return nil
-        case .capacity: guard has(.seat), !hasUnits, !isForeign else { return nil }
+        // A seat whose quantity is 0 must not go on sale.
+        case .capacity: guard has(.seat), !hasUnits else { return nil }
         // A date beside seats is that of the show.
         case .night: guard !has(.seat) || hasUnits else { return nil }
         case .name: guard !isForeign else { return nil }
         case .seat, .limit, .strategy: break
         }
-        guard let title = ignored.first(where: isForeign ? column.resembles : column.isMentioned) else { return nil }
+        // Among the dozens of columns of another program's export, some mention ours by chance.
+        let isWide = isForeign && ignored.count > 20
+        guard let title = ignored.first(where: isWide ? column.resembles : column.isMentioned) else { return nil }
         return
             "the column \(CellText.quoted(title)) is unknown: pass \(Self.option(column, title)) if it \(column.meaning), "
             + "or \(Self.option(column, "")) to ignore it"

@@ -162,7 +162,9 @@ struct StockRowReader {
         guard column == .onHand else {
             throw CellFlaw(table[row, .item], "has no seat in this row, so it needs a capacity")
         }
-        throw CellFlaw("it is empty, which may mean none or not counted: write the number, or remove the row")
+        throw CellFlaw(
+            "it is empty, which may mean none or not counted: remove the row, or write the number if the item is sold by itself"
+        )
     }
 
     private func identifier(_ cell: String, of bucket: (String) -> Bucket) throws(CellFlaw) -> String {

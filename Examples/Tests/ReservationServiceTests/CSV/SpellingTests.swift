@@ -16,7 +16,10 @@ struct SpellingTests {
         ("1-45", "01.01.1945"),
         ("MAR1", "Mar-01"), ("1-2-3", "1/2/2003"), ("2031-03-04", "3/4/2031"), ("19:30", "7:30:00 PM"),
         ("1 A", "1:00 AM"),
-        ("true", "TRUE"), ("가1", "?1"), ("É1", "Ã‰1"), ("80", "'80"), ("1A", "'1A"),
+        ("true", "TRUE"), ("가1", "?1"), ("É1", "Ã‰1"), ("80", "'80"), ("4006381333931", "4.006381e+12"),
+        ("4006381333931", "4.00638133393E+012"),
+        ("4006381333931", "4.006E12"), ("12345678901234567890", "1.2345678901234567e+19"),
+        ("12345678901234567890", "12345678901234567168"), ("1A", "'1A"),
     ]
 
     private static func files(with id: String) -> [String] {
@@ -46,12 +49,19 @@ struct SpellingTests {
             ("1-2", "2-1"), ("1.05", "1.5"), ("10", "100"), ("1A", "1P"), ("2031-03-04", "2031-04-03"),
             ("jan-5", "May 1"), ("가1", "나1"),
             ("1234567890123456", "1234567890123457"), ("8801234567893", "8801234567894"), ("1-10", "1-1"),
+            ("8801234567893", "8801234567890"),
             ("46024", "46389"),
         ])
     func different(stored: String, new: String) async throws {
         for (first, second) in zip(Self.files(with: stored), Self.files(with: new)) {
             #expect(try await TestShop(first).load(second).last?.contains("1 new") == true)
         }
+    }
+
+    @Test("The formula that keeps zeros is no new seat")
+    func formula() async throws {
+        let causes = try await TestShop("item,seat\ncoach,01").causes(#"item,seat\#ncoach,"=""01""""#)
+        #expect(causes[0].contains(#"is "01" in the store"#))
     }
 
     @Test("A file that lists both spellings shows that they were not converted")

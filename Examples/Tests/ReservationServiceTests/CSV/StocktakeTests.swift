@@ -19,12 +19,15 @@ struct StocktakeTests {
         #expect(try await shop.load(text, dryRun: true).starts(with: report))
         #expect(try await shop.load(text, options: .init(countsAgain: true)).starts(with: report))
         try await shop.buy(2, of: "shirt")
-        for file in [text, "On hand;Item;Name\r\n1;cap;Cap\r\n6.0;shirt;"] {
-            #expect(try await shop.load(file).contains { $0.contains("--count-again") })
+        for file in [text, "On_hand;Item;Name\r\n1;cap;Cap\r\n6.0;shirt;"] {
+            #expect(try await shop.load(file).contains("  keeps 4 on hand, not the file's 6"))
         }
         #expect(try await shop.service.allBuckets(of: "shirt").map(\.available) == [3])
         #expect(try await shop.service.inventory.items().first?.terms.attributes["name"] == "Cap")
-        try await shop.load(text, options: .init(countsAgain: true))
+        #expect(
+            try await shop.load(text, options: .init(countsAgain: true)).contains {
+                $0.contains("higher than the store expected")
+            })
         #expect(try await shop.service.allBuckets(of: "shirt").map(\.available) == [5])
     }
 
@@ -63,6 +66,19 @@ struct StocktakeTests {
         #expect(causes.last?.contains("\"\(units)\"") == true)
         try await shop.load(text, columns: [.item: item.uppercased(), .onHand: units])
         #expect(try await shop.service.allBuckets(of: "woo-cap").map(\.available) == [12])
+    }
+
+    @Test(
+        "Mapping some columns does not let others that matter be ignored",
+        arguments: [
+            ("sku,seat,qty\ng,1A,0", "capacity=qty"), ("sku,capacity,Max tickets\ng,5,2", "limit=Max tickets"),
+            ("sku,capacity,Check-in date\ng,5,2031-03-04", "night=Check-in date"),
+            ("sku,capacity,Seat number (row)\ng,1,4", "seat=Seat number"),
+            ("sku,Committed,Available,On hand\ng,3,5,8", "on_hand=Available"),
+        ])
+    func overlooked(text: String, option: String) async throws {
+        let causes = try await TestShop().causes(text, columns: [.item: "sku"])
+        #expect(causes.count == 1 && causes[0].contains(option), "\(causes)")
     }
 
     @Test("A flag is never advised as a number, a wrong title is named, and an empty one ignores a column")

@@ -72,7 +72,7 @@ package struct RedisServerError: Error, Sendable, Equatable, CustomStringConvert
         let misconfigurations = [
             "ERR unknown command", "ERR unknown subcommand", "ERR Unknown subcommand", "ERR wrong number of arguments",
             "ERR invalid password", "ERR AUTH ", "ERR Client sent AUTH", "ERR DB index", "ERR invalid DB index",
-            "ERR SELECT is not allowed", "ERR operation not permitted",
+            "ERR SELECT is not allowed", "ERR operation not permitted", "ERR CROSSSLOT",
         ]
         if misconfigurations.contains(where: message.hasPrefix) { return .misconfigured }
         // Inside scripts, and wrapped by older servers.

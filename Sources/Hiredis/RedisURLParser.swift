@@ -58,14 +58,26 @@ struct RedisURLParser {
         let authorityEnd = rest.lastIndex(of: "@").map { rest[$0...].firstIndex(of: "/") ?? rest.endIndex }
         let slash = authorityEnd ?? rest.firstIndex(of: "/") ?? rest.endIndex
         let (user, password, address) = try credentials(in: rest[..<slash])
+        // In a list without schemes, all but the last server would pass for a part of the password.
+        guard !rest[..<slash].contains(#/@[^@,]+,[^@,:]*:[^@]*@/#) else {
+            throw .invalidURL(
+                "seems to have several servers with passwords; begin each URL with its scheme, or in a password write @ as %40"
+            )
+        }
+        guard hosts != .one || !address.contains(",") else {
+            throw .invalidURL(
+                "names several hosts; write redis+cluster://A,B for a Cluster, redis+sentinel://A,B/SERVICE for "
+                    + "Sentinels, or a URL for each server of Redlock")
+        }
         var seeds: [RedisURL.Endpoint] = []
-        for address in hosts == .one ? [address] : address.split(separator: ",") {
+        for address in address.split(separator: ",") {
             let address = hosts == .one ? address : address.drop(while: \.isWhitespace)
             let (host, port) = try hostAndPort(address, or: hosts == .sentinel ? 26_379 : 6379)
             if !seeds.contains(.tcp(host: host, port: port)) { seeds.append(.tcp(host: host, port: port)) }
         }
         guard let first = seeds.first else { throw .invalidURL("has no host") }
         var path = rest[slash...].dropFirst()
+        while path.last == "/" { path.removeLast() }
         let service = hosts == .sentinel ? try takeService(from: &path, query) : nil
         var url = try url(
             first, user: user, password: password, database: path.isEmpty ? nil : String(path), query,

@@ -13,22 +13,24 @@ struct RedisURLQuery {
 
     /// - Parameter value: percent-decoded.
     mutating func add(_ name: Substring, _ value: String) throws(RedisError) {
-        switch name.lowercased() {
+        // Clients write sentinel_password, sentinel-password or sentinelPassword.
+        switch name.lowercased().filter({ $0 != "_" && $0 != "-" }) {
         case "db", "database": try Self.set(&database, to: value, "databases")
         case "username", "password": throw .invalidURL("has credentials in its query; write them as user:password@host")
-        case "sentinel_username": try Self.set(&sentinelUser, to: value.isEmpty ? nil : value, "users of Sentinels")
-        case "sentinel_password":
+        case "sentinelusername", "sentineluser":
+            try Self.set(&sentinelUser, to: value.isEmpty ? nil : value, "users of Sentinels")
+        case "sentinelpassword":
             try Self.set(&sentinelPassword, to: value.isEmpty ? nil : value, "passwords of Sentinels")
         case "ssl", "tls": try Self.set(&isEncrypted, to: Self.truth(of: value), "values of ssl")
-        case "cacert", "ssl_ca_certs": try Self.set(&files.authorities, to: Self.file(value, "cacert"), "cacerts")
-        case "cert", "ssl_certfile": try Self.set(&files.certificate, to: Self.file(value, "cert"), "certs")
-        case "key", "ssl_keyfile": try Self.set(&files.key, to: Self.file(value, "key"), "keys")
-        case "ssl_cert_reqs": try verify(["required", "cert_required"].contains(value.lowercased()))
-        case "ssl_check_hostname": try verify(Self.truth(of: value))
+        case "cacert", "sslcacerts": try Self.set(&files.authorities, to: Self.file(value, "cacert"), "cacerts")
+        case "cert", "sslcertfile": try Self.set(&files.certificate, to: Self.file(value, "cert"), "certs")
+        case "key", "sslkeyfile": try Self.set(&files.key, to: Self.file(value, "key"), "keys")
+        case "sslcertreqs": try verify(["required", "cert_required"].contains(value.lowercased()))
+        case "sslcheckhostname": try verify(Self.truth(of: value))
         default:
             throw .invalidURL(
-                "has a query parameter other than db, ssl, cacert, cert and key; leave it out, or if "
-                    + "the ? belongs to the password, write it as %3F")
+                "has a query parameter other than db, ssl, cacert, cert, key, sentinel_username and sentinel_password; "
+                    + "leave it out, or if the ? belongs to the password, write it as %3F")
         }
     }
 

@@ -1,12 +1,16 @@
 import Reactor
 
-/// Keeps a Cluster's slot map: asks one server at a time, and not too often. Belongs to the Reactor.
+/// Keeps a Cluster's slot map: asks its servers in turn, and not too often. Belongs to the Reactor.
 package final class ClusterDiscovery {
     /// Asks that server for its map, and answers once, in bounded time and not before it has returned.
     package typealias Fetch = (RedisURL.Endpoint, @escaping (Result<SlotMap, RedisError>) -> Void) -> Void
 
     /// `nil` until a server has told one with enough masters.
     package private(set) var map: SlotMap?
+    /// `map` as a server told it. What `MOVED` adds is true of one slot, and says nothing of a master's other slots.
+    package private(set) var wholeMap: SlotMap?
+    /// Grows when `wholeMap` gets other owners.
+    package private(set) var version: Int = 0
     /// Told when a server's map has other owners than the one before.
     package var onChange: (() -> Void)?
 
@@ -17,29 +21,39 @@ package final class ClusterDiscovery {
     private let fewestMasters: Int
     private let timers: any TimerScheduler
     private let fetch: Fetch
-    /// `map` without what `MOVED` has told since.
-    private var lastFetched: SlotMap?
+    private let patience: Duration
+    private var query: SlotMapQuery?
     /// Who waits for the refresh that is planned or under way; `nil` while there is none.
     private var waiting: [(RedisError?) -> Void]?
     private var timer: TimerID?
     private var earliest: Instant
     private var turn = 0
     private var suspect: RedisURL.Endpoint?
+    /// The server that `MOVED` named last. It knows its own slots before the others do.
+    private var newOwner: RedisURL.Endpoint?
     private var isClosed = false
 
-    /// - Parameter fewestMasters: 2 leaves a Cluster of one shard at the address that the user gave, which may be the only one
-    ///   that leads there.
-    package init(seeds: [RedisURL.Endpoint], fewestMasters: Int = 1, timers: any TimerScheduler, fetch: @escaping Fetch)
-    {
+    /// - Parameters:
+    ///   - fewestMasters: 2 leaves a Cluster of one shard at the address that the user gave, which may be the only one that leads
+    ///     there.
+    ///   - patience: how long a server may be silent before others are asked, too.
+    package init(
+        seeds: [RedisURL.Endpoint], fewestMasters: Int = 1, patience: Duration = .milliseconds(200),
+        timers: any TimerScheduler, fetch: @escaping Fetch
+    ) {
         self.seeds = seeds
         self.fewestMasters = fewestMasters
+        self.patience = patience
         self.timers = timers
         self.fetch = fetch
         earliest = timers.now
     }
 
     package convenience init(_ url: RedisURL, querier: RedisQuerier, reactor: Reactor) {
-        self.init(seeds: url.seeds, fewestMasters: url.topology == .cluster ? 1 : 2, timers: reactor) { server, done in
+        self.init(
+            seeds: url.seeds, fewestMasters: url.topology == .cluster ? 1 : 2,
+            patience: min(querier.timeout / 8, .milliseconds(200)), timers: reactor
+        ) { server, done in
             querier.ask(server, [RedisCommand("CLUSTER", "SLOTS")]) { result in
                 done(result.flatMap { Self.map(in: $0[0], from: url.at(server)) })
             }
@@ -61,6 +75,7 @@ package final class ClusterDiscovery {
     /// A server has said `MOVED`. Slots seldom move alone.
     package func moved(_ slot: Int, to master: RedisURL.Endpoint) {
         map?.assign(slot...slot, to: master)
+        newOwner = master
         refresh()
     }
 
@@ -84,32 +99,34 @@ package final class ClusterDiscovery {
         }
         let first = turn % servers.count
         turn += 1
-        let order = servers[first...] + servers[..<first]
-        ask((order.filter { $0 != suspect } + order.filter { $0 == suspect })[...], after: nil)
+        let owner = newOwner.take().map { [$0] } ?? []
+        let order = owner + (servers[first...] + servers[..<first]).filter { !owner.contains($0) }
+        query = SlotMapQuery(
+            order.filter { $0 != suspect } + order.filter { $0 == suspect }, patience: patience, timers: timers,
+            fetch: fetch
+        ) { self.fetched($0) }
     }
 
-    private func ask(_ servers: ArraySlice<RedisURL.Endpoint>, after failure: RedisError?) {
-        guard !isClosed, let server = servers.first else { return finish(failure) }
-        fetch(server) { result in
-            switch result {
-            // A server that has left the Cluster knows no slots.
-            case .success(let fetched) where fetched.masters.isEmpty && servers.count > 1:
-                self.ask(servers.dropFirst(), after: failure)
-            case .success(let fetched):
-                self.adopt(fetched)
-                self.finish(nil)
-            // A refusal tells more than that another server is away.
-            case .failure(let error):
-                self.ask(servers.dropFirst(), after: failure?.isPermanent == true ? failure : error)
-            }
+    private func fetched(_ result: Result<SlotMap, RedisError>) {
+        query = nil
+        switch result {
+        case .success(let fetched) where fetched.masters.isEmpty && fetched.hasUnknownMaster:
+            finish(RedisError(.connectFailed, RedisURL.Endpoint.unknownAdvice))
+        case .success(let fetched):
+            adopt(fetched)
+            finish(nil)
+        case .failure(let error): finish(error)
         }
     }
 
     private func adopt(_ fetched: SlotMap) {
-        guard !isClosed, fetched.masters.count >= (map == nil ? fewestMasters : 1) else { return }
-        let isSame = lastFetched?.hasSameOwners(as: fetched) ?? false
-        (map, lastFetched) = (fetched, fetched)
-        if !isSame { onChange?() }
+        guard fetched.masters.count >= (map == nil ? fewestMasters : 1) else { return }
+        let isSame = wholeMap?.hasSameOwners(as: fetched) ?? false
+        map = fetched
+        wholeMap = fetched
+        guard !isSame else { return }
+        version += 1
+        onChange?()
     }
 
     private func finish(_ failure: RedisError?) {
@@ -120,6 +137,7 @@ package final class ClusterDiscovery {
     package func close() {
         isClosed = true
         onChange = nil
+        query.take()?.cancel()
         if let timer = timer.take() { timers.cancel(timer) }
         finish(Self.closed)
     }

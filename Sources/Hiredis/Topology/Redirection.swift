@@ -7,6 +7,8 @@ package enum Redirection: Sendable, Equatable {
     /// The slot is being moved, and only some of the keys have gone ahead.
     case tryAgain
     case clusterDown
+    /// The slot belongs to a server whose address the Cluster does not tell.
+    case unknownEndpoint
 
     /// How often one request follows `MOVED` or `ASK`.
     package static let limit = 5
@@ -21,7 +23,8 @@ package enum Redirection: Sendable, Equatable {
                 let colon = words[2].lastIndex(of: ":"),
                 let target = RedisURL.Endpoint(host: words[2][..<colon], port: Int(words[2][colon...].dropFirst()))
             else { return nil }
-            self = error.code == "ASK" ? .ask(slot: slot, at: target) : .moved(slot: slot, to: target)
+            let known: Self = error.code == "ASK" ? .ask(slot: slot, at: target) : .moved(slot: slot, to: target)
+            self = target.isUnknown ? .unknownEndpoint : known
         default: return nil
         }
     }
@@ -36,9 +39,17 @@ extension RedisURL.Endpoint {
         self = .tcp(host: String(host), port: port)
     }
 
+    /// What to tell somebody who needs a server that ``isUnknown``.
+    package static let unknownAdvice: String =
+        "the Cluster announces \"?\" as the address of a master; set cluster-announce-hostname on every server, or "
+        + "cluster-preferred-endpoint-type ip."
+
+    /// A Cluster that prefers host names says `?` for a server that has none. That may be any machine.
+    package var isUnknown: Bool { if case .tcp("?", _) = self { true } else { false } }
+
     /// A server that does not know by which name it is reached leaves the host out.
     package func relative(to teller: RedisURL.Endpoint) -> RedisURL.Endpoint {
-        guard case .tcp(let host, let port) = self, host.isEmpty || host == "?" else { return self }
+        guard case .tcp(let host, let port) = self, host.isEmpty else { return self }
         guard case .tcp(let known, _) = teller else { return .tcp(host: "localhost", port: port) }
         return .tcp(host: known, port: port)
     }

@@ -23,8 +23,10 @@ package final class RedisQuerier {
         self.reactor = reactor
     }
 
-    /// `completion` gets a reply for each command, errors included. It is called once, not before this returns, and within three
-    /// quarters of `connectTimeout`: whoever asks may need the rest to connect.
+    /// Three quarters of `connectTimeout`: whoever asks may need the rest to connect.
+    var timeout: Duration { configuration.connectTimeout * 3 / 4 }
+
+    /// `completion` gets a reply for each command, errors included. It is called once, not before this returns, and within `timeout`.
     package func ask(
         _ server: RedisURL.Endpoint, _ commands: [RedisCommand],
         completion: @escaping (Result<[RedisValue], RedisError>) -> Void
@@ -45,7 +47,7 @@ package final class RedisQuerier {
             failure = error
             close()
         }
-        connection.submit(commands, deadline: reactor.now + configuration.connectTimeout * 3 / 4) { results in
+        connection.submit(commands, deadline: reactor.now + timeout) { results in
             close()
             do throws(RedisError) {
                 completion(.success(try results.map { (result) throws(RedisError) in try result.get() }))

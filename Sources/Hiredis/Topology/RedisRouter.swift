@@ -59,7 +59,8 @@ package actor RedisRouter {
         if url.topology == .cluster, discovery?.map?.master(of: slot) == nil {
             let failure = await refresh()
             guard discovery?.map?.master(of: slot) != nil else {
-                let error = failure ?? RedisError(.connectFailed, "No server of the Cluster serves slot \(slot).")
+                let reason = (discovery?.map ?? SlotMap()).whyUnserved(slot)
+                let error = failure ?? RedisError(.connectFailed, "A command cannot be sent: \(reason)")
                 return commands.map { _ in .failure(error) }
             }
         }
@@ -85,7 +86,7 @@ package actor RedisRouter {
         switch (try? result.get())?.serverError.flatMap(Redirection.init) {
         case .moved(_, let target): (target, false)
         case .ask(_, let target): (target, true)
-        case .tryAgain, .clusterDown, nil: nil
+        case .tryAgain, .clusterDown, .unknownEndpoint, nil: nil
         }
     }
 

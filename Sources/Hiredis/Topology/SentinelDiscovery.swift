@@ -49,6 +49,9 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
         querier = RedisQuerier(self.url, configuration: configuration, reactor: reactor)
     }
 
+    /// Whether a Sentinel has named a master.
+    package var knowsMaster: Bool { master != nil }
+
     package func endpoint(completion: @escaping (Result<RedisURL.Endpoint, RedisError>) -> Void) {
         guard !isClosed else { return completion(.failure(RedisError(.closed, "The client is closed."))) }
         waiting.append(completion)
@@ -82,9 +85,10 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
         for sentinel in url.seeds {
             querier.ask(sentinel, commands) { [self] result in
                 guard !isClosed else { return }
-                switch result.flatMap({ read($0, from: url.at(sentinel).location) }) {
+                let location = url.at(sentinel).location
+                switch result.flatMap({ read($0, from: location) }) {
                 case .success(let answer): poll.answers.append(answer)
-                case .failure(let error): poll.failures.append(error)
+                case .failure(let error): poll.failures.append(Self.explained(error, of: location))
                 }
                 answered(poll)
             }
@@ -126,12 +130,19 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
     private func failure(of poll: Poll) -> RedisError {
         let reason = poll.failures.first(where: \.isPermanent) ?? poll.failures.first
         let isPermanent = poll.failures.allSatisfy(\.isPermanent)
-        let advice =
-            reason?.code == .authenticationFailed
-            ? " Sentinels have credentials of their own: ?sentinel_username=USER&sentinel_password=PASSWORD." : ""
         return RedisError(
             isPermanent ? .refused : .connectFailed,
-            "No Sentinel told the master of \(service): \(reason?.message ?? "none answered.")\(advice)")
+            "No Sentinel told the master of \(service): \(reason?.message ?? "none answered.")")
+    }
+
+    /// The usual advice, to put a password before the host, would change the master's.
+    private static func explained(_ error: RedisError, of sentinel: String) -> RedisError {
+        guard error.code == .authenticationFailed else { return error }
+        let trouble = error.serverError?.code == "NOAUTH" ? "\(sentinel) wants a password (NOAUTH)." : error.message
+        return RedisError(
+            .authenticationFailed,
+            "\(trouble) The password before the @ of the URL is only the master's. Give the Sentinels theirs by "
+                + "?sentinel_password=PASSWORD, and add &sentinel_username=USER if they have users.")
     }
 
     private func read(_ replies: [RedisValue], from sentinel: String) -> Result<Master, RedisError> {

@@ -3,6 +3,8 @@ package struct SlotMap: Sendable, Equatable {
     /// All that have had a slot in this map, in the order of their first ones.
     package private(set) var masters: [RedisURL.Endpoint] = []
     package private(set) var replicas: [RedisURL.Endpoint] = []
+    /// Whether a master was left out because its address is unknown.
+    package private(set) var hasUnknownMaster = false
     /// Places in `masters`; -1 for a slot that nobody serves.
     private var owners = [Int16](repeating: -1, count: HashSlot.count)
 
@@ -17,8 +19,10 @@ package struct SlotMap: Sendable, Equatable {
                 first >= 0, first <= last, last < HashSlot.count
             else { return nil }
             let servers = row.dropFirst(2).map { Self.server($0)?.relative(to: teller) }
+            if servers[0]?.isUnknown == true { hasUnknownMaster = true }
             // A master that has failed may have no address left.
-            if servers[0] != nil { ranges.append((Int(first)...Int(last), servers.compactMap(\.self))) }
+            guard servers[0]?.isUnknown == false else { continue }
+            ranges.append((Int(first)...Int(last), servers.compactMap(\.self).filter { !$0.isUnknown }))
         }
         for (slots, servers) in ranges.sorted(by: { $0.slots.lowerBound < $1.slots.lowerBound }) {
             assign(slots, to: servers[0])
@@ -33,6 +37,12 @@ package struct SlotMap: Sendable, Equatable {
 
     package func master(of slot: Int) -> RedisURL.Endpoint? {
         owners[slot] < 0 ? nil : masters[Int(owners[slot])]
+    }
+
+    /// Why this slot, or any, has no master.
+    package func whyUnserved(_ slot: Int?) -> String {
+        if hasUnknownMaster { return RedisURL.Endpoint.unknownAdvice }
+        return "no server of the Cluster serves \(slot.map { "slot \($0)" } ?? "any slot")"
     }
 
     package mutating func assign(_ slots: ClosedRange<Int>, to master: RedisURL.Endpoint) {

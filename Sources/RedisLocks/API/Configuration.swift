@@ -16,6 +16,31 @@ extension RedisLocks {
         /// How long an acquire waits by default. Default 30 s.
         public var wait: Wait = .upTo(.seconds(30))
 
+        /// Whether a call goes on waiting when its wait ends during a pause whose end is known. Default `false`.
+        ///
+        /// Such a pause is that of a new master under the failover guard, or a quarantine. The call then waits for the rest of the
+        /// pause and for its own wait again, for at most ten pauses. A call with a wait of zero still tries only once.
+        public var waitsOutPauses: Bool = false
+
+        /// Called at most once by each call that waits out a pause, with the error that describes the pause. Default `nil`.
+        ///
+        /// If the servers pause when the wait begins, it is called at once. That costs a call one more attempt if the lock is
+        /// taken. It runs in the waiting task, and only if ``waitsOutPauses`` is set.
+        public var onPause: (@Sendable (LockError) -> Void)?
+
+        /// How long others are still kept out after a lease has run out, so that its holder can stop: 0 or more. Default 0.
+        ///
+        /// The key on the server outlives the lease by this much, so a crashed holder also blocks others this much longer. The
+        /// ttl and the grace together are cut to ``maximumTTL``. A lock that was broken has no grace.
+        public var expiryGrace: Duration = .zero
+
+        /// A name that others see while this client holds a lock, such as a host and a process id: at most 256 bytes of UTF-8.
+        /// Default `nil`, and an empty name is none.
+        ///
+        /// It is stored in the lock's value, and costs no further request. ``RedisLocks/status(of:)``,
+        /// ``RedisLocks/heldLocks(prefix:limit:)`` and ``LockError/holderName`` show it.
+        public var holderName: String?
+
         /// How far a node's clock may run away from ours within a ttl, as a part of it: 0 ... 0.1. Default 0.01.
         ///
         /// 2 ms are added for the millisecond grain of Redis' expiry. chrony slews by up to 8.3 %: limit its `maxslewrate`

@@ -37,6 +37,11 @@ extension RedisLocks.Configuration {
         try require(
             maximumTokenLead >= .zero && maximumTokenLead <= .seconds(100 * 366 * 86_400),
             "`maximumTokenLead` is \(maximumTokenLead.inSeconds); it must be from 0 to 100 years.")
+        try require(expiryGrace >= .zero, "`expiryGrace` is \(expiryGrace.inSeconds); it must be 0 or more.")
+        let nameLength = holderName?.utf8.count ?? 0
+        try require(
+            nameLength <= HolderName.maximumLength,
+            "`holderName` has \(nameLength) bytes; use at most \(HolderName.maximumLength).")
         if case .on(let replicas) = failoverGuard.mode {
             try require(
                 (0...16).contains(replicas), "`failoverGuard` counts on \(replicas) replicas; it must be from 0 to 16.")
@@ -98,7 +103,7 @@ extension RedisLocks.Configuration {
         let times = LockTimes(
             ttl: ttl, drift: drift, minimumValidity: minimumValidity, nodeTimeout: nodeTimeout,
             isNodeTimeoutFixed: self.nodeTimeout != nil, earlyWarning: earlyWarning, maximumHold: maximumHold,
-            guardTime: guardTime(nodes: nodes))
+            guardTime: guardTime(nodes: nodes), expiryGrace: min(expiryGrace, maximumTTL - ttl))
         return LockTerms(names: names, times: times)
     }
 

@@ -47,7 +47,7 @@ public struct Lease: Sendable {
     public func checkValid() throws(LockError) {
         switch state.status(at: now) {
         case .held: return
-        case .lost(let reason): throw .lostLease(names, reason)
+        case .lost(let reason): throw .lostLease(self, reason)
         case .released: throw .notHeldLease(names)
         }
     }
@@ -85,7 +85,7 @@ public struct Lease: Sendable {
         switch await handle.release(.confirmed) ?? .notHeld {
         case .released: return
         case .notHeld: throw .notHeldLease(names)
-        case .lost(let reason): throw .lostLease(names, reason)
+        case .lost(let reason): throw .lostLease(self, reason)
         case .unknown(let nodes):
             throw LockError(
                 .releaseUnconfirmed,
@@ -104,14 +104,14 @@ extension RedisLocks {
 }
 
 extension LockError {
-    static func lostLease(_ names: [String], _ reason: LeaseLossReason, bodyError: (any Error)? = nil) -> LockError {
+    static func lostLease(_ lease: Lease, _ reason: LeaseLossReason, bodyError: (any Error)? = nil) -> LockError {
+        let names = lease.names
         let advice =
             reason == .maximumHold
             ? " For longer work, raise `Configuration.maximumHold`, which is 1 h by default." : ""
         return LockError(
             .leaseLost(reason), "The lease on \(names.quoted) was lost: \(reason). Others may hold it now.\(advice)",
-            names: names,
-            bodyError: bodyError)
+            names: names, nodes: reason == .expired ? lease.state.failedRenewal : [], bodyError: bodyError)
     }
 
     static func notHeldLease(_ names: [String]) -> LockError {

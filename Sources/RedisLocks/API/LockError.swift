@@ -78,10 +78,30 @@ public struct LockError: Error, Sendable {
     /// The names that were asked for.
     public var names: [String] { details.names }
     /// What each node did last, in the order of the configuration. Empty when none was asked, as for a task that timed out
-    /// behind another one of its process.
+    /// behind another one of its process. For a lease that has expired, these are the answers to the renewal that failed.
     public var nodes: [NodeReport] { details.nodes }
     /// The error of the `withLock` body, when it threw one of its own besides losing its lease.
     public var bodyError: (any Error)? { details.bodyError }
+
+    /// For ``Code/waitTimedOut``: the ``RedisLocks/Configuration/holderName`` of a process that held the lock at the last attempt.
+    ///
+    /// It is `nil` if that process has no name, and if a plain lock did not join the queue that held the name.
+    public var holderName: String? { details.holderName }
+
+    /// How much longer the servers grant no lock, if a new master's pause or a quarantine is what kept this call from the lock.
+    /// Otherwise it is `nil`.
+    public var remainingPause: Duration? {
+        guard code == .quorumUnreachable else { return nil }
+        let delays: [Duration] = nodes.compactMap {
+            switch $0.outcome {
+            case .quarantined(let remaining): remaining
+            case .won, .heldByOther, .notNeeded: .zero
+            case .unreplicated, .clockSkewed, .refused, .timedOut, .unreachable: nil
+            }
+        }
+        // A majority votes when the last of its quickest members does.
+        return delays.sorted().dropFirst(nodes.count / 2).first.flatMap { $0 > .zero ? $0 : nil }
+    }
 
     /// The same as `description`. Of `any Error`, Foundation shows this text only in programs that link the module `Reservations`.
     public var localizedDescription: String { description }
@@ -95,14 +115,23 @@ public struct LockError: Error, Sendable {
         let names: [String]
         let nodes: [NodeReport]
         let bodyError: (any Error)?
+        let holderName: String?
 
-        init(_ code: Code, _ message: String, _ names: [String], _ nodes: [NodeReport], _ bodyError: (any Error)?) {
+        init(
+            _ code: Code, _ message: String, _ names: [String], _ nodes: [NodeReport], _ bodyError: (any Error)?,
+            _ holderName: String?
+        ) {
             self.code = code
             self.message = message
             self.names = names
             self.nodes = nodes
             self.bodyError = bodyError
+            self.holderName = holderName
         }
+    }
+
+    init(_ code: Code, _ message: String, names: [String], nodes: [NodeReport], holderName: String?) {
+        details = Details(code, message, names, nodes, nil, holderName)
     }
 
     /// For tests of code that handles errors.
@@ -113,7 +142,7 @@ public struct LockError: Error, Sendable {
         nodes: [NodeReport] = [],
         bodyError: (any Error)? = nil
     ) {
-        details = Details(code, message, names, nodes, bodyError)
+        details = Details(code, message, names, nodes, bodyError, nil)
     }
 }
 

@@ -30,6 +30,8 @@ public struct LockStatus: Sendable, Hashable {
         public let replication: Replication?
         /// The name's tickets; `nil` if there are none, if the name is free, and if they could not be read.
         public internal(set) var queue: Queue?
+        /// The name of the process that holds it as a plain lock; `nil` if there is none, or if that process has no name.
+        public internal(set) var holderName: String?
 
         package init(
             node: String, state: State, fence: Int64?, quarantine: Duration? = nil, replication: Replication? = nil
@@ -70,8 +72,20 @@ public struct LockStatus: Sendable, Hashable {
         public let metadata: String?
         /// How long the node keeps it without a renewal.
         public let remaining: Duration
+        /// The ``RedisLocks/Configuration/holderName`` of its process, if that has one.
+        public let name: String?
 
-        package init(_ ticket: LockTicket, token: Int64, remaining: Duration) {
+        /// How it holds the name. A fair lock and a semaphore of one permit are exclusive.
+        public var mode: HeldLock.Mode {
+            switch limit {
+            case nil: .shared
+            case 1: metadata == nil ? .exclusive : .leader
+            default: .semaphore
+            }
+        }
+
+        package init(_ ticket: LockTicket, token: Int64, remaining: Duration, name: String? = nil) {
+            self.name = name
             fencingToken = token
             permits = Int(ticket.weight)
             limit = ticket.limit == LockTicket.sharedLimit ? nil : Int(ticket.limit)
@@ -80,12 +94,36 @@ public struct LockStatus: Sendable, Hashable {
         }
     }
 
+    /// The last run of a periodic job.
+    public struct Run: Sendable, Hashable {
+        /// The beginning of its period, or the instant that its scheduler gave, in milliseconds since 1970.
+        public let occurrence: Int64
+        /// Whether ``RedisLocks/RedisLocks/forgetLastRun(of:wait:)`` has made this occurrence due again.
+        public let isForgotten: Bool
+
+        /// Reads what OCCURRENCE or FORGET RUN has stored.
+        package init?(record: String) {
+            let words = record.split(separator: " ")
+            guard words.count == 2, let instant = Int64(words[0]), instant < .max else { return nil }
+            isForgotten = words[1] == "forgotten"
+            occurrence = isForgotten ? instant + 1 : instant
+        }
+
+        /// Of what several nodes remember, the run that suppresses the most.
+        static func latest(of runs: [Run]) -> Run? {
+            runs.max { ($0.occurrence, $0.isForgotten ? 0 : 1) < ($1.occurrence, $1.isForgotten ? 0 : 1) }
+        }
+    }
+
     /// The name.
     public let name: String
+    /// The last run that `runOnce` has recorded under this name; `nil` if no node that answered has a record.
+    public let lastRun: Run?
     /// One entry for each node, in the order of the configuration.
     public let nodes: [Node]
 
-    package init(name: String, nodes: [Node]) {
+    package init(name: String, nodes: [Node], lastRun: Run? = nil) {
+        self.lastRun = lastRun
         self.name = name
         self.nodes = nodes
     }
@@ -96,6 +134,13 @@ public struct LockStatus: Sendable, Hashable {
         return byToken.filter { Quorum(of: nodes.count).isReached(by: $0.value.count) }.sorted { $0.key < $1.key }.map {
             $0.value[0]
         }
+    }
+
+    /// The ``RedisLocks/Configuration/holderName`` of each holder that has one, in any mode, according to a majority of nodes.
+    public var holderNames: [String] {
+        let plain = nodes.compactMap(\.holderName)
+        let agreed = plain.first { name in Quorum(of: nodes.count).isReached(by: plain.count { $0 == name }) }
+        return ([agreed] + holders.map(\.name)).compactMap(\.self)
     }
 
     /// How many tickets wait, at the node that has the most.

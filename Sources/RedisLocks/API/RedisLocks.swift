@@ -310,6 +310,36 @@ public final class RedisLocks: Service, Sendable {
         try await Administrator(client: client).status(of: name)
     }
 
+    /// Lists the locks that are held, with their modes, holders and waiters. It takes no lock.
+    ///
+    /// It uses `SCAN`, so it needs the permission `+scan` and is no snapshot: a lock that comes or goes meanwhile may be missing.
+    /// Only keys that expire and have one of this library's formats are listed. Each server is scanned for at most 30 s and
+    /// 100,000 matching keys; ``LockList/isTruncated`` tells whether that, or `limit`, has cut the list short.
+    ///
+    /// - Parameters:
+    ///   - prefix: what the names begin with. It is plain text, not a pattern.
+    ///   - limit: how many locks to list at most.
+    /// - Throws: ``LockError/Code/quorumUnreachable``, ``LockError/Code/misconfigured``, ``LockError/Code/cancelled``,
+    ///   ``LockError/Code/closed``.
+    public func heldLocks(prefix: String = "", limit: Int = 1000) async throws(LockError) -> LockList {
+        try await LockLister(client: client).list(prefix: prefix, limit: limit)
+    }
+
+    /// Makes the last run of a periodic job due again, so that you can repeat a job that failed. Earlier occurrences stay done.
+    ///
+    /// It takes the job's lock and changes the record on every node. If it fails halfway, call it again.
+    ///
+    /// - Parameters:
+    ///   - name: the name that you gave to `runOnce`.
+    ///   - wait: how long to wait for a run that is under way; ``Configuration/wait`` by default.
+    /// - Returns: the occurrence that was forgotten, in milliseconds since 1970; `nil` if there is no record, or if its run was
+    ///   forgotten before.
+    /// - Throws: as ``acquire(_:ttl:wait:)-(String,_,_)``; ``LockError/Code/quorumUnreachable`` if any node does not answer.
+    @discardableResult
+    public func forgetLastRun(of name: String, wait: Wait? = nil) async throws(LockError) -> Int64? {
+        try await JobRecord(name: name, client: client).forgetLastRun(wait: wait)
+    }
+
     /// Takes the lock `name` away from whoever holds it, on every node. Its holder learns of it with its next renewal.
     ///
     /// What the nodes know of tokens stays, so the next holder's token is still greater. Each node loses the holder that it has when it is

@@ -5,24 +5,20 @@ import Reactor
 struct Administrator {
     let client: LockClient
 
+    private var poll: NodePoll { NodePoll(client: client) }
     private var quorum: Quorum { client.quorum }
     private var connectTimeout: Duration { client.configuration.connectTimeout }
     private var guardTime: Duration? { client.configuration.guardTime(nodes: quorum.size) }
 
-    private struct Answers {
-        let labels: [String]
-        let responses: [NodeResponse]
-    }
-
     func connect() async throws(LockError) {
-        let answers = try await ask(of: Array(quorum.nodes)) { nodes, node, answer in
+        let answers = try await poll.ask(of: Array(quorum.nodes)) { nodes, node, answer in
             nodes.reach(node, completion: answer)
         }
         await client.engine.withNodes { nodes, done in done(nodes.becomeReady()) }
         if guardTime != nil {
             let answering = quorum.nodes.filter { answers.responses[$0].failure == nil }
             let boot = NodeRequest.inspect(LockName(key: Array(Keyspace.bootKey.utf8)), tokens: nil)
-            let records = try await ask(boot, of: answering, within: connectTimeout).responses
+            let records = try await poll.ask(boot, of: answering, within: connectTimeout).responses
             await beginQuarantine(at: zip(answering, records).filter { $1.needsNewBootRecord }.map(\.0))
         }
         // What a minority lacks is told to the log by the nodes themselves.
@@ -33,7 +29,7 @@ struct Administrator {
 
     private func checkReplicas() async throws(LockError) {
         guard client.engine.runtime.hasFailoverGuard else { return }
-        let answers = try await ask(.checkReplicas, of: [0], within: connectTimeout * 2)
+        let answers = try await poll.ask(.checkReplicas, of: [0], within: connectTimeout * 2)
         guard let reports = tooFew(answers) else { return }
         if areRefusals(answers) { throw .refusedByNodes(reports) }
         let known = await client.engine.withNodes { nodes, done in done(nodes.guardStatus(of: [])) }
@@ -42,24 +38,29 @@ struct Administrator {
     }
 
     func status(of name: String) async throws(LockError) -> LockStatus {
+        let key = try LockName(name)
         let tokens = quorum.size == 1 ? TokenStore.sequence : .lanes(isGuarded: guardTime != nil)
-        let answers = try await askReachable(
-            .inspect(LockName(name), tokens: tokens), within: connectTimeout, for: [name])
+        let answers = try await poll.askReachable(.inspect(key, tokens: tokens), within: connectTimeout, for: [name])
         await beginQuarantine(at: quorum.nodes.filter { answers.responses[$0].needsNewBootRecord })
         var nodes = zip(answers.labels, answers.responses).map {
             LockStatus.Node(label: $0, response: $1, guardTime: guardTime)
         }
-        let held = quorum.nodes.filter { if case .held = nodes[$0].state { true } else { false } }
-        let queues = try await ask(.readQueue(LockName(name), isTracked: false), of: held, within: connectTimeout)
+        let answering = quorum.nodes.filter { answers.responses[$0].failure == nil }
+        let held = answering.filter { nodes[$0].state != .free }
+        let queues = try await poll.ask(.readQueue(key, isTracked: false), of: held, within: connectTimeout)
         for case (let node, let queue?) in zip(held, queues.responses.map(\.queue))
         where queue.admitted > 0 || queue.waiting > 0 {
             nodes[node].queue = queue
         }
-        return LockStatus(name: name, nodes: nodes)
+        let holders = try await poll.ask(.readHolder(key, mayBeLarge: false), of: held, within: connectTimeout)
+        for (node, response) in zip(held, holders.responses) { nodes[node].holderName = response.holding?.holderName }
+        let runs = try await poll.ask(.lastRun(key, forgetting: nil), of: answering, within: connectTimeout)
+        return LockStatus(
+            name: name, nodes: nodes, lastRun: LockStatus.Run.latest(of: runs.responses.compactMap(\.lastRun)))
     }
 
     func breakLock(_ name: String) async throws(LockError) -> Bool {
-        let answers = try await askReachable(.breakLock(LockName(name)), within: connectTimeout, for: [name])
+        let answers = try await poll.askReachable(.breakLock(LockName(name)), within: connectTimeout, for: [name])
         if let reports = tooFew(answers) {
             if areRefusals(answers) { throw .refusedByNodes(reports, names: [name]) }
             throw LockError(
@@ -71,12 +72,12 @@ struct Administrator {
 
     func initializeNodes(force: Bool) async throws(LockError) -> [NodeInitialization] {
         if !force {
-            let found = try await askReachable(.findTokens, within: Self.initializationTimeout)
+            let found = try await poll.askReachable(.findTokens, within: Self.initializationTimeout)
             if let objection = Self.objection(to: found.responses) {
                 return zip(found.labels, found.responses).map(objection)
             }
         }
-        let answers = try await askReachable(.initialize(isForced: force), within: Self.initializationTimeout)
+        let answers = try await poll.askReachable(.initialize(isForced: force), within: Self.initializationTimeout)
         return zip(answers.labels, answers.responses).map {
             NodeInitialization(node: $0, outcome: NodeInitialization.Outcome($1))
         }
@@ -110,7 +111,8 @@ struct Administrator {
                 ? terms.names.map { .raise($0, top: top) } : [.propose(namelessAcquire(top: top), for: terms.names)]
             var confirmations = 0
             for request in requests {
-                let responses = (try? await ask(request, of: Array(quorum.nodes), within: timeout))?.responses ?? []
+                let responses =
+                    (try? await poll.ask(request, of: Array(quorum.nodes), within: timeout))?.responses ?? []
                 confirmations = max(confirmations, responses.count { $0.failure == nil })
             }
             metadata["confirmations"] = "\(confirmations)"
@@ -122,7 +124,7 @@ struct Administrator {
     /// Otherwise the quarantine would begin with the next request for a lock, and that request would have to wait.
     private func beginQuarantine(at nodes: [Int]) async {
         guard guardTime != nil else { return }
-        _ = try? await ask(.acquire(namelessAcquire(top: 1)), of: nodes, within: connectTimeout)
+        _ = try? await poll.ask(.acquire(namelessAcquire(top: 1)), of: nodes, within: connectTimeout)
     }
 
     /// Takes no lock: it only renews a node's boot record, and begins or raises its lanes.
@@ -130,40 +132,6 @@ struct Administrator {
         var generator = SystemRandomNumberGenerator()
         return AcquireRequest(
             names: [], owner: OwnerID(using: &generator), ttl: 1, top: top, guardTime: guardTime?.milliseconds ?? 0)
-    }
-
-    // MARK: Asking
-
-    /// Asks every node that can be reached; the others answer with why they cannot. To connect is not part of `limit`.
-    private func askReachable(
-        _ request: NodeRequest, within limit: Duration, for names: [String] = []
-    ) async throws(LockError) -> Answers {
-        try await ask(of: Array(quorum.nodes), for: names) { [client] nodes, node, answer in
-            nodes.reach(node) { pong in
-                guard case .reply = pong else { return answer(pong) }
-                nodes.send(request, to: node, deadline: client.now + limit, completion: answer)
-            }
-        }
-    }
-
-    private func ask(_ request: NodeRequest, of asked: [Int], within limit: Duration) async throws(LockError) -> Answers
-    {
-        try await ask(of: asked) { [client] nodes, node, answer in
-            nodes.send(request, to: node, deadline: client.now + limit, completion: answer)
-        }
-    }
-
-    private func ask(
-        of asked: [Int], for names: [String] = [],
-        _ question: @escaping @Sendable (NodeGroup, Int, @escaping (NodeResponse) -> Void) -> Void
-    ) async throws(LockError) -> Answers {
-        let answers: Answers? = await client.engine.withNodes { nodes, done in
-            nodes.gather(from: asked, { question(nodes, $0, $1) }) {
-                done(Answers(labels: nodes.labels, responses: $0))
-            }
-        }
-        guard let answers else { throw .closedClient(names) }
-        return answers
     }
 
     /// Why nothing may be initialized, given what the nodes know; `nil` when all of them are new.
@@ -187,14 +155,14 @@ struct Administrator {
     private static let initializationTimeout: Duration = .seconds(60)
 
     /// What the nodes did, when so many failed that a majority has not answered.
-    private func tooFew(_ answers: Answers) -> [NodeReport]? {
+    private func tooFew(_ answers: NodePoll.Answers) -> [NodeReport]? {
         guard quorum.isPrevented(by: answers.responses.count { $0.failure != nil }) else { return nil }
         return zip(answers.labels, answers.responses).map { NodeReport(node: $0, outcome: $1.failure?.outcome ?? .won) }
     }
 
     /// Whether there will be no majority until somebody changes a setting. If only some of the missing nodes refuse, the
     /// others may come back, and are enough.
-    private func areRefusals(_ answers: Answers) -> Bool {
+    private func areRefusals(_ answers: NodePoll.Answers) -> Bool {
         quorum.isPrevented(by: answers.responses.count { $0.failure?.effect == .permanent })
     }
 }

@@ -1,12 +1,15 @@
 import Hiredis
 import Reactor
 
-/// Carries out one request of an operator at one server. None needs a script besides RELEASE.
+/// Carries out one request of an operator at one server.
 struct RedisNodeAdmin {
     let node: RedisLockNode
     let deadline: Instant
     /// Called once.
     let completion: (NodeResponse) -> Void
+
+    private static let readHolderScript = RedisScript(source: LockScripts.readHolder)
+    private static let forgetRunScript = RedisScript(source: LockScripts.forgetRun)
 
     private var facts: ServerFacts { node.server.facts }
 
@@ -60,6 +63,26 @@ struct RedisNodeAdmin {
         }
     }
 
+    func readHolder(of name: LockName, mayBeLarge: Bool, isAsking: Bool) {
+        var call = RedisScriptCall(Self.readHolderScript, keys: [name.string], arguments: mayBeLarge ? ["large"] : [])
+        call.isAsking = isAsking
+        node.run(call, deadline: deadline, decode: ScriptReply.holding) { response, _ in completion(response) }
+    }
+
+    func lastRun(of name: LockName, forgetting occurrence: Int64?, isAsking: Bool) {
+        let key = Keyspace.occurrenceKey(of: name)
+        guard let occurrence else {
+            let get = RedisCommand("GET", key)
+            node.connection.submit(isAsking ? [.asking, get] : [get], deadline: deadline) { results in
+                completion(node.response(to: results[results.count - 1], ScriptReply.lastRun))
+            }
+            return
+        }
+        var call = RedisScriptCall(Self.forgetRunScript, keys: [key], arguments: ["\(occurrence)"])
+        call.isAsking = isAsking
+        node.run(call, deadline: deadline, decode: ScriptReply.lastRun) { response, _ in completion(response) }
+    }
+
     /// Refused where the sequence is further already.
     func raiseSequence(of name: LockName, to top: Int64) {
         let key = Keyspace.sequenceKey(of: name, isCluster: facts.isCluster)
@@ -85,6 +108,24 @@ struct RedisNodeAdmin {
         }
     }
 
+    /// Stops at ``KeyScan/mostKeys``, and when half of its time is over, so that there is an answer.
+    func scan(for prefix: String) {
+        let escaped = prefix.unicodeScalars.map { "*?[]\\".unicodeScalars.contains($0) ? "\\\($0)" : String($0) }
+        let now = node.reactor.now
+        var scan = KeyScan()
+        func read(from cursor: String) {
+            scanPage(at: cursor, matching: escaped.joined() + "*") { next, keys in
+                for case .bulk(let key) in keys { scan.add(key) }
+                if next == "0" { return completion(.reply(.scanned(scan))) }
+                let hasTime = node.reactor.now < now + (deadline - now) / 2
+                if hasTime, scan.names.count < KeyScan.mostKeys { return read(from: next) }
+                scan.isTruncated = true
+                completion(.reply(.scanned(scan)))
+            }
+        }
+        read(from: "0")
+    }
+
     // MARK: The boot record
 
     /// Answers with a key that has fencing tokens, or with `pong`.
@@ -106,14 +147,7 @@ struct RedisNodeAdmin {
     ///
     /// Fails when the server restarts during the search: all pages must come from the same server process.
     private func scanForTokens(from cursor: String, of runID: String, onNone: @escaping () -> Void) {
-        let scan = RedisCommand("SCAN", cursor, "MATCH", Keyspace.fencePattern, "COUNT", "1000")
-        node.connection.submit(scan, deadline: deadline) { result in
-            let response = node.response(to: result) { _ in .pong }
-            guard case .reply = response, case .success(let value) = result else { return completion(response) }
-            guard let page = value.array, page.count == 2, let next = page[0].string, let found = page[1].array else {
-                return completion(
-                    .failure(NodeFailure(.notApplied, .refused("answered something else than was asked"))))
-            }
+        scanPage(at: cursor, matching: Keyspace.fencePattern) { next, found in
             if let key = found.compactMap(\.string).first(where: { !$0.hasPrefix(Keyspace.termsPrefix) }) {
                 return completion(.reply(.holdsTokens(key)))
             }
@@ -142,6 +176,24 @@ struct RedisNodeAdmin {
         node.connection.submit(RedisCommand("PING"), deadline: deadline) { result in
             let response = node.response(to: result, ScriptReply.ping)
             if case .reply = response { next() } else { completion(response) }
+        }
+    }
+
+    /// Goes on with the next cursor and the keys, or answers with why there are none.
+    private func scanPage(
+        at cursor: String, matching pattern: String, then next: @escaping (String, [RedisValue]) -> Void
+    ) {
+        // A page may have a few more keys than were asked for, and a reply may have 1,024.
+        let scan = RedisCommand("SCAN", cursor, "MATCH", pattern, "COUNT", "800")
+        // A whole scan has a long time, which a server that is away must not use up.
+        let deadline = min(deadline, node.reactor.now + node.connectionConfiguration.connectTimeout)
+        node.connection.submit(scan, deadline: deadline) { result in
+            let response = node.response(to: result) { _ in .pong }
+            guard case .reply = response, case .success(let value) = result else { return completion(response) }
+            guard let page = value.array, page.count == 2, let cursor = page[0].string, let keys = page[1].array else {
+                return completion(.failure(NodeFailure(.notApplied, NodeFailure.nonsense.outcome)))
+            }
+            next(cursor, keys)
         }
     }
 

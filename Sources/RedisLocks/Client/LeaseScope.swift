@@ -53,7 +53,7 @@ struct LeaseScope {
     /// Throws if the lease was lost. A body may have released it itself; there is nothing left to do then.
     private func end(_ lease: Lease, bodyError: (any Error)?) async throws {
         guard case .lost(let reason) = await lease.handle.release(mode) else { return }
-        throw LockError.lostLease(lease.names, reason, bodyError: bodyError.flatMap { besidesLoss($0, of: lease) })
+        throw LockError.lostLease(lease, reason, bodyError: bodyError.flatMap { besidesLoss($0, of: lease) })
     }
 
     /// Cancellation is what the loss does to a body, and the body may have noticed the loss itself: neither is an error of its own.

@@ -11,6 +11,8 @@ final class LockClient: Sendable {
     let observer: LockObserver
     /// Those of a request that names no ttl.
     private let defaultTimes: LockTimes
+    /// Set only where the servers can pause.
+    private let waitsOutPauses: Bool
     private let isShutDown = Atomic(false)
     /// For the thread sanitizer. The runtime orders the engine's writes before the reads of a task that is resumed, but
     /// where the answer comes before the task has suspended, the sanitizer does not see how.
@@ -20,6 +22,7 @@ final class LockClient: Sendable {
         self.configuration = configuration
         quorum = Quorum(of: nodes)
         defaultTimes = try configuration.terms(names: [], ttl: nil, nodes: nodes).times
+        waitsOutPauses = configuration.waitsOutPauses && (runtime.hasFailoverGuard || defaultTimes.guardTime != nil)
         let observer = LockObserver(logger: logger)
         self.observer = observer
         engine = LockEngine(runtime: runtime, configuration: configuration) { observer.post($0) }
@@ -81,6 +84,16 @@ final class LockClient: Sendable {
     }
 
     private func wait(for request: LockRequest) async -> AcquireResult {
+        guard waitsOutPauses, request.mayQueue else { return await waitOnce(for: request) }
+        return await waitOutPauses(for: request)
+    }
+
+    @inline(never)
+    private func waitOutPauses(for request: LockRequest) async -> AcquireResult {
+        await PauseTolerantWait(request: request, engine: engine, onPause: configuration.onPause).run(waitOnce)
+    }
+
+    private func waitOnce(for request: LockRequest) async -> AcquireResult {
         if Task.isCancelled { return .failed(.cancelledWait(request.terms.nameStrings)) }
         if let onPosition = request.onPosition { return await wait(for: request, telling: onPosition) }
         return await suspend(as: request.id) { engine.acquire(request, completion: $0) }

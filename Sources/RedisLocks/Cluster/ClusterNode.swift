@@ -88,8 +88,9 @@ package final class ClusterNode: LockNode {
         case .occurrence(let occurrence): send(request, for: occurrence.name, deadline, completion)
         case .raise(let name, _), .inspect(let name, _), .readQueue(let name, _), .look(let name), .breakLock(let name):
             send(request, for: name, deadline, completion)
+        case .readHolder(let name, _), .lastRun(let name, _): send(request, for: name, deadline, completion)
         case .ping, .checkReplicas: broadcast(request, needsAll: false, deadline, completion)
-        case .findTokens, .initialize: broadcast(request, needsAll: true, deadline, completion)
+        case .findTokens, .initialize, .scan: broadcast(request, needsAll: true, deadline, completion)
         }
     }
 
@@ -142,8 +143,7 @@ package final class ClusterNode: LockNode {
         }
         shards.refresh(by: deadline) { [self] failure in
             guard failure == nil, !shards.masters.isEmpty else {
-                let empty = NodeFailure(.notApplied, .refused("no server of the Cluster serves any slot"))
-                return completion(.failure(failure ?? empty), nil)
+                return completion(.failure(failure ?? shards.unserved(nil)), nil)
             }
             ask(shards.masters, request, needsAll: needsAll, deadline, completion)
         }
@@ -155,7 +155,12 @@ package final class ClusterNode: LockNode {
         _ completion: @escaping Completion
     ) {
         var (answers, clock) = ([NodeResponse](), ClockReading?.none)
+        // A master without an address is one that does not answer.
+        let unknown: [NodeResponse] =
+            needsAll && shards.discovery.map?.hasUnknownMaster == true ? [.failure(shards.unserved(nil))] : []
         let finish = {
+            let answers = answers + unknown
+            if case .scan = request { return completion(KeyScan.merging(answers), nil) }
             let refusal = answers.first { $0.failure?.effect == .permanent }
             let objection = answers.first { $0 != .reply(.pong) && $0 != .reply(.initialized) }
             completion(refusal ?? (needsAll ? objection : answers.first { $0.failure == nil }) ?? answers[0], clock)

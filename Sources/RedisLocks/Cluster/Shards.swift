@@ -45,6 +45,11 @@ final class Shards {
 
     func master(of slot: Int) -> (any MasterNode)? { seed ?? discovery.map?.master(of: slot).flatMap(node) }
 
+    /// Why this slot, or any, has no master.
+    func unserved(_ slot: Int?) -> NodeFailure {
+        NodeFailure(.notApplied, .refused((discovery.map ?? SlotMap()).whyUnserved(slot)))
+    }
+
     /// `nil` once this is closed.
     func node(at address: RedisURL.Endpoint) -> (any MasterNode)? {
         if let known = shards.first(where: { $0.address == address }) { return known.node }

@@ -31,7 +31,7 @@ final class SlotRequest {
         if let master = shards.master(of: slot) { return send(to: master) }
         shards.refresh(by: deadline) { [self] failure in
             if let master = shards.master(of: slot) { return send(to: master) }
-            fail(failure ?? NodeFailure(.notApplied, .refused("no server of the Cluster serves slot \(slot)")))
+            fail(failure ?? shards.unserved(slot))
         }
     }
 
@@ -67,7 +67,7 @@ final class SlotRequest {
             guard shards.seed != nil else { return start() }
             shards.refresh(by: deadline) { [self] refusal in shards.seed == nil ? start() : fail(refusal ?? failure) }
         case (.ask, _), (.tryAgain, _): retryWhenMoved()
-        case (.moved, _), (.clusterDown, _):
+        case (.moved, _), (.clusterDown, _), (.unknownEndpoint, _):
             if shards.seed == nil { shards.discovery.refresh(suspecting: shards.address(of: master)) }
             fail(failure)
         }
@@ -76,7 +76,7 @@ final class SlotRequest {
     /// A server that receives a slot refuses a script unless all its keys are there, and the key of a free name is nowhere.
     private var mayFollowKeys: Bool {
         switch request {
-        case .extend, .release, .breakLock, .occurrence: true
+        case .extend, .release, .breakLock, .occurrence, .readHolder, .lastRun: true
         default: false
         }
     }

@@ -34,7 +34,7 @@ final class AttemptDriver {
         self.tell = tell
         terms = waiter.terms
         round = AcquireRound(context.nodes.quorum, times: terms.times, start: context.now, budgetEnd: waiter.budgetEnd)
-        request = AcquireRequest(terms, owner: owner ?? OwnerID(using: &context.generator))
+        request = AcquireRequest(terms, owner: owner ?? context.makeOwner())
         (request.block, request.isTracked) = (block, isTracked)
         send(took: .zero)
     }

@@ -26,6 +26,8 @@ final class EngineContext {
 
     var now: Instant { runtime.timers.now }
 
+    func makeOwner() -> OwnerID { OwnerID(using: &generator, holderName: configuration.holderName) }
+
     /// Replaces a timer with one for that instant, or with none.
     func reset(_ timer: inout TimerID?, to instant: Instant? = nil, _ action: @escaping () -> Void = {}) {
         if let timer { runtime.timers.cancel(timer) }

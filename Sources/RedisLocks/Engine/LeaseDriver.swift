@@ -150,7 +150,9 @@ final class LeaseDriver {
             guard context.runtime.tellsOfSuccess else { return }
             context.report(.renewed(names: terms.nameStrings, lag: lag, took: took))
         case .renewalFailed(let outcomes, let times):
-            context.report(.renewalFailed(names: terms.nameStrings, nodes: nodes.reports(outcomes), times: times))
+            let reports = nodes.reports(outcomes)
+            lease.shared.renewalFailed(reports)
+            context.report(.renewalFailed(names: terms.nameStrings, nodes: reports, times: times))
         case .repair(let node):
             guard lease.machine.isLive(at: context.now) else { return }
             var request = lease.request

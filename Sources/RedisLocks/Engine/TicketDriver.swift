@@ -49,7 +49,7 @@ final class TicketDriver {
         _ request: LockRequest, completion: @escaping (AcquireResult) -> Void, onDecline: @escaping () -> Void = {}
     ) {
         let waiter = Waiter(
-            TicketStateMachine(request, nodes.quorum), owner: OwnerID(using: &context.generator),
+            TicketStateMachine(request, nodes.quorum), owner: context.makeOwner(),
             completion: completion, onDecline: onDecline)
         (waiters[request.id], byOwner[waiter.owner.bytes]) = (waiter, waiter)
         byName[request.terms.names[0], default: []].insert(request.id)

@@ -7,12 +7,14 @@ extension GuardStatus {
         switch outcome {
         case .unreplicated(let confirmed, _): shortage(confirmed)
         case .quarantined(let remaining) where pause > .zero: pausing(remaining)
+        case .refused(let reason) where reason == surplus: reason
         default: nil
         }
     }
 
     /// What its operator should know; `nil` when all is well.
     var warning: String? {
+        if let surplus { return surplus }
         if lacksReplicas { return shortage(replication.replicas) }
         return pause > .zero ? pausing(pause) : nil
     }

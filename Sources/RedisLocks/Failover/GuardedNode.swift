@@ -46,8 +46,23 @@ package final class GuardedNode: MasterNode {
         case .checkReplicas: checkReplicas(deadline: deadline) { completion($0, nil) }
         case .inspect: inspect(request, deadline: deadline) { completion($0, nil) }
         case .initialize: initialize(request, deadline: deadline) { completion($0, nil) }
-        case .release, .look, .readQueue, .breakLock, .findTokens, .propose:
+        case .release(let names, _, _): release(request, of: names.count, isAsking, deadline, completion)
+        case .lastRun(_, forgetting: .some): write(request, isAsking, deadline, completion)
+        case .look, .readQueue, .readHolder, .lastRun, .scan, .breakLock, .findTokens, .propose:
             node.send(request, isAsking: isAsking, deadline: deadline, completion: completion)
+        }
+    }
+
+    /// A master that pauses may never have got a lease that its predecessor granted. It has granted those names to nobody else,
+    /// so their holder has not lost them.
+    private func release(
+        _ request: NodeRequest, of names: Int, _ isAsking: Bool, _ deadline: Instant, _ completion: @escaping Completion
+    ) {
+        node.send(request, isAsking: isAsking, deadline: deadline) { [self] response, reading in
+            guard case .reply(.released(let count)) = response, count < names else {
+                return completion(response, reading)
+            }
+            terms.isPausing(by: deadline) { completion($0 ? .reply(.released(Int64(names))) : response, reading) }
         }
     }
 
@@ -107,7 +122,9 @@ package final class GuardedNode: MasterNode {
     private func inspect(_ request: NodeRequest, deadline: Instant, _ completion: @escaping (NodeResponse) -> Void) {
         terms.inquire(by: deadline) { [self] result in
             // Without its term, that a name is free there says nothing.
-            if case .failure(let failure) = result, terms.status == nil || failure.effect == .permanent {
+            if case .failure(let failure) = result,
+                terms.status == nil || terms.status?.surplus != nil || failure.effect == .permanent
+            {
                 return completion(.failure(failure))
             }
             node.send(request, deadline: deadline) { [self] (response: NodeResponse) in

@@ -10,18 +10,19 @@ final class RedisReplicatedMaster: ReplicatedMaster {
     private let node: RedisLockNode
     private let reactor: Reactor
     private let needsWait: Bool
-    private let serves: (_ slot: Int) -> Bool
-    /// Where to begin the search for a key of this shard: behind those whose slots are being moved.
-    private var firstKeyNumber = 0
+    private let locator: TermsKeyLocator
+    /// Of the key of terms in a Cluster. The reading of the master finds it, and comes before each write.
+    private var keyNumber: Int?
 
-    /// - Parameter serves: whether this server has the slot, should it be one of a Cluster.
-    init(_ node: RedisLockNode, needsWait: Bool, reactor: Reactor, serves: @escaping (_ slot: Int) -> Bool) {
+    /// - Parameter shard: which master of a Cluster this is, if its address comes from a slot map.
+    init(_ node: RedisLockNode, needsWait: Bool, shard: TermsKeyLocator.Shard?, reactor: Reactor) {
         self.node = node
         self.reactor = reactor
         self.needsWait = needsWait
-        self.serves = serves
+        locator = TermsKeyLocator(shard, timers: reactor)
     }
 
+    var silence: NodeReport.Outcome { node.silence }
     var connectionNumber: UInt64 { node.connection.generation }
 
     func suspect() { node.lookForSuccessor() }
@@ -60,6 +61,19 @@ final class RedisReplicatedMaster: ReplicatedMaster {
                 readMaster(deadline: deadline, completion: completion)
             }
         }
+        guard node.isCluster == true else { return readMaster(keyNumber: nil, deadline: deadline, completion) }
+        locator.locate(by: deadline) { [self] result in
+            switch result {
+            case .success(let number): readMaster(keyNumber: number, deadline: deadline, completion)
+            case .failure(let failure): completion(.failure(failure))
+            }
+        }
+    }
+
+    private func readMaster(
+        keyNumber: Int?, deadline: Instant, _ completion: @escaping (Result<MasterReading, NodeFailure>) -> Void
+    ) {
+        self.keyNumber = keyNumber
         let key = termsKey
         // WAIT is tried, as a group that is known needs none before its first grant.
         let commands =
@@ -127,8 +141,10 @@ final class RedisReplicatedMaster: ReplicatedMaster {
         node.querier.ask(address, ["replication", "server"].map { RedisCommand("INFO", $0) }) { result in
             let info = ServerInfo((try? result.get()) ?? [])
             guard info.role == "slave", let term = info["master_replid"] else { return completion(nil) }
-            completion(
-                ReplicaReading(term: term, predecessor: info["master_replid2"] ?? "", uptime: Self.uptime(in: info)))
+            var reading = ReplicaReading(
+                term: term, predecessor: info["master_replid2"] ?? "", uptime: Self.uptime(in: info))
+            reading.runID = info["run_id"]
+            completion(reading)
         }
     }
 
@@ -164,20 +180,12 @@ final class RedisReplicatedMaster: ReplicatedMaster {
 
     // MARK: Replies
 
-    /// Each shard keeps its own terms, so that none depends on another. Should the slot move, the record is made anew.
-    private var termsKey: (name: String, number: Int) {
-        guard node.isCluster == true else { return (Keyspace.termsKey(nil), 0) }
-        // For a new master that is being given its first slot, the search would hold up the reactor in vain.
-        let tries = (0..<HashSlot.count).contains(where: serves) ? HashSlot.count * 16 : 0
-        let numbers = firstKeyNumber..<firstKeyNumber + tries
-        let number = numbers.first { serves(HashSlot.of(Array(Keyspace.termsKey($0).utf8))) } ?? firstKeyNumber
-        return (Keyspace.termsKey(number), number)
-    }
+    private var termsKey: (name: String, number: Int?) { (Keyspace.termsKey(keyNumber), keyNumber) }
 
     private func response(to result: Result<RedisValue, RedisError>, key: Int?) -> NodeResponse {
         let response = node.response(to: result) { _ in .pong }
         switch (response.failure?.redirection, key) {
-        case (.moved, let key?), (.ask, let key?): firstKeyNumber = max(firstKeyNumber, key + 1)
+        case (.moved, let key?), (.ask, let key?): locator.skip(key)
         default: break
         }
         return response

@@ -9,6 +9,9 @@ package protocol ReplicatedMaster: AnyObject {
     /// Changes with each new connection.
     var connectionNumber: UInt64 { get }
 
+    /// What to report when it does not answer in time.
+    var silence: NodeReport.Outcome { get }
+
     /// `WAIT`: how many replicas have all that was written on this connection before.
     func waitForReplicas(_ count: Int, timeout: Duration, completion: @escaping (Result<Int, NodeFailure>) -> Void)
 
@@ -26,6 +29,10 @@ package protocol ReplicatedMaster: AnyObject {
 
     /// Confirmations are missing: it may have been replaced, and not know.
     func suspect()
+}
+
+extension ReplicatedMaster {
+    package var silence: NodeReport.Outcome { .timedOut }
 }
 
 /// The time from a master's promotion or start until its end.
@@ -66,6 +73,17 @@ package struct MasterReading: Sendable, Equatable {
         self.term = term
         self.now = now
     }
+
+    /// A replica that has reconnected is listed twice until its old link times out.
+    var distinctReplicas: [RedisURL.Endpoint] {
+        replicas.reduce(into: []) { if !$0.contains($1) { $0.append($1) } }
+    }
+
+    /// The oldest first. Any two links may be those of one replica, so each duplicate costs the oldest link after the first.
+    var agesOfDistinctLinks: [Duration] {
+        let ages = linkAges.sorted(by: >)
+        return Array(ages.prefix(1) + ages.dropFirst(1 + replicas.count - distinctReplicas.count))
+    }
 }
 
 /// What a replica says of itself.
@@ -75,6 +93,8 @@ package struct ReplicaReading: Sendable, Equatable {
     package var predecessor: String
     /// In whole seconds.
     package var uptime: Duration
+    /// Tells whether two addresses lead to one server; `nil` where it does not say.
+    package var runID: String?
 
     package init(term: String, predecessor: String, uptime: Duration) {
         self.term = term
@@ -90,6 +110,8 @@ package struct GuardStatus: Sendable, Equatable {
     package let pause: Duration
     /// How long a whole pause is.
     let fullPause: Duration
+    /// Why it has too many replicas to grant; `nil` if it has not.
+    var surplus: String?
 
     var lacksReplicas: Bool { replication.replicas < replication.neededConfirmations }
 }

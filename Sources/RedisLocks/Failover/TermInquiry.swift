@@ -18,7 +18,6 @@ struct TermInquiry {
 
     func run() {
         read(after: nil) { reading in
-            if let flaw = rules.flaw(of: reading) { return fail(flaw, reading) }
             if let end = reading.pauseEnd {
                 return completion(.success(Term(id: reading.term, pauseEnd: end)), reading)
             }
@@ -45,11 +44,16 @@ struct TermInquiry {
 
     private func readReplicas(of reading: MasterReading, then next: @escaping ([ReplicaReading]) -> Void) {
         guard rules.mayInherit(reading), !reading.replicas.isEmpty else { return next([]) }
-        var (answers, open) = ([ReplicaReading](), reading.replicas.count)
-        for replica in reading.replicas {
+        // One that is listed twice must not be two witnesses.
+        let replicas = reading.distinctReplicas
+        var answers: [ReplicaReading] = []
+        var open = replicas.count
+        for replica in replicas {
             master.readReplica(at: replica) { answer in
                 open -= 1
-                if let answer { answers.append(answer) }
+                if let answer, !answers.contains(where: { $0.runID != nil && $0.runID == answer.runID }) {
+                    answers.append(answer)
+                }
                 if open == 0 { next(answers) }
             }
         }
@@ -68,7 +72,8 @@ struct TermInquiry {
     private func read(after last: MasterReading?, then next: @escaping (MasterReading) -> Void) {
         master.readMaster(deadline: deadline) { result in
             switch result {
-            case .success(let reading): next(reading)
+            case .success(let reading):
+                if let surplus = rules.surplus(at: reading) { fail(surplus, reading) } else { next(reading) }
             case .failure(let failure): fail(failure, last)
             }
         }

@@ -23,6 +23,8 @@ final class TermKeeper {
     private let timeout: Duration
     private var term: Term?
     private var lastInquiry: Instant
+    /// By this machine's clock, as of the last reading.
+    private var pauseEnd: Instant?
     /// Who waits for the inquiry that is under way; `nil` while there is none.
     private var waiting: [Completion]?
     private var timer: TimerID?
@@ -50,9 +52,21 @@ final class TermKeeper {
 
     /// Asks the master in any case.
     func inquire(by deadline: Instant, _ completion: @escaping Completion) {
-        let answer = timers.once(by: deadline, or: .failure(NodeFailure(.notApplied, .timedOut)), completion)
         inquire()
-        waiting?.append(answer)
+        awaitInquiry(by: deadline, completion)
+    }
+
+    /// Whether the master pauses, according to the inquiry that is under way, or else the last one.
+    func isPausing(by deadline: Instant, _ completion: @escaping (Bool) -> Void) {
+        let tell = { completion(self.pauseEnd.map { self.timers.now < $0 } ?? false) }
+        if waiting == nil { tell() } else { awaitInquiry(by: deadline) { _ in tell() } }
+    }
+
+    private func awaitInquiry(by deadline: Instant, _ completion: @escaping Completion) {
+        let answer = timers.once(by: deadline, or: Result<Term, NodeFailure>?.none) { [master] result in
+            completion(result ?? .failure(NodeFailure(.notApplied, master.silence)))
+        }
+        waiting?.append { answer($0) }
     }
 
     /// The master has another term, or this one's record has changed.
@@ -84,7 +98,8 @@ final class TermKeeper {
             (term, failures) = (found, 0)
             if let reading, found.pauseEnd > reading.now { delay = Self.reread }
         case .failure(let failure):
-            if failure.effect == .permanent || reading.map({ $0.term != term?.id }) == true { term = nil }
+            let isOutdated = reading.map { $0.term != term?.id || rules.surplus(at: $0) != nil } ?? false
+            if failure.effect == .permanent || isOutdated { term = nil }
             failures += 1
             if term == nil, failure.effect != .permanent, isWanted() {
                 delay = min(.milliseconds(25) * (1 << min(failures, 6)), Self.reread)
@@ -100,7 +115,9 @@ final class TermKeeper {
             master: reading.address, term: reading.term, replicas: reading.replicas.count,
             neededConfirmations: rules.confirmations)
         let pause = term.map { Duration.milliseconds(max($0.pauseEnd - reading.now, 0)) } ?? rules.pause
-        let next = GuardStatus(replication: replication, pause: pause, fullPause: rules.pause)
+        var next = GuardStatus(replication: replication, pause: pause, fullPause: rules.pause)
+        next.surplus = rules.surplus(at: reading)?.outcome.phrase
+        pauseEnd = next.surplus == nil ? lastInquiry + pause : nil
         guard next != status else { return }
         status = next
         onStatus(next)

@@ -47,7 +47,7 @@ package struct TermRules: Sendable, Equatable {
 
     /// For how long a majority has followed this term at least. Since then no other master can have been confirmed.
     private func timeFollowed(_ master: MasterReading) -> Duration {
-        let (ages, place) = (master.linkAges.sorted(by: >), max(confirmations, 1) - 1)
+        let (ages, place) = (master.agesOfDistinctLinks, max(confirmations, 1) - 1)
         return ages.indices.contains(place) ? max(ages[place] - Self.rounding, .zero) : .zero
     }
 
@@ -64,14 +64,19 @@ package struct TermRules: Sendable, Equatable {
 
     private func hasOutlivedLeases(_ uptime: Duration) -> Bool { uptime - Self.rounding >= pause }
 
-    /// Why that master must not be used until somebody changes a setting.
-    func flaw(of master: MasterReading) -> NodeFailure? {
+    /// Why that master may not grant while it has all these replicas. That passes by itself when a server has been replaced, or
+    /// when a link that is half open has timed out. No link is discounted: one that seems stale may be a server that is cut off.
+    func surplus(at master: MasterReading) -> NodeFailure? {
         guard let mostReplicas, master.replicas.count > mostReplicas else { return nil }
         let count = master.replicas.count
+        let remedy =
+            master.distinctReplicas.count > mostReplicas
+            ? "remove one, or set"
+            : "if one has just reconnected, wait for repl-timeout to end its old link; otherwise set"
         let reason =
             "\(master.address) has \(count) \(count == 1 ? "replica" : "replicas"), more than the failover guard counts "
-            + "on; set `failoverGuard` to `.on(replicas: \(count))` in every process."
-        return NodeFailure(.permanent, .refused(reason))
+            + "on; \(remedy) `failoverGuard` to `.on(replicas: \(count))` in every process."
+        return NodeFailure(.notApplied, .refused(reason))
     }
 
     /// Why no write of that master can be confirmed now.

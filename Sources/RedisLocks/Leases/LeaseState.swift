@@ -20,6 +20,8 @@ package final class LeaseState: Sendable {
         var observers: [Observer] = []
         /// Of the holder's body.
         var canceller: TaskCanceller?
+        /// What the nodes answered to a renewal that failed after the last success.
+        var failedRenewal: [NodeReport] = []
     }
 
     package let names: [LockName]
@@ -49,6 +51,8 @@ package final class LeaseState: Sendable {
         }
     }
 
+    var failedRenewal: [NodeReport] { fields.withLock { $0.failedRenewal } }
+
     /// Whether its end was noted. Asks no clock.
     var hasEnded: Bool { fields.withLock { $0.status != .held } }
 
@@ -60,11 +64,18 @@ package final class LeaseState: Sendable {
         let observers = fields.withLock { fields -> [Observer]? in
             guard fields.status == .held, !fields.wasSeenExpired else { return nil }
             fields.deadline = deadline
+            fields.failedRenewal = []
             return fields.observers
         }
         guard let observers else { return false }
         for observer in observers { observer.tell(.renewed(deadline: deadline.onContinuousClock)) }
         return true
+    }
+
+    /// The last renewals have too little time for an answer, so their timeouts do not replace a cause.
+    func renewalFailed(_ reports: [NodeReport]) {
+        let tellsCause = reports.contains { $0.outcome != .timedOut && $0.outcome != .notNeeded }
+        fields.withLock { if tellsCause || $0.failedRenewal.isEmpty { $0.failedRenewal = reports } }
     }
 
     package func warn(remaining: Duration) {

@@ -27,6 +27,10 @@ package struct LockTimes: Sendable, Equatable {
     package var maximumHold: Duration?
     /// How long a node abstains that may have forgotten what it granted; `nil` when the restart guard is off.
     package var guardTime: Duration?
+    package var expiryGrace: Duration = .zero
+
+    /// How long a server keeps a key that is not renewed.
+    package var keyLifetime: Duration { ttl + expiryGrace }
 
     /// Renewal is tried after this much of the ttl, give or take a tenth of it.
     package var renewalInterval: Duration { .milliseconds(ttl.milliseconds / 3) }

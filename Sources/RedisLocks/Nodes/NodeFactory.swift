@@ -77,14 +77,14 @@ struct NodeFactory: Sendable {
         ) { address in
             var shard = identity
             (shard.url, shard.isShard) = (url.at(address), true)
-            return master(shard, on: reactor) { [weak discovery] in discovery?.map?.master(of: $0) == address }
+            return master(shard, as: TermsKeyLocator.Shard(address: address, discovery: discovery), on: reactor)
         }
         node.onClose = querier.closeNow
         return node
     }
 
     private func master(
-        _ identity: NodeIdentity, on reactor: Reactor, serves: @escaping (_ slot: Int) -> Bool = { _ in true }
+        _ identity: NodeIdentity, as shard: TermsKeyLocator.Shard? = nil, on reactor: Reactor
     ) -> any MasterNode {
         let node: RedisLockNode
         do {
@@ -96,7 +96,7 @@ struct NodeFactory: Sendable {
         }
         guard let rules else { return node }
         let replicated = RedisReplicatedMaster(
-            node, needsWait: rules.confirmations > 0, reactor: reactor, serves: serves)
+            node, needsWait: rules.confirmations > 0, shard: shard, reactor: reactor)
         return GuardedNode(
             node, replicated, rules: rules, timeout: configuration.connectTimeout, timers: reactor, turns: reactor)
     }

@@ -17,6 +17,12 @@ package enum NodeRequest: Sendable, Equatable {
     case readQueue(LockName, isTracked: Bool)
     /// Reads or raises the record of a periodic job.
     indirect case occurrence(Occurrence)
+    /// Reads whether a name is a lock of ours, and its holder's name. A key that a scan has found may have any size.
+    case readHolder(LockName, mayBeLarge: Bool)
+    /// Reads the record of a periodic job. If that is of the occurrence to forget, it is set back.
+    case lastRun(LockName, forgetting: Int64?)
+    /// Finds the keys that begin with this text, and could be the names of locks.
+    case scan(prefix: String)
     /// Deletes a name, whoever holds it. Never its tokens.
     case breakLock(LockName)
     /// Looks for fencing tokens: whether the node has ever voted, as far as it remembers.
@@ -65,7 +71,7 @@ package struct AcquireRequest: Sendable, Equatable {
 extension AcquireRequest {
     package init(_ terms: LockTerms, owner: OwnerID, isDurable: Bool = false) {
         self.init(
-            names: terms.names, owner: owner, ttl: terms.times.ttl.milliseconds,
+            names: terms.names, owner: owner, ttl: terms.times.keyLifetime.milliseconds,
             guardTime: terms.times.guardTime?.milliseconds ?? 0, isDurable: isDurable, kind: terms.kind)
     }
 }

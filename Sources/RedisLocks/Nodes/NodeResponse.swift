@@ -6,6 +6,18 @@ package enum NodeResponse: Sendable, Equatable {
     case failure(NodeFailure)
 
     var queue: LockStatus.Queue? { if case .reply(.queue(let queue)) = self { queue } else { nil } }
+    var holding: Holding? { if case .reply(.holding(let holding)) = self { holding } else { nil } }
+    var lastRun: LockStatus.Run? { if case .reply(.lastRun(let run)) = self { run } else { nil } }
+    var scan: KeyScan? { if case .reply(.scanned(let scan)) = self { scan } else { nil } }
+
+    /// Of somebody who has kept an acquire from the lock.
+    var holderName: String? {
+        switch self {
+        case .reply(.held(_, let name)): name
+        case .reply(.queued(let place)): place.holderName
+        default: nil
+        }
+    }
 }
 
 package enum NodeReply: Sendable, Equatable {
@@ -13,8 +25,8 @@ package enum NodeReply: Sendable, Equatable {
     case granted(top: Int64)
     /// ACQUIRE 2: the names are ours, but the tokens are not. Somebody was given `top` before.
     case passed(top: Int64)
-    /// ACQUIRE 0: ms, `nil` when unknown.
-    case held(remaining: Int64?)
+    /// ACQUIRE 0: ms, `nil` when unknown; and a holder's name.
+    case held(remaining: Int64?, by: String? = nil)
     /// The same, where the name has a queue that a plain lock may join.
     case heldByTickets(remaining: Int64?)
     /// QUEUE 3: the ticket is not admitted.
@@ -24,6 +36,11 @@ package enum NodeReply: Sendable, Equatable {
     /// What `readQueue` saw.
     case queue(LockStatus.Queue)
     case occurrence(Occurrence.Verdict)
+    /// What `readHolder` saw; `nil` if the key is no lock of ours.
+    case holding(Holding?)
+    /// `nil` without a record.
+    case lastRun(LockStatus.Run?)
+    indirect case scanned(KeyScan)
     /// What `look` saw: nobody holds the name. Otherwise it answers `held`.
     case free
     /// ACQUIRE -1: ms.
@@ -45,6 +62,25 @@ package enum NodeReply: Sendable, Equatable {
     case initialized
     /// The node has voted before: a key with fencing tokens.
     case holdsTokens(String)
+}
+
+/// A key that has the format of one of our locks.
+package struct Holding: Sendable, Equatable {
+    package enum Kind: Sendable, Equatable {
+        case plain(holderName: String?)
+        case tickets
+    }
+
+    package let kind: Kind
+    /// In ms.
+    package let remaining: Int64
+
+    package init(_ kind: Kind, remaining: Int64) {
+        self.kind = kind
+        self.remaining = remaining
+    }
+
+    var holderName: String? { if case .plain(let name) = kind { name } else { nil } }
 }
 
 /// What a node knows about a name, and about itself. Times in ms.
@@ -106,5 +142,6 @@ package struct NodeFailure: Sendable, Equatable, Error {
     package init(_ error: RedisServerError) {
         self.init(Effect(error.outcome), .refused(error.message))
         redirection = Redirection(error)
+        if redirection == .unknownEndpoint { outcome = .refused(RedisURL.Endpoint.unknownAdvice) }
     }
 }

@@ -18,16 +18,18 @@ final class RedisLockNode: MasterNode {
     private let sentinel: SentinelDiscovery?
     private let identity: NodeIdentity
     private let isGuarded: Bool
-    private let reactor: Reactor
+    let reactor: Reactor
     private var readySince: Instant
     private var roleChecked: Instant
     private var wasReady = false
+    /// The address of the last connection that was ready.
+    private var lastReached: String?
     private var toldCaveats: [String] = []
     /// The last refusal that was logged: later requests try the node again, and are refused for the same reason.
     private var toldRefusal: String?
     /// Why there has been no connection since the last one; `nil` while there is one, or nobody needs it.
     private var trouble: String?
-    private let connectionConfiguration: RedisConfiguration
+    let connectionConfiguration: RedisConfiguration
     /// How long a release may stay unanswered. One that cleans up waits for a connection as long as the ttl, but not for an answer.
     private let releasePatience: Duration
     /// Made for the first task that waits.
@@ -100,6 +102,10 @@ final class RedisLockNode: MasterNode {
         case .ping, .checkReplicas: ping(deadline: deadline, completion)
         case .raise(let name, let top): admin.raiseSequence(of: name, to: top)
         case .inspect(let name, let tokens): admin.inspect(name, tokens: tokens)
+        case .readHolder(let name, let mayBeLarge):
+            admin.readHolder(of: name, mayBeLarge: mayBeLarge, isAsking: isAsking)
+        case .lastRun(let name, let occurrence): admin.lastRun(of: name, forgetting: occurrence, isAsking: isAsking)
+        case .scan(let prefix): admin.scan(for: prefix)
         case .findTokens: admin.findTokens()
         case .initialize(let isForced): admin.initialize(isForced: isForced)
         case .breakLock(let name): admin.breakLock(name, isAsking: isAsking)
@@ -133,7 +139,7 @@ final class RedisLockNode: MasterNode {
         run(call, deadline: deadline, patience: releasePatience, decode: ScriptReply.release, completion)
     }
 
-    private func run(
+    func run(
         _ call: RedisScriptCall, deadline: Instant, patience: Duration? = nil, trackedKeys: [[UInt8]] = [],
         decode: @escaping (RedisValue) -> NodeReply?, _ completion: @escaping Completion
     ) {
@@ -268,6 +274,7 @@ final class RedisLockNode: MasterNode {
         case .ready:
             wakeChannel?.commandsAreReady()
             wasReady = true
+            lastReached = connection.location
             toldRefusal = nil
             (roleChecked, readySince) = (reactor.now, reactor.now)
             onEvent?(.connected)
@@ -330,11 +337,28 @@ final class RedisLockNode: MasterNode {
         switch error.code {
         case .authenticationFailed, .refused, .invalidURL, .unsupportedTLS, .insecureCredentials, .unsupportedCommand:
             return .refused(error.message)
-        case .timedOut:
-            // "No answer in time" hides that there is no connection, and why.
-            return trouble.map { .unreachable($0) } ?? .timedOut
-        default:
-            return .unreachable(error.message)
+        case .timedOut: return silence
+        case .connectFailed, .connectTimedOut, .resolutionFailed: return .unreachable(withAnnouncer(error.message))
+        default: return .unreachable(error.message)
         }
+    }
+
+    /// What to report of a request that got no answer. "No answer in time" would hide that there is no connection, and why.
+    var silence: NodeReport.Outcome {
+        guard let reason = trouble ?? (announcer == nil ? nil : "\(connection.location) does not answer.") else {
+            return .timedOut
+        }
+        return .unreachable(withAnnouncer(reason))
+    }
+
+    /// Who has announced the present address, if nothing has ever answered there.
+    private var announcer: Announcer? {
+        guard connection.location != lastReached else { return nil }
+        if identity.isShard { return .cluster }
+        return sentinel?.knowsMaster == true ? .sentinels : nil
+    }
+
+    private func withAnnouncer(_ reason: String) -> String {
+        announcer.map { "\(reason) \($0.advice(about: connection.location))" } ?? reason
     }
 }

@@ -38,12 +38,15 @@ extension LockError {
             names: [name], nodes: reports)
     }
 
-    static func stillHeld(_ names: [String], _ reports: [NodeReport], waited: Duration, heldHere: Bool) -> LockError {
-        let holder = heldHere ? "held or waited for in this process" : "held by someone else"
+    static func stillHeld(
+        _ names: [String], _ reports: [NodeReport], waited: Duration, heldHere: Bool, by holderName: String? = nil
+    ) -> LockError {
+        let other = holderName.map(HolderName.quoted) ?? "someone else"
+        let holder = heldHere ? "held or waited for in this process" : "held by \(other)"
         let sentence =
             "The lock \(names.quoted) was still \(holder) after \(waited.inSeconds); "
             + "try again later, or wait longer."
-        return LockError(.waitTimedOut, sentence, names: names, nodes: reports)
+        return LockError(.waitTimedOut, sentence, names: names, nodes: reports, holderName: holderName)
     }
 
     static func late(_ names: [String], _ reports: [NodeReport]) -> LockError {
@@ -145,8 +148,14 @@ extension LockError {
                 "Something else than a lock is stored under \(names.quoted), or something else than fencing tokens under "
                     + "\"\(Keyspace.sequenceKey)\", \"\(Keyspace.lanesKey)\" or \"\(Keyspace.bootKey)\"; "
                     + "choose another name, or delete that. \(reason)"
+            } else if reason.contains("CROSSSLOT") {
+                "The server checks hash slots, but does not call itself a Cluster, as a sharded Redis Enterprise database does. "
+                    + "Use a database of one shard, or turn on its Cluster API and write redis+cluster://. \(reason)"
+            } else if reason.contains("INFO is refused inside a script") {
+                "The failover guard calls INFO inside a script, which this server forbids, as Redis Cloud does. Allow it, use "
+                    + "Redlock, or set `failoverGuard` to `.unsafeOff` and rely on fencing tokens after a failover. \(reason)"
             } else if ["NOPERM", "can't run this command", "ACL failure in script"].contains(where: reason.contains) {
-                "The server, or its user, may not do what locks need; give it the rights that \"Operations\" in the documentation lists. "
+                "The server, or its user, may not do what locks need; give it the rights that `docs/redis.md#the-user` lists. "
                     + reason
             } else {
                 "The server refuses to serve as a lock node, and will until a setting is changed: \(reason)"

@@ -7,6 +7,8 @@ package enum LockScripts {
         "local function acquire(KEYS, ARGV)\n\(acquire)end\n" + source(PackageResources.queue_lua)
     static let readQueue = source(PackageResources.read_queue_lua)
     static let occurrence = source(PackageResources.occurrence_lua)
+    static let readHolder = source(PackageResources.read_holder_lua)
+    static let forgetRun = source(PackageResources.forget_run_lua)
     static let align = source(PackageResources.align_lua)
     static let term = source(PackageResources.term_lua)
     static let recordTerm = source(PackageResources.record_term_lua)

@@ -53,8 +53,13 @@ package struct QueuePlace: Sendable, Equatable {
     package var isShutOut: Bool
     /// Whether the admission will be published.
     package var isAnnounced: Bool
+    /// Of one of those who hold the name.
+    package var holderName: String?
 
-    package init(number: Int64, position: Int, nextExpiry: Int64, isShutOut: Bool, isAnnounced: Bool) {
+    package init(
+        number: Int64, position: Int, nextExpiry: Int64, isShutOut: Bool, isAnnounced: Bool, holderName: String? = nil
+    ) {
+        self.holderName = holderName
         self.number = number
         self.position = position
         self.nextExpiry = nextExpiry

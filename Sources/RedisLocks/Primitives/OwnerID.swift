@@ -2,13 +2,13 @@
 ///
 /// A value that was reused would let a late duplicate of an old request act for a new one.
 package struct OwnerID: Hashable, Sendable {
-    /// 40 lower-case hexadecimal digits. For the wire only.
+    /// 40 lower-case hexadecimal digits, and the holder's name if it has one. For the wire only.
     package let bytes: [UInt8]
 
-    private static let length = 40
+    package static let length: Int = 40
     private static let digits = Array("0123456789abcdef".utf8)
 
-    package init(using generator: inout some RandomNumberGenerator) {
+    package init(using generator: inout some RandomNumberGenerator, holderName: String? = nil) {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(Self.length)
         var random: UInt64 = 0
@@ -18,8 +18,11 @@ package struct OwnerID: Hashable, Sendable {
             bytes.append(Self.digits[Int(random % 16)])
             random /= 16
         }
+        bytes += HolderName.suffix(for: holderName)
         self.bytes = bytes
     }
+
+    package var holderName: String? { HolderName.read(from: bytes.dropFirst(Self.length)) }
 }
 
 extension OwnerID: CustomStringConvertible, CustomReflectable {

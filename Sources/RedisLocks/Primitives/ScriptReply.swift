@@ -11,7 +11,7 @@ enum ScriptReply {
         case 2: return top(elements[1]).map { .passed(top: $0) }
         case 0 where elements[1].string == "queue":
             return .heldByTickets(remaining: milliseconds < 0 ? nil : milliseconds)
-        case 0: return .held(remaining: milliseconds < 0 ? nil : milliseconds)
+        case 0: return .held(remaining: milliseconds < 0 ? nil : milliseconds, by: holderName(elements[1]))
         case -1: return .quarantined(remaining: max(milliseconds, 0))
         case -2: return .otherTerm
         case -3: return .queueIsFull
@@ -26,8 +26,21 @@ enum ScriptReply {
         return QueuePlace(
             number: fields[1], position: Int(fields[3]), nextExpiry: min(fields[2], 86_400_000),
             isShutOut: fields[4] == 1,
-            isAnnounced: fields[5] == 1)
+            isAnnounced: fields[5] == 1, holderName: value.array.flatMap { holderName($0[6]) })
     }
+
+    private static func holderName(_ value: RedisValue) -> String? {
+        if case .bulk(let suffix) = value { HolderName.read(from: suffix) } else { nil }
+    }
+
+    static func holding(_ value: RedisValue) -> NodeReply? {
+        guard let fields = value.array else { return nil }
+        guard fields.count == 2, let remaining = fields[0].integer else { return .holding(nil) }
+        let kind: Holding.Kind = fields[1].string == "queue" ? .tickets : .plain(holderName: holderName(fields[1]))
+        return .holding(Holding(kind, remaining: remaining))
+    }
+
+    static func lastRun(_ value: RedisValue) -> NodeReply? { .lastRun(value.string.flatMap(LockStatus.Run.init)) }
 
     static func queue(_ value: RedisValue) -> NodeReply? {
         guard let fields = value.array, fields.count == 3, let waiting = fields[0].integer,
@@ -38,13 +51,13 @@ enum ScriptReply {
     }
 
     private static func holder(_ value: RedisValue) -> LockStatus.Holder? {
-        guard let fields = value.array, fields.count == 5, let token = top(fields[0]), let weight = fields[1].integer,
+        guard let fields = value.array, fields.count == 6, let token = top(fields[0]), let weight = fields[1].integer,
             let limit = fields[2].integer, let left = fields[3].integer, left >= 0
         else { return nil }
         let metadata = fields[4].string
         let ticket = LockTicket(
             weight: weight, limit: limit, role: metadata == nil ? .explicit : .candidate, metadata: metadata ?? "")
-        return LockStatus.Holder(ticket, token: token, remaining: .milliseconds(left))
+        return LockStatus.Holder(ticket, token: token, remaining: .milliseconds(left), name: holderName(fields[5]))
     }
 
     static func occurrence(_ value: RedisValue) -> NodeReply? {

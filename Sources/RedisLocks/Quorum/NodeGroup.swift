@@ -110,10 +110,12 @@ final class NodeGroup {
     ) {
         guard !asked.isEmpty else { return completion([]) }
         var answers = [NodeResponse?](repeating: nil, count: asked.count)
+        var open = asked.count
         for (place, node) in asked.enumerated() {
             ask(node) { response in
                 answers[place] = response
-                if !answers.contains(nil) { completion(answers.compactMap(\.self)) }
+                open -= 1
+                if open == 0 { completion(answers.compactMap(\.self)) }
             }
         }
     }

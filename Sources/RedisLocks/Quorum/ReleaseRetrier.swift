@@ -35,7 +35,7 @@ final class ReleaseRetrier {
         let isPatient = mayGrantLater && patientCount < Self.mostPatient
         if isPatient { patientCount += 1 }
         // A key that is there already expires within a ttl.
-        let ttl = terms.times.ttl
+        let ttl = terms.times.keyLifetime
         let end = timers.now + (isPatient ? max(ttl, Self.longestStandstill) : ttl)
         let request = NodeRequest.release(names: terms.names, owner: owner, kind: terms.kind)
         send(Release(request: request, node: node, ttl: ttl, isPatient: isPatient, end: end))

@@ -10,7 +10,7 @@
 --        1 granted: T is the last token of the block
 --        2 the names are the owner's, the tokens are not: T was given to somebody before. The owner may ask again, for later ones
 --        0 held by others: ms is the longest known wait, -1 when it is unknown (a key without expiry); T is 'queue' if tickets have
---          the one name
+--          the one name, or ':holder:' and a holder's name, which is what follows the 40 digits of its owner value
 --       -1 the node is quarantined for ms
 --
 -- Why it is safe: Redis runs a script alone. The tokens are written before the names, so that a script cut short can only burn tokens.
@@ -71,6 +71,7 @@ for i = 1, n do
   elseif not holder then free = free + 1
   else
     if n == 1 and string.sub(holder, 1, 8) == 'tickets:' then by = 'queue' end
+    if string.find(string.sub(holder, 1, 48), '^%x+:holder:$') then by = string.sub(holder, 41, 304) end
     local left = redis.call('PTTL', KEYS[i])
     if left < 0 then wait = -1 elseif wait >= 0 and left > wait then wait = left end
   end

@@ -10,7 +10,7 @@
 --   yield  gives an admission back and keeps the place: for one of several nodes, when the others did not agree
 -- Reply to take and try: as ACQUIRE; {-3, '', 0, server us} if the queue is full; or, if the ticket is not admitted,
 --       {3, number, ms until something expires (0: ask again at once), position, whether a plain lock has the name,
---        whether the owner will be woken, server us}
+--        whether the owner will be woken, a holder's name as ACQUIRE tells it, server us}
 --
 -- Why it is safe: a ticket is admitted only while the gate keeps plain locks out, and only if all admitted weights stay within the
 -- smallest of their limits. A ticket ignores attempts older than its last, so a late yield cannot take back a later vote.
@@ -140,7 +140,9 @@ local function place()
   local left = is_shut_out and redis.call('PTTL', gate) or -1
   if left >= 0 then wait = math.min(wait, left) end
   local position = math.max(redis.call('ZRANK', order, owner) - queue.admitted + 1, 1)
-  return {3, mine.number, steps > BATCH and 0 or wait + 1, position, is_shut_out and 1 or 0, mine.channel ~= '' and 1 or 0, us}
+  local first = is_shut_out and holder or queue.admitted > 0 and member(order, 0) or ''
+  local name = string.find(string.sub(first, 1, 48), '^%x+:holder:$') and string.sub(first, 41, 304) or ''
+  return {3, mine.number, steps > BATCH and 0 or wait + 1, position, is_shut_out and 1 or 0, mine.channel ~= '' and 1 or 0, name, us}
 end
 
 local function save()

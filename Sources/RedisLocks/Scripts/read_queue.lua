@@ -1,7 +1,8 @@
 -- READ QUEUE: who holds a name by a ticket, and how many wait. It writes nothing.
 --
 -- KEYS  the first four of QUEUE
--- Reply {waiting, admitted, the first 100 holders}, each {token, weight, limit, ms left, metadata or nil}
+-- Reply {waiting, admitted, the first 100 holders}, each {token, weight, limit, ms left, metadata or nil, what follows the
+--       digits of its owner value}
 local function read(field)
   local text = redis.call('HMGET', KEYS[2], field)[1]
   return text and cjson.decode(text)
@@ -19,7 +20,8 @@ for _, id in ipairs(redis.call('ZRANGE', KEYS[3], 0, math.min(admitted, 100) - 1
   if left < 0 then
     admitted = admitted - 1
   elseif ticket.token and not ticket.proposed then
-    holders[#holders + 1] = {ticket.token, ticket.weight, ticket.limit, left, ticket.role == 'candidate' and ticket.metadata}
+    local metadata = ticket.role == 'candidate' and ticket.metadata
+    holders[#holders + 1] = {ticket.token, ticket.weight, ticket.limit, left, metadata, string.sub(id, 41, 304)}
   end
 end
 return {waiting, admitted, holders}

@@ -7,6 +7,8 @@ struct WaitDiagnosis {
     private let quorum: Quorum
     /// What each node said last.
     private var outcomes: [Int: NodeReport.Outcome] = [:]
+    /// The holder that each node named last.
+    private var holderNames: [Int: String] = [:]
     /// The nodes that will refuse until somebody changes a setting.
     private var refusing: NodeSet = []
 
@@ -15,6 +17,13 @@ struct WaitDiagnosis {
     mutating func answered(by node: Int, with vote: NodeResponse) {
         if vote.failure?.effect == .permanent { refusing.insert(node) } else { refusing.remove(node) }
         outcomes[node] = vote.acquireOutcome
+        if vote.holderName != nil || !holderNames.isEmpty { holderNames[node] = vote.holderName }
+    }
+
+    /// The one that most nodes name: a minority may have been taken by another waiter.
+    private var holderName: String? {
+        let names = holderNames.values.sorted()
+        return names.max { left, right in names.count { $0 == left } < names.count { $0 == right } }
     }
 
     mutating func refused(_ refusal: AcquireRound.Refusal, outcomes decisive: [NodeReport.Outcome?]) {
@@ -43,7 +52,7 @@ struct WaitDiagnosis {
         // Then the holder is not the obstacle.
         case .contended where quorum.isPrevented(by: reports.count { !$0.outcome.canVote }):
             return .unreachable(request, reports, of: nodes, waited: waited)
-        case .contended: return .stillHeld(names, reports, waited: waited, heldHere: false)
+        case .contended: return .stillHeld(names, reports, waited: waited, heldHere: false, by: holderName)
         }
     }
 

@@ -35,6 +35,13 @@ extension InMemoryRedis {
                     (queue(of: name, at: now) ?? TicketQueue()).status(holder: try? get(name.bytes, at: now), at: now)))
         case .occurrence(let occurrence):
             .reply(.occurrence(try record(occurrence, at: now)))
+        case .readHolder(let name, _):
+            .reply(.holding(holding(of: name, at: now)))
+        case .lastRun(let name, let occurrence):
+            .reply(.lastRun(try lastRun(of: name, forgetting: occurrence, at: now)))
+        case .scan(let prefix):
+            .reply(
+                .scanned(keys(at: now).keys.reduce(into: KeyScan()) { if $1.starts(with: prefix.utf8) { $0.add($1) } }))
         case .propose(let arguments, let names):
             decode(acquire(arguments, lanesOf: names, runID: runID, at: now), Self.acquired)
         case .extend(let names, let owner, let ttl, .exclusive):
@@ -139,7 +146,7 @@ extension InMemoryRedis {
         case 1: return reply[1].token.map(NodeReply.granted)
         case 2: return reply[1].token.map(NodeReply.passed)
         case 0 where reply[1] == .text("queue"): return .heldByTickets(remaining: milliseconds < 0 ? nil : milliseconds)
-        case 0: return .held(remaining: milliseconds < 0 ? nil : milliseconds)
+        case 0: return .held(remaining: milliseconds < 0 ? nil : milliseconds, by: reply[1].holderName)
         case -1: return .quarantined(remaining: milliseconds)
         default: return nil
         }
@@ -157,6 +164,10 @@ extension InMemoryRedis {
 extension InMemoryRedis.Reply {
     fileprivate var integer: Int64? {
         if case .integer(let value) = self { value } else { nil }
+    }
+
+    fileprivate var holderName: String? {
+        if case .text(let suffix) = self { HolderName.read(from: suffix) } else { nil }
     }
 
     fileprivate var token: Int64? {

@@ -52,6 +52,28 @@ extension InMemoryRedis {
         return .due
     }
 
+    /// READ HOLDER.
+    func holding(of name: LockName, at now: WallTime) -> Holding? {
+        let left = remaining(name.bytes, at: now)
+        guard left >= 0, let value = try? get(name.bytes, at: now) else { return nil }
+        if value.starts(with: Self.gatePrefix) { return Holding(.tickets, remaining: left) }
+        let digits = value.prefix(while: "0123456789abcdef".utf8.contains).count
+        let holderName = HolderName.read(from: value.dropFirst(digits))
+        guard digits == OwnerID.length, holderName != nil || value.count == digits else { return nil }
+        return Holding(.plain(holderName: holderName), remaining: left)
+    }
+
+    /// FORGET RUN, or without an occurrence only the reading of the record.
+    mutating func lastRun(of name: LockName, forgetting occurrence: Int64?, at now: WallTime) throws(ScriptError)
+        -> LockStatus.Run?
+    {
+        let key = Array(Keyspace.occurrenceKey(of: name).utf8)
+        if let occurrence, try get(key, at: now)?.starts(with: "\(occurrence) ".utf8) == true {
+            set(key, Array("\(occurrence - 1) forgotten".utf8), expiringIn: remaining(key, at: now), at: now)
+        }
+        return LockStatus.Run(record: String(decoding: try get(key, at: now) ?? [], as: UTF8.self))
+    }
+
     private mutating func reply(
         _ script: (inout InMemoryRedis) throws(ScriptError) -> Reply
     ) -> Reply {
@@ -79,6 +101,7 @@ extension InMemoryRedis {
         var mine = 0
         var free = 0
         var wait: Int64 = 0
+        var by: [UInt8] = []
         for name in request.names {
             let holder = try get(name.bytes, at: now)
             if holder == request.owner.bytes {
@@ -86,6 +109,8 @@ extension InMemoryRedis {
             } else if holder == nil {
                 free += 1
             } else {
+                let suffix = holder?.dropFirst(OwnerID.length) ?? []
+                if HolderName.read(from: suffix) != nil { by = Array(suffix) }
                 let left = self.remaining(name.bytes, at: now)
                 if left < 0 { wait = -1 } else if wait >= 0, left > wait { wait = left }
             }
@@ -93,7 +118,9 @@ extension InMemoryRedis {
         if mine + free < request.names.count {
             let holder = try get(request.names[0].bytes, at: now) ?? []
             let isQueue = request.names.count == 1 && holder.starts(with: Self.gatePrefix)
-            return .array([.integer(0), .text(isQueue ? "queue" : ""), .integer(wait), .integer(now.microseconds)])
+            return .array([
+                .integer(0), isQueue ? .text("queue") : .text(by), .integer(wait), .integer(now.microseconds),
+            ])
         }
 
         guard request.top < 9_007_199_254_740_991 else { return .error("EXHAUSTED fencing tokens") }

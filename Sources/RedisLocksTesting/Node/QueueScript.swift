@@ -144,7 +144,10 @@ struct QueueScript {
         if isShutOut, left >= 0 { wait = min(wait, left) }
         return QueuePlace(
             number: mine.ticket.number, position: mine.isAdmitted ? 1 : queue.waiting.prefix { $0 != mine }.count + 1,
-            nextExpiry: isUnfinished ? 0 : wait + 1, isShutOut: isShutOut, isAnnounced: !ticket.channel.isEmpty)
+            nextExpiry: isUnfinished ? 0 : wait + 1, isShutOut: isShutOut, isAnnounced: !ticket.channel.isEmpty,
+            holderName: isShutOut
+                ? HolderName.read(from: holder?.dropFirst(OwnerID.length) ?? [])
+                : queue.admitted.first?.owner.holderName)
     }
 
     private mutating func save(to redis: inout InMemoryRedis) {

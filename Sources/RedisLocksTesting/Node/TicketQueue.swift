@@ -55,7 +55,9 @@ package struct TicketQueue: Sendable, Equatable {
         let live = shown.filter { $0.expiry >= now.milliseconds }
         let holders = live.filter { !$0.isProposed }.compactMap { member in
             member.token.map {
-                LockStatus.Holder(member.ticket, token: $0, remaining: .milliseconds(member.expiry - now.milliseconds))
+                LockStatus.Holder(
+                    member.ticket, token: $0, remaining: .milliseconds(member.expiry - now.milliseconds),
+                    name: member.owner.holderName)
             }
         }
         return LockStatus.Queue(

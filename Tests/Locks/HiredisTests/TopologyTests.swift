@@ -17,6 +17,23 @@ struct TopologyTests {
         #expect((sentinels.user, sentinels.password, sentinels.database) == ("watcher", "two", 0))
     }
 
+    @Test(
+        "Other clients' spellings of the Sentinels' password are understood",
+        arguments: ["sentinelPassword", "sentinel-password"])
+    func spellings(name: String) throws {
+        let url = try RedisURL("redis+sentinel://a/main/1/?\(name)=two&sentinelUsername=one")
+        #expect((url.ofSentinels.user, url.ofSentinels.password, url.database) == ("one", "two", 1))
+    }
+
+    @Test("The endpoint ? is no address, and not that of the server that was asked")
+    func unknownEndpoint() throws {
+        #expect(
+            ["MOVED 5 ?:7000", "ASK 5 ?:7000"].allSatisfy { Redirection(RedisServerError($0)) == .unknownEndpoint })
+        let row = RedisValue.array([.integer(0), .integer(9), .array([.bulk(Array("?".utf8)), .integer(2)])])
+        let map = try #require(SlotMap(.array([row]), from: Self.tcp("seed", 1)))
+        #expect(map.masters.isEmpty && map.whyUnserved(5).contains("cluster-announce-hostname"))
+    }
+
     @Test("A URL of a Cluster has any number of seeds, and a comma may be in its password")
     func cluster() throws {
         let url = try RedisURL("valkey+cluster://:a,b@one,two:7000/0")

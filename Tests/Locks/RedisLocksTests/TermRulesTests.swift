@@ -1,3 +1,4 @@
+import Hiredis
 import Testing
 
 @testable import RedisLocks
@@ -37,6 +38,15 @@ struct TermRulesTests {
         master.linkAges = [.seconds(5), .seconds(500), .seconds(11), .seconds(0)]
         #expect(try rules(.on(replicas: 4)).pauseEnd(of: master, replicas: []) == 1000 + Self.pause - 10_000)
         #expect(try rules().pauseEnd(of: master, replicas: []) == 1000)
+    }
+
+    @Test("A replica that is listed twice shortens no pause, and its surplus is not permanent")
+    func duplicate() throws {
+        var master = MasterReading(address: "m", term: "new", now: 1000)
+        master.replicas = [1, 1, 2].map { .tcp(host: "replica", port: $0) }
+        master.linkAges = [.seconds(500), .seconds(400), .seconds(11)]
+        #expect(try rules(.on(replicas: 4)).pauseEnd(of: master, replicas: []) == 1000 + Self.pause - 10_000)
+        #expect(try rules().surplus(at: master)?.effect == .notApplied && master.distinctReplicas.count == 2)
     }
 
     @Test("A term inherits its predecessor's record only if every condition holds")

@@ -51,6 +51,8 @@ package final class FaultProxy: Sendable {
         case duplicate
         /// Passes with that text made unreadable, as the fields of `INFO` that some providers leave out.
         case hide(String)
+        /// Passes with the first text replaced by the second, which must be as long.
+        case replace(String, with: String)
         /// Swallowed, and the connection is closed on both sides.
         case cut
         /// As ``cut``, with RST instead of FIN.

@@ -199,6 +199,7 @@ final class FaultProxyLink {
         case .delay(let delay): item.notBefore = .now + delay
         case .duplicate: item.bytes += direction == .requests ? item.bytes : []
         case .hide(let text): item.bytes.replace(Array(text.utf8), with: text.utf8.map { _ in UInt8(ascii: "x") })
+        case .replace(let text, let other): item.bytes.replace(Array(text.utf8), with: Array(other.utf8))
         case .drop:
             lanes[direction.rawValue].isLost = true
             return

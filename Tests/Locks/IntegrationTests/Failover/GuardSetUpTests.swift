@@ -94,8 +94,8 @@ struct GuardSetUpTests {
     func fourReplicas() async throws {
         try await RedisTestGroup.with(.init(replicas: 4, hasRelays: true)) { group in
             let locks = try RedisLocks(.node(group.url), configuration: .guarded())
-            let error = await #expect(throws: LockError.self) { try await locks.acquire("job") }
-            #expect(error?.code == .misconfigured && error?.message.contains("`.on(replicas: 4)`") == true)
+            let error = await #expect(throws: LockError.self) { try await locks.acquire("job", wait: .zero) }
+            #expect(error?.code == .quorumUnreachable && error?.message.contains("`.on(replicas: 4)`") == true)
             await locks.shutdown()
             try await RedisLocks.with(.node(group.url), configuration: .guarded(.on(replicas: 4))) { locks in
                 try await locks.initialize()

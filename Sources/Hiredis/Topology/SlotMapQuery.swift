@@ -1,0 +1,71 @@
+import Reactor
+
+/// Gets the slot map from the first of several servers that tells one. Belongs to the Reactor.
+///
+/// A server that is silent uses up no other server's time: after `patience`, twice as many more are asked beside it.
+final class SlotMapQuery {
+    private var unasked: ArraySlice<RedisURL.Endpoint>
+    private let patience: Duration
+    private let timers: any TimerScheduler
+    private let fetch: ClusterDiscovery.Fetch
+    private var completion: ((Result<SlotMap, RedisError>) -> Void)?
+    private var unanswered: Int = 0
+    private var timer: TimerID?
+    /// The answer if no server tells a map with masters.
+    private var fallback: Result<SlotMap, RedisError>?
+
+    /// - Parameter servers: in the order in which they are asked; at least one.
+    init(
+        _ servers: [RedisURL.Endpoint], patience: Duration, timers: any TimerScheduler,
+        fetch: @escaping ClusterDiscovery.Fetch, completion: @escaping (Result<SlotMap, RedisError>) -> Void
+    ) {
+        unasked = servers[...]
+        self.patience = patience
+        self.timers = timers
+        self.fetch = fetch
+        self.completion = completion
+        askNext(1)
+    }
+
+    /// The completion is not called afterwards.
+    func cancel() {
+        completion = nil
+        if let timer = timer.take() { timers.cancel(timer) }
+    }
+
+    private func askNext(_ count: Int) {
+        let servers = unasked.prefix(count)
+        unasked = unasked.dropFirst(count)
+        unanswered += servers.count
+        for server in servers { fetch(server) { self.answered($0) } }
+        guard timer == nil, !unasked.isEmpty else { return }
+        timer = timers.schedule(at: timers.now + patience) {
+            self.timer = nil
+            self.askNext(self.unanswered * 2)
+        }
+    }
+
+    private func answered(_ result: Result<SlotMap, RedisError>) {
+        guard completion != nil else { return }
+        unanswered -= 1
+        // A server that has left the Cluster knows no slots.
+        if case .success(let map) = result, !map.masters.isEmpty { return finish(result) }
+        let best = fallback.flatMap { Self.rank($0) > Self.rank(result) ? $0 : nil } ?? result
+        fallback = best
+        if unasked.isEmpty, unanswered == 0 { finish(best) } else { askNext(1) }
+    }
+
+    /// What a server has said tells more than that another one is away.
+    private static func rank(_ result: Result<SlotMap, RedisError>) -> Int {
+        switch result {
+        case .success(let map): map.hasUnknownMaster ? 3 : 1
+        case .failure(let error): error.isPermanent ? 2 : 0
+        }
+    }
+
+    private func finish(_ result: Result<SlotMap, RedisError>) {
+        let completion = completion
+        cancel()
+        completion?(result)
+    }
+}

@@ -1,0 +1,36 @@
+import Reactor
+
+/// Waits for a lock, and goes on waiting when the time ends during a pause whose end is known.
+struct PauseTolerantWait {
+    /// A wait must end, even on servers that fail over again and again.
+    private static let mostPauses: Int = 10
+
+    let request: LockRequest
+    let engine: LockEngine
+    let onPause: (@Sendable (LockError) -> Void)?
+
+    /// - Parameter wait: waits for one request.
+    func run(_ wait: (LockRequest) async -> AcquireResult) async -> AcquireResult {
+        let budget = request.budgetEnd - request.started
+        var onPause = onPause
+        // A wait tells of a pause only at its end, so one attempt comes first.
+        if onPause != nil {
+            let first = await wait(repeated(waiting: .zero))
+            guard case .failed(let error) = first, error.code.isRetryable else { return first }
+            if error.remainingPause != nil { onPause.take()?(error) }
+        }
+        var result = await wait(request)
+        for _ in 0..<Self.mostPauses {
+            guard case .failed(let error) = result, let pause = error.remainingPause else { break }
+            onPause.take()?(error)
+            result = await wait(repeated(waiting: pause + budget))
+        }
+        return result
+    }
+
+    private func repeated(waiting budget: Duration) -> LockRequest {
+        var next = engine.request(request.terms, wait: budget, hasBody: request.hasBody, holding: request.held)
+        next.onPosition = request.onPosition
+        return next
+    }
+}

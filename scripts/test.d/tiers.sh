@@ -58,7 +58,7 @@ first_phases() {
         Tests/Compatibility/api Reservations ReservationsPostgreSQL ReservationsSQLite
     $phase docs root 'the manual' scripts/check-readme
     $phase docs root documentation limited 600 scripts/check-docs
-    $phase cli,service examples Examples patient_tests --package-path Examples --filter "$examples_tests"
+    $phase cli,service examples Examples patient_tests --package-path Examples --filter "$examples_tests" --skip "$torture"
     # Only on request, for it needs a third build.
     if [[ -n $areas ]] && ((tier < FULL)); then
         $phase bench benchmarks 'the harness' run_tests --package-path Benchmarks
@@ -117,6 +117,7 @@ full_phases_in_real_time() {
     $phase locks workers 'optimized torture of locks' optimized . scripts/torture --seconds 30
     $phase locks workers 'random failovers' optimized . scripts/torture --failovers --seconds 60
     $phase locks workers 'slot moves' optimized . scripts/torture --slot-moves --seconds 60
+    $phase locks,cli examples 'rolling restarts' run_tests --package-path Examples --filter "^RedislockTests\..*$torture"
     $phase reservations workers 'optimized torture of reservations' optimized . scripts/torture-reservations --seconds 15
     $phase reservations workers 'optimized torture of waiting lines' \
         optimized . scripts/torture-reservations --line yes --seconds 15

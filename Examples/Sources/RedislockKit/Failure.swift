@@ -4,6 +4,8 @@ import RedisLocks
 package struct Failure: Error, Sendable, Equatable {
     package let status: ExitStatus
     package let sentence: String
+    /// Whether somebody else holds the lock, whose name the refusal did not tell.
+    var lacksHolder: Bool = false
 
     package init(_ status: ExitStatus, _ sentence: String) {
         self.status = status
@@ -17,6 +19,7 @@ package struct Failure: Error, Sendable, Equatable {
         guard text.contains("`") else { return text }
         let text = text.replacing(/`failoverGuard` to `\.on\(replicas: (\d+)\)`/) { "--replicas \($0.1)" }
             .replacing("`failoverGuard` to `.unsafePauseOnly`", with: "--unsafe-failover-pause-only")
+            .replacing("`failoverGuard` to `.unsafeOff`", with: "--unsafe-no-failover-guard")
             .replacing("`restartGuard` as it is", with: "--restart-guard out")
         return flags.reduce(text) { $0.replacing("`\($1.key)`", with: $1.value) }
     }
@@ -27,7 +30,7 @@ package struct Failure: Error, Sendable, Equatable {
         "nodeTimeout": "--node-timeout", "connectTimeout": "--connect-timeout", "driftFactor": "--drift-factor",
         "maximumTTL": "--maximum-ttl", "maximumTokenLead": "--maximum-token-lead",
         "maximumClockSkew": "--maximum-clock-skew", "credentials": "--password-file", "maximumHold": "--maximum-hold",
-        "failoverGuard": "--replicas",
+        "failoverGuard": "--replicas", "holderName": "--holder", "expiryGrace": "--grace",
     ]
 
     /// What a failed lock operation means for the exit status.
@@ -42,5 +45,6 @@ package struct Failure: Error, Sendable, Equatable {
             default: .software
             }
         self.init(status, error.description)
+        lacksHolder = error.code == .waitTimedOut && error.holderName == nil
     }
 }

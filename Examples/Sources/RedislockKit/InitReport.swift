@@ -29,8 +29,8 @@ struct InitReport {
                 case .initialized: .initialized
                 case .refused(let key): .holdsTokens(key)
                 case .skipped: .skipped
-                case .failed(let reason): .refused(reason)
-                case .unreachable(let reason): .failed(reason)
+                case .failed(let reason): .refused(Failure.namingFlags(in: reason))
+                case .unreachable(let reason): .failed(Failure.namingFlags(in: reason))
                 }
         }
 

@@ -4,27 +4,29 @@ package enum NodeList {
 
     /// The URLs to use: those of the command line if there are any, else the comma-separated ones of the environment.
     package static func resolve(options: [String], environment: String?) throws(Failure) -> [String] {
-        let urls = options.isEmpty ? list(environment) : options
+        let urls = given(options: options, environment: environment)
         guard !urls.isEmpty else {
             throw Failure(.usage, "no Redis node given: use --node redis://HOST:PORT or set \(variable)")
         }
         return urls
     }
 
-    /// What the environment's variable names.
-    package static func list(_ environment: String?) -> [String] {
-        var urls: [Substring] = []
-        for piece in (environment ?? "").split(separator: ",", omittingEmptySubsequences: false) {
-            if let last = urls.last, isDiscovered(last), scheme(of: piece) == nil {
-                urls[urls.count - 1] += "," + piece
-            } else {
-                urls.append(piece)
-            }
-        }
-        return urls.map { String($0.replacing(/[,\s]+$/, with: "").trimmed) }.filter { !$0.isEmpty }
+    /// The same, where there may be none.
+    package static func given(options: [String], environment: String?) -> [String] {
+        guard !options.isEmpty else { return list(environment) }
+        // An empty option is a mistake that the URL's parser reports.
+        return options.flatMap { list($0).isEmpty ? [$0] : list($0) }
     }
 
-    /// Whether it is the URL of Sentinels or of a Cluster, which has commas between its own hosts.
+    /// The URLs in a list. Each begins with its scheme, so any other comma belongs to a password or to a list of hosts.
+    package static func list(_ text: String?) -> [String] {
+        var text = (text ?? "").drop { $0 == "\u{FEFF}" }.trimmed
+        if let quoted = text.wholeMatch(of: #/"([^"]*)"|'([^']*)'/#) { text = quoted.1 ?? quoted.2 ?? text }
+        let urls = text.split(separator: #/[,;\s]+(?=["']?[A-Za-z+]+://)/#)
+        return urls.map { String($0.replacing(/^[,\s]+|[,\s]+$/, with: "")) }.filter { !$0.isEmpty }
+    }
+
+    /// Whether it is the URL of Sentinels or of a Cluster.
     static func isDiscovered(_ url: Substring) -> Bool {
         scheme(of: url).map { $0.hasSuffix("+sentinel") || $0.hasSuffix("+cluster") } ?? false
     }

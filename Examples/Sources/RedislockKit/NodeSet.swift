@@ -36,6 +36,8 @@ package struct NodeSet: Sendable {
         return failoverGuard == .automatic && urls.contains { NodeList.isDiscovered($0[...]) }
     }
 
+    package var hasFailoverGuard: Bool { countsReplicas || failoverGuard == .pauseOnly }
+
     /// How many nodes may fail.
     var tolerance: Int { (urls.count - 1) / 2 }
 
@@ -65,9 +67,7 @@ package struct NodeSet: Sendable {
     }
 
     /// The value of REDISLOCK_NODES that stands for them: no argument, for that would show a password to everybody.
-    package var environmentValue: String {
-        urls.map { NodeList.isDiscovered($0[...]) ? $0 : $0.replacing(",", with: "%2C") }.joined(separator: ",")
-    }
+    package var environmentValue: String { urls.joined(separator: ",") }
 
     /// The options that another process of either program needs to be of the same fleet.
     package var arguments: [String] {

@@ -43,6 +43,37 @@ package struct OneShot: Sendable {
         }
     }
 
+    /// Prints the locks that are held.
+    package func list(prefix: String, limit: Int, asJSON: Bool) async -> Answer {
+        await withLocks { locks in
+            let report = ListReport(try await locks.heldLocks(prefix: prefix, limit: limit))
+            try answer(asJSON ? Printable.json(report, onOneLine: false) : report.text)
+            // A majority of several nodes has all locks, but each shard of a Cluster has its own.
+            return (nodes.urls.count == 1 && !report.problems.isEmpty ? .unreachable : .success, report.caveat)
+        }
+    }
+
+    /// Makes a periodic job's last run due again, or says what that would do.
+    package func forgetLastRun(of key: String, confirmed: Bool) async -> Answer {
+        await withLocks { locks in
+            guard confirmed else {
+                try await locks.connect()
+                try answer(
+                    "\(key): "
+                        + (try await locks.status(of: key).lastRun.map { RunReport($0).text } ?? "no run is recorded"))
+                return (
+                    .usage,
+                    "nothing was changed: with --yes, the last run of \(key) would be forgotten, and could run again"
+                )
+            }
+            let forgotten = try await locks.forgetLastRun(of: key).map {
+                "the run of \(RunReport.describe($0)) was forgotten"
+            }
+            try answer("\(key): \(forgotten ?? "there is no run to forget")")
+            return (.success, nil)
+        }
+    }
+
     /// Removes a lock, or says what that would do.
     package func breakLock(_ key: String, confirmed: Bool) async -> Answer {
         await withLocks { locks in
@@ -98,8 +129,10 @@ package struct OneShot: Sendable {
 
     private func withLocks(_ body: (RedisLocks) async throws -> Answer) async -> Answer {
         let locks: RedisLocks
+        var configuration = nodes.configuration()
+        configuration.holderName = ThisProcess.holderName
         do {
-            locks = try RedisLocks(nodes.lockNodes, configuration: nodes.configuration(), logger: logger)
+            locks = try RedisLocks(nodes.lockNodes, configuration: configuration, logger: logger)
         } catch {
             let failure = Failure(error)
             return (failure.status, failure.sentence)

@@ -8,6 +8,12 @@
 enum Printable {
     static func text(_ text: String) -> String { escaping(text, from: "\0") }
 
+    /// The first few names, and how many more there are.
+    static func summary(of names: [String]) -> String {
+        let shown = names.prefix(3).map(text).joined(separator: ", ")
+        return names.count > 3 ? "\(shown) and \(names.count - 3) more" : shown
+    }
+
     static func json(_ value: some Encodable, onOneLine: Bool) throws -> String {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes, onOneLine ? [] : .prettyPrinted]

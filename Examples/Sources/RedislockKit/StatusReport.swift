@@ -49,10 +49,32 @@ package struct StatusReport: Encodable, Sendable {
     /// Up to 100 of those who hold it by a ticket.
     let holders: [HolderReport]
     let queue: Queue
+    /// Of all holders that have one, in any mode.
+    let holderNames: [String]
+    let lastRun: RunReport?
+
+    enum CodingKeys: String, CodingKey {
+        case key, state, nodes, holders, queue
+        case holderNames = "holder_names"
+        case lastRun = "last_run"
+    }
+
+    package func encode(to encoder: any Encoder) throws {
+        var container = encoder.container(keyedBy: CodingKeys.self)
+        try container.encode(key, forKey: .key)
+        try container.encode(state, forKey: .state)
+        try container.encode(nodes, forKey: .nodes)
+        try container.encode(holders, forKey: .holders)
+        try container.encode(queue, forKey: .queue)
+        try container.encode(holderNames, forKey: .holderNames)
+        try container.encode(lastRun, forKey: .lastRun)
+    }
 
     package init(_ status: LockStatus) {
         key = status.name
         state = Self.verdict(status)
+        holderNames = status.holderNames
+        lastRun = status.lastRun.map(RunReport.init)
         holders = status.holders.map { HolderReport(holder: $0) }
         queue = Queue(admitted: status.nodes.compactMap { $0.queue?.admitted }.max() ?? 0, waiting: status.queueLength)
         nodes = status.nodes.map { node in
@@ -66,7 +88,7 @@ package struct StatusReport: Encodable, Sendable {
                 entry.remainingMilliseconds = remaining?.wholeMilliseconds
             case .unknown(let problem):
                 entry.state = "unknown"
-                entry.problem = problem
+                entry.problem = Failure.namingFlags(in: problem)
             }
             return entry
         }
@@ -89,8 +111,11 @@ package struct StatusReport: Encodable, Sendable {
         let columns = ["NODE", "STATE", "EXPIRES IN", "FENCE", "VOTES", "PROBLEM"]
         let table = Table(header: columns, rows: nodes.map(Self.row)).text
         let masters = nodes.compactMap { $0.replication?.text(pause: $0.quarantineMilliseconds) }
+        // The table of tickets has the names of all other holders.
+        let holder = holders.isEmpty ? holderNames.map { "holder: \(Printable.text($0))" } : []
+        let run = lastRun.map { [$0.text] } ?? []
         return "\(key): \(state)\(nodes.count == 1 ? "" : " (\(count))")\n\n"
-            + ([table] + masters + tickets).joined(separator: "\n\n")
+            + [[table], masters, holder, tickets, run].flatMap(\.self).joined(separator: "\n\n")
     }
 
     private var tickets: [String] {

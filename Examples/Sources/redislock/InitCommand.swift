@@ -17,8 +17,8 @@ struct InitCommand: Operation {
             Nothing is changed when any of the nodes holds fencing tokens or cannot be
             asked: then the fleet has voted, and a node without tokens has lost them.
             Give it the time instead. With --force all are initialized all the same: only
-            if you know that nobody holds a lock. To look for tokens it needs SCAN, which
-            nothing else here does. One line on stdout for each node.
+            if you know that nobody holds a lock. To look for tokens it needs SCAN. It
+            prints one line on stdout for each node.
 
             EXIT STATUS
               0   all nodes vote

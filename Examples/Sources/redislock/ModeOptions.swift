@@ -30,7 +30,7 @@ struct ModeOptions: ParsableArguments {
             "Run only if nobody has in this period: 1s to 366d. Otherwise it is a conflict.",
             discussion: "Periods are counted from 1970 by this machine's clock: those of 24h begin at 00:00 UTC.",
             valueName: "duration"),
-        transform: duration)
+        transform: period)
     var oncePer: Duration?
 
     @Option(
@@ -113,4 +113,13 @@ struct ModeOptions: ParsableArguments {
         if let oncePer { return .every(oncePer, offset: offset ?? .zero) }
         return occurrence.map { .occurrence($0) }
     }
+}
+
+/// A period is the one duration in which a capital M may well mean months.
+private func period(_ text: String) throws -> Duration {
+    guard !text.lowercased().contains("mo"), !text.contains(#/M(?![A-Za-z])/#) else {
+        throw ValidationError(
+            "write m for minutes; for a monthly job use --occurrence, as `docs/redislock.md#a-monthly-job` shows")
+    }
+    return try duration(text)
 }

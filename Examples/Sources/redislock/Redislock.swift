@@ -18,8 +18,8 @@ struct Redislock: ParsableCommand {
             """,
         version: "0.2.0",
         subcommands: [
-            RunCommand.self, StatusCommand.self, LeaderCommand.self, BreakCommand.self, InitCommand.self,
-            DemoCommand.self,
+            RunCommand.self, StatusCommand.self, ListCommand.self, LeaderCommand.self, BreakCommand.self,
+            ForgetCommand.self, InitCommand.self, DemoCommand.self,
         ]
     )
 

@@ -69,7 +69,8 @@ struct RunCommand: Operation {
               When the lock is lost, the command gets TERM. What it has started gets it
               when the command has ended, or after half of --grace: many commands pass
               it on, and a second signal may abort a cleanup. After --grace, all that is
-              left gets KILL.
+              left gets KILL. If the lease has run out, that happens before anybody else
+              can get the lock: earlier, where --ttl and --grace exceed --maximum-ttl.
               When the command ends after an INT, TERM, HUP or QUIT, or is killed, what
               it has left running is ended likewise; only then the lock is released.
               Processes that got Ctrl-C have half of --grace to end before they get TERM,
@@ -80,12 +81,12 @@ struct RunCommand: Operation {
               shell wrappers there.
 
             WHEN REDISLOCK ITSELF IS KILLED (kill -9, out of memory)
-              The lock ends after at most --ttl. On Linux the command, but not what it
-              has started, gets TERM at once, unless it runs as another user (sudo). What
-              goes on does so without the lock (unlike under flock), and only the fencing
-              token protects from it. A redislock that is stopped (Ctrl-Z) loses the lock
-              after --ttl, and notices when it goes on. A command with a process group of
-              its own, such as timeout, is not stopped with it.
+              The lock ends after at most --ttl and --grace. On Linux the command, but not
+              what it has started, gets TERM at once, unless it runs as another user
+              (sudo). What goes on does so without the lock (unlike under flock), and only
+              the fencing token protects from it. A redislock that is stopped (Ctrl-Z)
+              loses the lock after --ttl, and kills the command when it goes on. A command
+              with a process group of its own, such as timeout, is not stopped with it.
 
             ANOTHER USER'S COMMAND
               redislock cannot end what sudo runs as root. Write
@@ -98,19 +99,33 @@ struct RunCommand: Operation {
 
     @Option(
         help: ArgumentHelp(
-            "How long the lock outlives a redislock that vanishes, at least 100ms; default 10s. No limit on the command.",
-            discussion: "Shorter lets others go on sooner after a crash; longer survives longer outages of Redis.",
+            "How long the lease lasts without a renewal, at least 100ms. It is no limit on the command.",
+            discussion: """
+                A shorter one lets others go on sooner after a crash; a longer one survives longer outages of Redis. The \
+                default is 10s, and under the failover guard 30s, as far as --maximum-ttl and --maximum-hold allow.
+                """,
             valueName: "duration"
         ),
         transform: duration
     )
-    var ttl = Duration.seconds(10)
+    var ttl: Duration?
+
+    /// The shortest default.
+    private static let usualTTL: Duration = .seconds(10)
+
+    /// After a planned failover with one replica, no renewal is confirmed for over 10 s. A lease survives two thirds of its ttl.
+    private func defaultTTL(on nodes: NodeSet) -> Duration {
+        guard nodes.hasFailoverGuard else { return Self.usualTTL }
+        let room = fleet.maximumTTL - min(grace, fleet.maximumTTL / 2)
+        return max(Self.usualTTL, min(.seconds(30), room, maximumHold ?? fleet.maximumTTL))
+    }
 
     @Option(
         name: [.customShort("w", allowingJoined: true), .customLong("wait"), .customLong("timeout")],
         help: ArgumentHelp(
-            "How long to wait for the lock, or for Redis to answer; default 30s. 0s tries once, and gives a Redis that cannot "
-                + "be reached two seconds.", valueName: "duration"),
+            "How long to wait for the lock, or for Redis to answer. By default it waits 30s, and also waits out a pause of the "
+                + "servers. 0s tries once, and gives a Redis that cannot be reached two seconds.", valueName: "duration"
+        ),
         transform: duration
     )
     var patience: Duration?
@@ -124,10 +139,18 @@ struct RunCommand: Operation {
 
     @Option(
         help: ArgumentHelp(
-            "How long all that is to end may take, before it gets KILL; default 5s.", valueName: "duration"),
+            "How long the command has to end before it gets KILL; default 5s.",
+            discussion: "The lock outlives its --ttl by this much, so that nobody else starts meanwhile.",
+            valueName: "duration"),
         transform: duration
     )
     var grace = Duration.seconds(5)
+
+    @Option(
+        help: ArgumentHelp(
+            "The name that status, list and other waiters show for this holder, up to 256 bytes; default: host/process id.",
+            discussion: "An empty name shows none.", valueName: "name"))
+    var holder: String?
 
     @Option(
         help: ArgumentHelp(
@@ -168,6 +191,7 @@ struct RunCommand: Operation {
     var command: [String] = []
 
     func validate() throws {
+        let ttl = ttl ?? Self.usualTTL
         guard ttl >= .milliseconds(100), ttl <= fleet.maximumTTL else {
             throw ValidationError(
                 "--ttl must be between 100ms and --maximum-ttl, which is \(fleet.maximumTTL.forPeople)")
@@ -210,14 +234,15 @@ struct RunCommand: Operation {
             throw ValidationError("no command given: write -- and the command after the options")
         }
         let set = try nodes.nodeSet(fleet)
-        let session = RunSession(
-            RunSession.Request(
-                nodes: set, key: lock.key, mode: try mode.resolve(on: set, wait: wait), ttl: ttl, wait: wait,
-                grace: grace, maximumHold: maximumHold,
-                minimumHold: minimumHold, conflictStatus: conflictExitCode.map { ExitStatus(code: Int32($0)) },
-                command: line),
-            logger: log.logger(for: set)
-        )
+        var request = RunSession.Request(
+            nodes: set, key: lock.key, mode: try mode.resolve(on: set, wait: wait), ttl: ttl ?? defaultTTL(on: set),
+            wait: wait,
+            grace: grace, maximumHold: maximumHold,
+            minimumHold: minimumHold, conflictStatus: conflictExitCode.map { ExitStatus(code: Int32($0)) },
+            command: line)
+        request.holderName = holder ?? ThisProcess.holderName
+        request.waitsOutPauses = patience == nil
+        let session = RunSession(request, logger: log.logger(for: set))
         return Job(
             run: { await session.run() },
             receive: { session.receive(signal: $0, fromTerminal: $1) },

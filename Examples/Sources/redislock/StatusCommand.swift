@@ -4,7 +4,7 @@ import RedislockKit
 struct StatusCommand: Operation {
     static let configuration = CommandConfiguration(
         commandName: "status",
-        abstract: "Says whether a lock is held, for how long, and the last fencing token. Takes no lock.",
+        abstract: "Says whether a lock is held, by whom and for how long, and the last fencing token. Takes no lock.",
         usage: "redislock status [options] --key <key>",
         discussion: """
             A table with a line for each node, and what the majority says. FENCE is the
@@ -16,6 +16,9 @@ struct StatusCommand: Operation {
 
             Under the failover guard a second table has the lock's master, its term, its
             replicas, how many of them must confirm, and what is left of its pause.
+
+            The holder is shown by the name that it gave itself: see run --holder. For a
+            periodic job, the last run follows.
 
             Where run --shared, --limit or --fair is used, the lock's queue follows: how
             many are admitted and how many wait, and a table of up to 100 holders.
@@ -29,10 +32,13 @@ struct StatusCommand: Operation {
 
             With --json, one object on stdout:
               { "key": "nightly", "state": "held" | "free" | "unknown",
+                "holder_names": [ "web-3/4711" ],
+                "last_run": { "occurrence": 1795446000000, "forgotten": false } | null,
                 "queue": { "admitted": 1, "waiting": 3 },
                 "holders": [ { "token": 1795476033000001, "remaining_ms": 7412,
                                "mode": "exclusive" | "shared" | "semaphore" | "leader",
                                "permits": 2, "limit": 8 | null,
+                               "holder": "web-3/4711" | null,
                                "metadata": "a leader's text" | null } ],
                 "nodes": [ { "node": "redis://host:6379", "state": "held",
                              "remaining_ms": 7412 | null,

@@ -95,7 +95,7 @@ struct NodeOption: ParsableArguments {
     var maximumTokenLead: Duration?
 
     func nodeSet() throws(Failure) -> NodeSet {
-        var set = NodeSet(nodes.isEmpty ? NodeList.list(Console.environment(NodeList.variable)) : nodes)
+        var set = NodeSet(NodeList.given(options: nodes, environment: Console.environment(NodeList.variable)))
         set.allowsPlaintextPassword = allowsPlaintextPassword
         set.maximumTokenLead = maximumTokenLead
         try fleet.apply(to: &set)

@@ -9,7 +9,8 @@ struct LeaseLossTests {
         try await RedisTestServer.with { server in
             let script = "trap 'echo told; exit 0' TERM; echo ready; while :; do sleep 0.05; done"
             let result = try await Tool.run(
-                "run", "--node", server.url, "--key", "job", "--ttl", "15s", "--grace", "1m", "--", "sh", "-c", script
+                "run", "--node", server.url, "--key", "job", "--ttl", "15s", "--grace", "1m", "--maximum-ttl", "5m",
+                "--", "sh", "-c", script
             ) { _, lines in
                 #expect(try await lines.next() == "ready")
                 let broken = try await Tool.run("break", "--node", server.url, "--key", "job", "--yes")
@@ -28,8 +29,9 @@ struct LeaseLossTests {
             // `wait` returns at a signal. The second one is the time in which another signal would count.
             let script = "trap 'echo told' TERM; echo ready; sleep 600 & wait $!; sleep 1 & wait $!"
             let result = try await Tool.run(
-                "run", "--node", server.url, "--key", "outer", "--ttl", "15s", "--grace", "1m", "--",
-                "\(Tool.path)", "run", "--node", server.url, "--key", "inner", "--ttl", "60s", "--node-timeout", "15s",
+                "run", "--node", server.url, "--key", "outer", "--ttl", "15s", "--grace", "1m", "--maximum-ttl", "5m",
+                "--",
+                "\(Tool.path)", "run", "--node", server.url, "--key", "inner", "--ttl", "55s", "--node-timeout", "15s",
                 "--", "sh", "-c", script
             ) { _, lines in
                 #expect(try await lines.next() == "ready")
@@ -60,7 +62,8 @@ struct LeaseLossTests {
     func stopped() async throws {
         try await RedisTestServer.with { server in
             let result = try await Tool.run(
-                "run", "--node", server.url, "--key", "job", "--ttl", "15s", "--grace", "1m", "--",
+                "run", "--node", server.url, "--key", "job", "--ttl", "15s", "--grace", "1m", "--maximum-ttl", "5m",
+                "--",
                 "sh", "-c", "echo ready; kill -STOP $$"
             ) { _, lines in
                 #expect(try await lines.next() == "ready")
@@ -100,7 +103,7 @@ struct LeaseLossTests {
             // Who reads the log begins when the command has ended.
             let script = #"""
                 mkfifo "$GO_ON"
-                "$0" run -v --node "$1" --key job \#(Tool.renewing) --grace 1m -- sh -c "$2" \
+                "$0" run -v --node "$1" --key job \#(Tool.renewing) --grace 1m --maximum-ttl 5m -- sh -c "$2" \
                     2> >(read -r _ < "$GO_ON"; exec cat > /dev/null)
                 """#
             let result = try await Tool.run(
@@ -148,7 +151,7 @@ struct LeaseLossTests {
             // The ttl is so long that no renewal notices it first.
             let script = "redis-cli -p \(server.port) set job thief > /dev/null; exit 3"
             let result = try await Tool.run(
-                "run", "--node", server.url, "--key", "job", "--ttl", "60s", "--", "sh", "-c", script)
+                "run", "--node", server.url, "--key", "job", "--ttl", "55s", "--", "sh", "-c", script)
             #expect(result.status == 74)
             #expect(result.errors.contains("exited with status 3"))
             #expect(try server.command("GET", "job") == "thief")

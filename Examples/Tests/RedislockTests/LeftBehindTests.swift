@@ -24,7 +24,8 @@
             try await RedisTestServer.with { server in
                 var started: pid_t = 0
                 let result = try await Tool.run(
-                    "run", "--node", server.url, "--key", "job", "--ttl", "15s", "--grace", "1m", "--", "sh", "-c",
+                    "run", "--node", server.url, "--key", "job", "--ttl", "15s", "--grace", "1m", "--maximum-ttl", "5m",
+                    "--", "sh", "-c",
                     "sleep 600 & echo $!; wait"
                 ) { _, lines in
                     started = try process(await lines.next())
@@ -42,7 +43,8 @@
                 var started: pid_t = 0
                 // A shell starts what is in the background with SIGINT ignored.
                 let result = try await Tool.run(
-                    "run", "--node", server.url, "--key", "job", "--grace", "1m", "--", "sh", "-c",
+                    "run", "--node", server.url, "--key", "job", "--ttl", "55s", "--grace", "1m", "--maximum-ttl", "5m",
+                    "--", "sh", "-c",
                     "sleep 600 & echo $!; wait"
                 ) { running, lines in
                     started = try process(await lines.next())
@@ -99,7 +101,8 @@
         func killed() async throws {
             try await RedisTestServer.with { server in
                 let result = try await Tool.run(
-                    "run", "--node", server.url, "--key", "job", "--grace", "1m", "--", "sh", "-c",
+                    "run", "--node", server.url, "--key", "job", "--ttl", "55s", "--grace", "1m", "--maximum-ttl", "5m",
+                    "--", "sh", "-c",
                     "sleep 600 >/dev/null 2>&1 & echo $!; kill -KILL $$")
                 let started = try process(result.output.split(separator: "\n").first.map(String.init))
                 #expect(kill(started, SIGKILL) == -1)
@@ -162,7 +165,7 @@
                     """
                 try writeText(inner, to: "\(folder)/inner")
                 // Half of the grace is more than these tests may take.
-                let options = "-v --node \(server.url) --key job \(Tool.renewing) --grace 2m"
+                let options = "-v --node \(server.url) --key job \(Tool.renewing) --grace 2m --maximum-ttl 5m"
                 let line = "exec \(Tool.path) run \(options) -- sh \(folder)/inner 2> \(folder)/log"
                 let outer = """
                     { while [ ! -s '\(folder)/ready' ]; do sleep 0.02; done; printf '\\003'; } |
@@ -193,7 +196,7 @@
                 ]
                 for (name, script) in scripts { try writeText(script, to: "\(folder)/\(name)") }
                 let line =
-                    "exec \(Tool.path) run -v --node \(server.url) --key job \(Tool.patience) --grace 2m -- sh command 2> log"
+                    "exec \(Tool.path) run -v --node \(server.url) --key job \(Tool.patience) --grace 2m --maximum-ttl 5m -- sh command 2> log"
                 let outer = """
                     cd '\(folder)' || exit 1
                     { while [ ! -s ready ]; do sleep 0.02; done; printf '\\003'; } | \(Tool.inTerminal(line))

@@ -61,7 +61,7 @@ struct OperatorTests {
                 let (held, _) = try await report(server)
                 #expect(held.state == "held")
                 #expect(held.nodes.first?.fence == token)
-                #expect((1...10_000).contains(held.nodes.first?.remaining_ms ?? 0))
+                #expect((1...15_000).contains(held.nodes.first?.remaining_ms ?? 0))
                 let text = try await Tool.run("status", "--node", server.url, "--key", "job")
                 #expect(text.status == 0)
                 #expect(text.output.contains("job: held"))

@@ -105,7 +105,7 @@ struct QuorumTests {
     @Test("waits until new nodes vote, for a time that --maximum-ttl sizes")
     func waitsForQuarantineInRealTime() async throws {
         try await Quorum.withNew { quorum in
-            let options = ["--maximum-ttl", "2s", "--ttl", "2s", "--wait", "50s"]
+            let options = ["--maximum-ttl", "2s", "--ttl", "2s", "--grace", "0", "--wait", "50s"]
             let result = try await run(quorum, options, ["echo", "at last"])
             #expect(result.output == "at last\n")
             #expect(result.errors == "")

@@ -45,7 +45,7 @@ struct RunTests {
                 echo "$REDISLOCK_KEY|$REDISLOCK_FENCING_TOKEN|$((REDISLOCK_DEADLINE - $(date +%s) * 1000))|$OTHER"
                 """
             let result = try await run(
-                server, ["--ttl", "60s"], command: ["sh", "-c", script],
+                server, ["--ttl", "55s"], command: ["sh", "-c", script],
                 environment: ["OTHER": "kept", "REDISLOCK_KEY": "of an outer redislock"])
             let parts = result.output.split(whereSeparator: { "|\n".contains($0) })
             try #require(parts.count == 4)

@@ -17,12 +17,15 @@ struct TopologyTests {
         arguments: [
             ("redis+sentinel://a,b:1,c/main", ["redis+sentinel://a,b:1,c/main"]),
             (" Rediss+Cluster://:p,,w@a, [::1]:2 , ", ["Rediss+Cluster://:p,,w@a, [::1]:2"]),
-            ("\"redis+cluster://a,b\"\r\n", ["\"redis+cluster://a,b\""]),
+            ("\"redis+cluster://a,b\"\r\n", ["redis+cluster://a,b"]),
             ("redis+cluster://a,b, redis://c", ["redis+cluster://a,b", "redis://c"]),
-            ("redis://a,b", ["redis://a", "b"]),
+            ("redis://a,b", ["redis://a,b"]),
+            ("redis://:pa,ss@a,redis://:p;w@b", ["redis://:pa,ss@a", "redis://:p;w@b"]),
+            ("\u{FEFF}'redis://a redis://b;unix:///c,d'", ["redis://a", "redis://b", "unix:///c,d"]),
+            ("redis://a\r\nredis://b\r\n", ["redis://a", "redis://b"]),
         ])
     func list(text: String, urls: [String]) {
-        #expect(NodeList.list(text) == urls)
+        #expect(NodeList.list(text) == urls && NodeList.given(options: [text], environment: nil) == urls)
         #expect(NodeList.list(NodeSet(urls).environmentValue) == urls)
     }
 
@@ -55,14 +58,14 @@ struct TopologyTests {
         var options = RedisTestGroup.Options(sentinels: 3)
         (options.server.password, options.sentinel.password) = ("secret1", "secret2")
         try await RedisTestGroup.with(options) { group in
-            for line in ["run --key k -n --ttl 60s -- true", "status --key k"] {
+            for line in ["run --key k -n --ttl 55s -- true", "status --key k"] {
                 let early = try await run(line, on: group.url)
                 #expect(early.status == 69 && early.errors.contains("redislock init"), "\(early)")
                 #expect(!"\(early)".contains("secret"))
             }
             #expect(try await run("init", on: group.url).status == 0)
             let holder = try await Tool.run(
-                "run", "--node", group.url, "--key", "k", "--ttl", "60s", "--", "sh", "-c", "echo held; exec sleep 600"
+                "run", "--node", group.url, "--key", "k", "--ttl", "55s", "--", "sh", "-c", "echo held; exec sleep 600"
             ) { running, lines in
                 #expect(try await lines.next() == "held")
                 try await group.waitForReplicas()
@@ -120,7 +123,7 @@ struct TopologyTests {
     @Test("Masters without replicas are refused with the option that helps, and each option has its effect")
     func noReplicas() async throws {
         try await RedisTestCluster.with { cluster in
-            let once = "run --key k -n --ttl 60s"
+            let once = "run --key k -n --ttl 55s"
             for line in ["init", "\(once) -v -- true", "status --key k"] {
                 let result = try await run(line, on: cluster.url)
                 #expect(result.status == 69 && result.errors.contains("--replicas 0"), "\(result)")

@@ -36,7 +36,10 @@ package struct PeriodicRun: Sendable {
                 let verdict = Task { await success.stream.first { _ in true } }
                 guard await verdict.value == true else { throw CancellationError() }
             }
-            if let sentence = conflict(outcome, key) { answer(.failure(Failure(.notObtained, sentence))) }
+            guard let sentence = conflict(outcome, key) else { return }
+            var failure = Failure(.notObtained, sentence)
+            if case .runningElsewhere = outcome { failure.lacksHolder = true }
+            answer(.failure(failure))
         } catch let error as LockError {
             if isGranted { loss.continuation.yield(error) } else { answer(.failure(failure(error))) }
         } catch {

@@ -23,6 +23,10 @@ package final class RunSession: Sendable {
         /// What to answer, without a word, when somebody else holds the lock; `nil` for an error.
         package var conflictStatus: ExitStatus?
         package var command: CommandLineBytes
+        /// What others see while the lock is held.
+        package var holderName: String?
+        /// Whether a pause of the servers lengthens the wait.
+        package var waitsOutPauses: Bool = false
 
         package init(
             nodes: NodeSet, key: String, mode: RunMode, ttl: Duration, wait: Duration, grace: Duration,
@@ -82,8 +86,16 @@ package final class RunSession: Sendable {
         var configuration = request.nodes.configuration(ttl: request.ttl)
         configuration.wait = .upTo(request.wait)
         configuration.maximumHold = request.maximumHold
+        configuration.expiryGrace = request.grace
+        configuration.holderName = request.holderName
+        configuration.waitsOutPauses = request.waitsOutPauses
+        configuration.onPause = { error in
+            BackgroundLog.complain("waiting for the servers' pause to end. \(Failure.namingFlags(in: error.message))")
+        }
         return configuration
     }
+
+    private var grace: GracePeriod { GracePeriod(request.grace, in: configuration) }
 
     private func hold(_ locks: RedisLocks, terminal: Terminal?) async -> (status: ExitStatus, sentence: String?) {
         await withTaskGroup(of: Void.self) { group in
@@ -106,6 +118,7 @@ package final class RunSession: Sendable {
                         group.cancelAll()
                     case .start:
                         guard let lease = grant?.lease else { preconditionFailure("started without a lease") }
+                        if let warning = grace.warning { BackgroundLog.complain(warning) }
                         command = start(lease)
                         group.addTask { await self.watch(lease) }
                         group.addTask { await self.logEvents(of: lease) }
@@ -117,27 +130,33 @@ package final class RunSession: Sendable {
                         command?.noteKeyPress(signal)
                         logger.info("A key press has asked the command to end, and what it has started.")
                     case .endAll:
-                        guard let command else { preconditionFailure("to be ended without a start") }
+                        guard let command, let lease = grant?.lease else {
+                            preconditionFailure("to be ended without a start")
+                        }
                         logger.info("Ending the command, and what it has started.")
                         if !command.askToEnd(), case .leaseLost = event {
                             BackgroundLog.complain(
                                 "the lock on \(request.key) is lost, but the command runs as another user, and goes on")
                         }
-                        group.addTask { await self.waitForEnd(of: command) }
+                        group.addTask { await self.waitForEnd(of: command, under: lease) }
                     case .askOthers(let isHeld):
                         command?.askOthersToEnd(patience: isHeld ? nil : request.grace / 2)
+                    case .finish(.notAcquired(let failure)) where failure.lacksHolder && request.conflictStatus == nil:
+                        group.cancelAll()
+                        return (failure.status, failure.sentence + (await holders(in: locks)))
                     case .finish(let outcome):
                         var isKept = false
                         if case .ended = outcome, !machine.isToldToEnd, let lease = grant?.lease {
                             isKept = await linger(with: lease, until: acquiredAt + request.minimumHold)
                         }
+                        let loss = grant?.lease.loss
                         // A command that was told to end may exit with 0 halfway.
                         let isDone = outcome == .ended(.exited(0)) && !machine.isToldToEnd
                         let notReleased = await release(grant, isDone: isDone)
                         group.cancelAll()
                         // What is lost when all is done, as at the end of the longest hold, costs nothing.
                         let result = report(
-                            outcome, isKept && notReleased?.code.leaseLossReason != nil ? nil : notReleased)
+                            outcome, isKept && notReleased?.code.leaseLossReason != nil ? nil : notReleased, loss: loss)
                         if result.status == .leaseLost { terminal?.restore() }
                         return result
                     }
@@ -193,31 +212,24 @@ package final class RunSession: Sendable {
         if let reason = await lease.lost() { inbox.yield(.event(.leaseLost(reason))) }
     }
 
-    /// Waits until the command and all that it has started is gone, and kills it when the grace is over; what it has
-    /// started is asked to end when half of that is. Looks again and again, for nobody tells about the end of processes
-    /// that are not our children.
-    private func waitForEnd(of command: Command) async {
-        let start = ContinuousClock.now
-        let (half, end) = (start + request.grace / 2, start + request.grace)
-        var areOthersAsked = false
-        var pause = Duration.milliseconds(50)
-        var refusals = 0
-        // What runs as another user (sudo) may refuse: the command itself is waited for all the same, the rest is not.
-        while command.isRunning || (refusals < 5 && command.isAnythingLeft) {
-            let now = ContinuousClock.now
-            if now >= half, !areOthersAsked {
-                command.askOthersToEnd()
-                areOthersAsked = true
-            }
-            if now >= end {
-                refusals = command.killAll() > 0 || command.isRunning ? 0 : refusals + 1
-                pause = min(pause * 2, .seconds(1))
-            }
-            await OwnThread.shared.sleep(for: pause)
-            if Task.isCancelled { return }
-        }
-        if refusals == 5 { logger.error("Something that the command has started cannot be ended.") }
+    private func waitForEnd(of command: Command, under lease: Lease) async {
+        let stopper = CommandStopper(command: command, lease: lease, grace: grace)
+        guard let haveAllEnded = try? await stopper.waitForEnd() else { return }
+        if !haveAllEnded { logger.error("Something that the command has started cannot be ended.") }
         inbox.yield(.event(.noneLeft))
+    }
+
+    /// A sentence to follow a refusal; empty if no holder has a name.
+    private func holders(in locks: RedisLocks) async -> String {
+        // A status cannot be cancelled, and a silent node must not delay the refusal for long.
+        let (answers, answer) = AsyncStream<[String]>.makeStream()
+        Task { answer.yield((try? await locks.status(of: request.key))?.holderNames ?? []) }
+        Task {
+            await OwnThread.shared.sleep(for: request.nodes.nodeTimeout ?? .milliseconds(500))
+            answer.yield([])
+        }
+        let names = await answers.first { _ in true } ?? []
+        return names.isEmpty ? "" : " (held by \(Printable.summary(of: names)))"
     }
 
     private func logEvents(of lease: Lease) async {
@@ -269,8 +281,15 @@ package final class RunSession: Sendable {
 
     private func report(
         _ outcome: Supervision.Outcome,
-        _ notReleased: LockError?
+        _ notReleased: LockError?,
+        loss: LockError?
     ) -> (status: ExitStatus, sentence: String?) {
+        func lost(_ reason: LeaseLossReason, _ end: CommandEnd) -> (status: ExitStatus, sentence: String?) {
+            let answers = (loss?.nodes ?? []).filter { $0.outcome != .notNeeded }.map(\.description)
+            let cause = answers.isEmpty ? "" : " (\(answers.joined(separator: "; ")))"
+            let sentence = "the lease on \(request.key) was lost: \(reason)\(cause); the command \(end)"
+            return (.leaseLost, Failure(.leaseLost, sentence).sentence)
+        }
         switch outcome {
         case .notAcquired(let failure):
             if failure.status == .notObtained, let status = request.conflictStatus { return (status, nil) }
@@ -282,14 +301,12 @@ package final class RunSession: Sendable {
             let sentence = "cannot run \(request.command.program): \(String(cString: strerror(error)))"
             return (status, Failure(status, sentence).sentence)
         case .leaseLost(let reason, let end):
-            return (.leaseLost, "the lease on \(request.key) was lost: \(reason); the command \(end)")
+            return lost(reason, end)
         case .leaseLostBeforeStart:
             return (.leaseLost, "the lease on \(request.key) was over before the command could be started")
         case .ended(let end):
             guard let notReleased else { return (end.status, end == .unseen ? "the command \(end)" : nil) }
-            if let reason = notReleased.code.leaseLossReason {
-                return (.leaseLost, "the lease on \(request.key) was lost: \(reason); the command \(end)")
-            }
+            if let reason = notReleased.code.leaseLossReason { return lost(reason, end) }
             let sentence = "the lock was not released and expires by itself: \(notReleased.description)"
             return (end.status, Failure(end.status, sentence).sentence)
         }

@@ -43,13 +43,15 @@ enum Tool {
     }()
 
     /// For a line that a shell runs. By default a request has half a second, which a busy machine may exceed.
-    static let patience = "--ttl 60s --node-timeout 15s --connect-timeout 20s"
+    static let patience = "--ttl 55s --node-timeout 15s --connect-timeout 20s"
     /// The same for a test that waits for a renewal.
     static let renewing = "--ttl 15s --node-timeout 4s --connect-timeout 20s"
 
     /// Adds the patient times that fit a test's own. Its own options come later, and win.
     static func patient(_ arguments: [String]) -> [String] {
-        guard let command = arguments.first, ["run", "status", "break", "init", "leader"].contains(command) else {
+        guard let command = arguments.first,
+            ["run", "status", "break", "init", "leader", "list", "forget"].contains(command)
+        else {
             return arguments
         }
         let options = arguments.prefix { $0 != "--" }

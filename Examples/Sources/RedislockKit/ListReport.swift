@@ -1,0 +1,54 @@
+import RedisLocks
+
+/// What `redislock list` answers, for people and for programs.
+struct ListReport: Encodable, Sendable {
+    struct Lock: Encodable, Sendable {
+        let key: String
+        let mode: String
+        let holderNames: [String]
+        let remainingMilliseconds: Int64
+        let waiting: Int
+        let probable: Bool
+
+        enum CodingKeys: String, CodingKey {
+            case key, mode, waiting, probable
+            case holderNames = "holder_names"
+            case remainingMilliseconds = "remaining_ms"
+        }
+
+        var row: [String] {
+            [
+                Printable.text(key), probable ? "\(mode) (probable)" : mode,
+                Duration.milliseconds(remainingMilliseconds).forPeople, "\(waiting)",
+                holderNames.isEmpty ? "-" : Printable.summary(of: holderNames),
+            ]
+        }
+    }
+
+    let locks: [Lock]
+    let truncated: Bool
+    /// Why some servers could not be asked.
+    let problems: [String]
+
+    init(_ list: LockList) {
+        locks = list.locks.map {
+            Lock(
+                key: $0.name, mode: $0.mode.rawValue, holderNames: $0.holderNames,
+                remainingMilliseconds: $0.remaining.wholeMilliseconds, waiting: $0.waiting, probable: $0.isProbable)
+        }
+        truncated = list.isTruncated
+        problems = list.failures.map { Failure.namingFlags(in: $0.description) }
+    }
+
+    var text: String {
+        guard !locks.isEmpty else { return "no held lock was found" }
+        return Table(header: ["KEY", "MODE", "EXPIRES IN", "WAITING", "HOLDER"], rows: locks.map(\.row)).text
+    }
+
+    /// For stderr, if locks may be missing.
+    var caveat: String? {
+        var reasons = problems
+        if truncated { reasons.append("the search stopped at its limit; narrow it with --prefix, or raise --maximum") }
+        return reasons.isEmpty ? nil : "more locks may be held: \(reasons.joined(separator: "; "))"
+    }
+}

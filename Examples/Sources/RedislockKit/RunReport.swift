@@ -1,0 +1,28 @@
+import RedisLocks
+
+#if canImport(FoundationEssentials)
+    import FoundationEssentials
+#else
+    import Foundation
+#endif
+
+/// What `redislock status` says of a periodic job's last run.
+struct RunReport: Encodable, Sendable {
+    let occurrence: Int64
+    let forgotten: Bool
+
+    init(_ run: LockStatus.Run) {
+        occurrence = run.occurrence
+        forgotten = run.isForgotten
+    }
+
+    var text: String {
+        "last run: \(Self.describe(occurrence))\(forgotten ? ", forgotten, so it may run again" : "")"
+    }
+
+    /// As `--occurrence` takes it, and as a time.
+    static func describe(_ occurrence: Int64) -> String {
+        let time = Date(timeIntervalSince1970: Double(occurrence / 1000)).formatted(.iso8601)
+        return "occurrence \(occurrence) (\(time))"
+    }
+}

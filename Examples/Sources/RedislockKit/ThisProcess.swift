@@ -1,0 +1,16 @@
+#if canImport(Darwin)
+    import Darwin
+#elseif canImport(Glibc)
+    import Glibc
+#endif
+
+/// This process, as others see it while it holds a lock.
+package enum ThisProcess {
+    /// The host's name and the process id, as in `web-3/4711`.
+    package static var holderName: String {
+        // Short enough for a holder's name. The last byte stays zero, even if the host's name is cut off.
+        var buffer = [UInt8](repeating: 0, count: 241)
+        _ = gethostname(&buffer, buffer.count - 1)
+        return "\(String(decoding: buffer.prefix { $0 != 0 }, as: UTF8.self))/\(getpid())"
+    }
+}

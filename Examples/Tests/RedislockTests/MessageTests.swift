@@ -1,0 +1,72 @@
+import Foundation
+import RedislockKit
+import Testing
+
+@Suite("What a message names exists", .timeLimit(.minutes(5)))
+struct MessageTests {
+    private static let root = URL(fileURLWithPath: #filePath).appendingPathComponent("../../../..").standardized
+    private static let library = ["Sources/Hiredis", "Sources/RedisLocks"]
+    private static let tool = ["Examples/Sources/redislock", "Examples/Sources/RedislockKit"]
+
+    /// Their Swift code without comments. A backtick in it is part of a message.
+    private func code(in folders: [String]) throws -> String {
+        var lines: [Substring] = []
+        for folder in folders.map({ Self.root.appendingPathComponent($0).path }) {
+            for file in try FileManager.default.subpathsOfDirectory(atPath: folder) where file.hasSuffix(".swift") {
+                // The demonstration passes options to redis-server.
+                if file.hasPrefix("Demo/") { continue }
+                lines += try String(contentsOfFile: "\(folder)/\(file)", encoding: .utf8).split(separator: "\n")
+            }
+        }
+        return lines.filter { !$0.drop(while: \.isWhitespace).hasPrefix("//") }.joined(separator: "\n")
+    }
+
+    private func matches(of pattern: String, in text: String) throws -> Set<String> {
+        let found = try NSRegularExpression(pattern: pattern).matches(
+            in: text, range: NSRange(text.startIndex..., in: text))
+        let words = found.map { (text as NSString).substring(with: $0.range(at: 1)) }
+        return Set(words)
+    }
+
+    @Test("Each setting is declared, and redislock says its flag in its place")
+    func settings() throws {
+        let library = try code(in: Self.library)
+        let declared = try matches(of: #"public (?:static )?(?:var|let|func) (\w+)"#, in: library)
+        let named = try matches(of: #"`\.?(?:\w+\.)?([a-z]+[A-Z]\w*)`"#, in: library)
+        #expect(named.count > 10 && named.subtracting(declared).isEmpty, "\(named.subtracting(declared))")
+        // redislock leaves these at values that are never refused, and names the others together with their settings.
+        let unreachable: Set = [
+            "maximumWaiters", "maximumNamesPerLock", "maximumCount", "maximumTime", "maximumBlocking", "clientName",
+            "shutdownGrace", "minimumValidity", "earlyWarning", "unsafePauseOnly", "unsafeOff", "restartGuard",
+        ]
+        for setting in named.subtracting(unreachable) {
+            #expect(Failure(.usage, "`\(setting)`").sentence.hasPrefix("--"), "\(setting)")
+        }
+    }
+
+    @Test("Each flag and each command is one of redislock's")
+    func flags() async throws {
+        let known = try Released.commandLine(try await Tool.run("--experimental-dump-help").output).flatMap {
+            $0.split(separator: " ")
+        }
+        let text = try code(in: Self.library + Self.tool)
+        let named = try matches(of: #"[ "](--[a-z][a-z-]+)"#, in: text).union(
+            matches(of: #"`redislock (\w+)"#, in: text))
+        // Those of redis-cli, timeout and reservation-service.
+        let unknown = named.subtracting(known.map(String.init)).subtracting([
+            "--cluster", "--foreground", "--maximum-token-lead",
+        ])
+        #expect(named.count > 30 && unknown.isEmpty, "\(unknown)")
+    }
+
+    @Test("Each document is a page of the manual, with that heading")
+    func documents() throws {
+        let text = try code(in: Self.library + Self.tool)
+        #expect(!text.contains("in the documentation"))
+        for parts in try matches(of: #"(docs/[\w.#-]+)"#, in: text).map({ $0.split(separator: "#") }) {
+            let page = try String(contentsOf: Self.root.appendingPathComponent(String(parts[0])), encoding: .utf8)
+            #expect(
+                parts.count == 1 || page.lowercased().contains("# \(parts[1].replacing("-", with: " "))\n"), "\(parts)")
+        }
+    }
+}

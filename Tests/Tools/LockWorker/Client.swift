@@ -29,6 +29,8 @@ struct Client {
         configuration.maximumTTL = try arguments.milliseconds("maximum-ttl", default: 2000)
         configuration.nodeTimeout = try arguments.milliseconds("node-timeout", default: 300)
         configuration.clientName = name
+        // In a mixed fleet, the released workers then meet owner values that have a name.
+        configuration.holderName = name
         if arguments.isSet(Self.unguarded) { configuration.failoverGuard = .unsafeOff }
         self.configuration = configuration
         wait = .upTo(try arguments.milliseconds("wait", default: 60_000))

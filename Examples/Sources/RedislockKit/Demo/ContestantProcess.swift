@@ -35,7 +35,9 @@ extension DemoStage {
             } catch {
                 // Interrupted: it must not stay frozen.
             }
-            try child.send(.resume)
+            // The command goes on first, for `redislock` would kill it before its late write.
+            let command = ProcessTree.now().descendants(of: child.pid)
+            if command.count(where: { $0.send(SIGCONT) }) == 0 || Task.isCancelled { try child.send(.resume) }
         }
         tellLoss(name, end)
     }
@@ -58,6 +60,7 @@ extension DemoStage {
         """
 
     private struct Child {
+        let pid: pid_t
         let send: (Signal) throws -> Void
     }
 
@@ -73,7 +76,8 @@ extension DemoStage {
         // A group of its own: so it can be frozen as a whole, and Ctrl-C reaches it through us alone.
         options.processGroupID = 0
         options.teardownSequence = [.gracefulShutDown(allowedDurationToNextStep: .seconds(2))]
-        let run = [Self.ownPath, "run", "--key", key, "--ttl", "\(ttl.wholeMilliseconds)ms"] + nodes.arguments
+        let run =
+            [Self.ownPath, "run", "--key", key, "--ttl", "\(ttl.wholeMilliseconds)ms", "--grace", "0"] + nodes.arguments
         let result = try await Subprocess.run(
             .path("/bin/sh"),
             arguments: Arguments(["-c", Self.lifeline, "sh"] + run + ["--", "sh", "-c", script]),
@@ -82,7 +86,9 @@ extension DemoStage {
             platformOptions: options,
             input: .inputWriter, output: .sequence, error: .combinedWithOutput
         ) { execution in
-            let child = Child { try execution.send(signal: $0, toProcessGroup: true) }
+            let child = Child(pid: execution.processIdentifier.value) {
+                try execution.send(signal: $0, toProcessGroup: true)
+            }
             var token: Int64 = 0
             for try await line in execution.standardOutput.strings() {
                 let words = line.split(separator: " ")
@@ -98,6 +104,8 @@ extension DemoStage {
                 case _ where line.hasPrefix("redislock: the lease on"): break
                 default: narrator.say(name, line)
                 }
+                // After the command's last word, a frozen `redislock` goes on, too. Any other may have ended.
+                if words.first == "wrote" || words.first == "refused" { try? child.send(.resume) }
             }
         }
         return result.terminationStatus

@@ -243,6 +243,7 @@ package final class RedisConnection {
     private func lose(_ error: RedisError) {
         (regainedScripts, roundTrip) = (nil, nil)
         fail(queue.takeSent(), with: error.told(sent: true))
+        fail(queue.boundUnsent, with: error.told(sent: false))
         if case .refused = connector.health { failUnsent(with: error) }
         settle()
     }

@@ -40,6 +40,8 @@ package struct RedisScriptCall {
     package let script: RedisScript
     /// Whether it follows a Cluster's `ASK`.
     package var isAsking = false
+    /// Whether it is meant for the present connection only: if that is lost before the call is sent, the call fails.
+    package var isBoundToConnection: Bool = false
     private let keyCount: Int
     private let write: (inout RedisCommand) -> Void
 

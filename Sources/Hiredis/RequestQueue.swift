@@ -65,6 +65,7 @@ final class Request {
     }
 
     var isAsking: Bool { if case .script(let call) = work { call.isAsking } else { false } }
+    var isBoundToConnection: Bool { if case .script(let call) = work { call.isBoundToConnection } else { false } }
     var isWait: Bool { if case .command(let command) = work { command.isWait } else { false } }
 
     /// See ``RedisCommand/changesReplies``.
@@ -183,6 +184,9 @@ final class RequestQueue {
         defer { waiting.removeAll() }
         return waiting.filter { !$0.isAbandoned }
     }
+
+    /// Those that must not wait for another connection.
+    var boundUnsent: [Request] { waiting.filter(\.isBoundToConnection) }
 
     /// Requests that were sent and whose deadline has passed, earliest first.
     func expired(at now: Instant) -> [Request] {

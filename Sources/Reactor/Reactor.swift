@@ -6,8 +6,8 @@ import Synchronization
 /// An actor pinned to a reactor, its sockets and its timers share the thread, so a command, its write, its read and its
 /// reply never change threads. Nothing that runs here may block.
 ///
-/// - A turn: ready descriptors, due timers, queued jobs, the actions of ``atEndOfTurn(_:)``, those of
-///   ``afterTurn(_:)``; then `poll`.
+/// - A turn: ready descriptors, due timers, queued jobs, then the actions of ``beforeEndOfTurn(_:)``,
+///   ``atEndOfTurn(_:)`` and ``afterTurn(_:)``; then `poll`.
 /// - Lifetime: the thread starts with the first piece of work and holds the reactor until ``stop()``. Whoever makes a
 ///   reactor stops it. Work enqueued after that is not lost: a thread is started for as long as it takes.
 /// - Threads: ``execute(_:)``, ``enqueue(_:)``, ``stop()`` and ``now`` may be called from anywhere; the rest on the
@@ -123,6 +123,12 @@ package final class Reactor: SerialExecutor, TaskExecutor, TimerScheduler, TurnS
         checkIsolated()
         let handler = loop.descriptors.remove(watch)
         withExtendedLifetime(handler) {}
+    }
+
+    /// Runs `action` once after the jobs of this turn. What it submits to a connection is still written in this turn.
+    package func beforeEndOfTurn(_ action: @escaping () -> Void) {
+        checkIsolated()
+        loop.beforeEndOfTurn.append(action)
     }
 
     /// Runs `action` once after the jobs of this turn and before the reactor waits: the place to write what they queued.

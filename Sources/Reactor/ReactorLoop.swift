@@ -8,6 +8,7 @@ enum ReactorJob {
 /// What belongs to the reactor's thread: its job queue, timers and descriptors, and the steps of a turn.
 final class ReactorLoop {
     var jobs = Deque<ReactorJob>()
+    var beforeEndOfTurn: Deque<() -> Void> = []
     var endOfTurn: [() -> Void] = []
     var afterTurn: [() -> Void] = []
     var timers = TimerHeap()
@@ -23,7 +24,7 @@ final class ReactorLoop {
     }
 
     /// Whether the next turn has something to run. Timers and descriptors do not count.
-    var hasWork: Bool { !jobs.isEmpty || !endOfTurn.isEmpty || !afterTurn.isEmpty }
+    var hasWork: Bool { !jobs.isEmpty || !beforeEndOfTurn.isEmpty || !endOfTurn.isEmpty || !afterTurn.isEmpty }
 
     /// Queues what other threads have handed in.
     func append(_ newJobs: Deque<ReactorJob>) {
@@ -45,8 +46,9 @@ final class ReactorLoop {
         }
     }
 
-    /// What the actions add is for the next turn.
+    /// What the last two stages add is for the next turn.
     func endTurn() {
+        while let action = beforeEndOfTurn.popFirst() { action() }
         let actions = endOfTurn + afterTurn
         (endOfTurn, afterTurn) = ([], [])
         for action in actions { action() }

@@ -146,6 +146,12 @@ extension RedisLocks {
         /// Lets the value be checked without a deprecation warning.
         private(set) var storedMaximumBlocking: Duration = .zero
 
+        /// Whether plain locks that tasks take or release at the same moment share one script call. Default `true`.
+        ///
+        /// No request waits for others. The client first checks that one server has all keys, so a Cluster and a proxy that shards
+        /// by hash get no batches. Set this to `false` behind a proxy that chooses servers by a key's prefix, which that check can miss.
+        public var batchesRequests: Bool = true
+
         /// How many names one lock may cover: 1 ... 128. Default 16.
         public var maximumNamesPerLock = 16
 

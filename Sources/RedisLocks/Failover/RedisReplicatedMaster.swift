@@ -30,6 +30,8 @@ final class RedisReplicatedMaster: ReplicatedMaster {
     func waitForReplicas(_ count: Int, timeout: Duration, completion: @escaping (Result<Int, NodeFailure>) -> Void) {
         let wait = RedisCommand("WAIT", "\(count)", "\(timeout.milliseconds)")
         let deadline = reactor.now + timeout + Self.waitMargin + (node.roundTrip?.recent ?? .zero) * 2
+        // Writes that came behind this WAIT would have to wait for it, and then for another.
+        node.batcher?.flush()
         node.connection.submit(wait, deadline: deadline) { [self] result in
             completion(reply(result).flatMap { $0.integer.map { .success(Int($0)) } ?? .failure(.nonsense) })
         }
@@ -44,7 +46,7 @@ final class RedisReplicatedMaster: ReplicatedMaster {
 
     func record(_ term: Term, deadline: Instant, completion: @escaping (Result<Term?, NodeFailure>) -> Void) {
         let key = termsKey
-        let call = RedisScriptCall(Self.recordScript, keys: [key.name], arguments: [term.id, "\(term.pauseEnd)"])
+        let call = RedisScriptCall(Self.recordScript, keys: [key.name], arguments: term.arguments)
         node.connection.evaluate(call, deadline: deadline) { [self] result in
             let explained = result.map { $0.serverError.map { .error(Self.recordScript.explained($0)) } ?? $0 }
             completion(reply(explained, key: key.number).map { Self.time($0).map { Term(id: term.id, pauseEnd: $0) } })

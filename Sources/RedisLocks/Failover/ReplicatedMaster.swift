@@ -46,6 +46,9 @@ package struct Term: Sendable, Equatable {
         self.id = id
         self.pauseEnd = pauseEnd
     }
+
+    /// As the scripts take it.
+    var arguments: [String] { [id, "\(pauseEnd)"] }
 }
 
 /// What a master says of itself.

@@ -31,7 +31,9 @@ final class RedisLockNode: MasterNode {
     private var trouble: String?
     let connectionConfiguration: RedisConfiguration
     /// How long a release may stay unanswered. One that cleans up waits for a connection as long as the ttl, but not for an answer.
-    private let releasePatience: Duration
+    let releasePatience: Duration
+    /// `nil` if batches are turned off, and once the node is closed.
+    private(set) var batcher: RequestBatcher?
     /// Made for the first task that waits.
     private var watch: ClientTracking?
     /// Made for the first ticket that waits.
@@ -66,6 +68,7 @@ final class RedisLockNode: MasterNode {
         let preamble = NodeSetUp(identity, configuration: configuration, isGuarded: isGuarded, facts: server).preamble
         connection = try RedisConnection(
             url: identity.url, configuration: settings, reactor: reactor, preamble: preamble)
+        if configuration.batchesRequests { batcher = RequestBatcher(self, isGuarded: isGuarded) }
         connection.onHealthChange = { health in self.healthChanged(health) }
         sentinel?.onSwitch = { reason in
             self.connection.reconnect(because: reason)
@@ -76,6 +79,12 @@ final class RedisLockNode: MasterNode {
     // MARK: Requests
 
     func send(_ request: NodeRequest, isAsking: Bool, deadline: Instant, completion: @escaping Completion) {
+        if batcher?.add(request, deadline: deadline, completion: completion) == true { return }
+        batcher?.flush()
+        sendAlone(request, isAsking: isAsking, deadline: deadline, completion: completion)
+    }
+
+    func sendAlone(_ request: NodeRequest, isAsking: Bool, deadline: Instant, completion: @escaping Completion) {
         var admin: RedisNodeAdmin { RedisNodeAdmin(node: self, deadline: deadline) { completion($0, nil) } }
         switch request {
         case .acquire(let request) where request.kind != .exclusive: take(request, deadline: deadline, completion)
@@ -117,7 +126,7 @@ final class RedisLockNode: MasterNode {
     ) {
         var call = request.kind.primitive.acquire(request, lanesOf: names, on: server)
         if let term = request.term {
-            call = call.wrapped(in: request.kind.primitive.guardedAcquire, adding: [term.id, "\(term.pauseEnd)"])
+            call = call.wrapped(in: request.kind.primitive.guardedAcquire, adding: term.arguments)
         }
         run(
             call, deadline: deadline, trackedKeys: request.isTracked ? request.names.map(\.bytes) : [],
@@ -149,10 +158,7 @@ final class RedisLockNode: MasterNode {
             let reading = value.flatMap(ScriptReply.serverTime).map { self.reading($0, sent: sent) }
             let error = value?.serverError.map(script.explained)
             let response = response(to: error.map { .success(.error($0)) } ?? result, decode)
-            switch response {
-            case .reply(.held), .reply(.heldByTickets), .reply(.queue): checkRole()
-            default: if error?.code == "MOVED" { checkRole() }
-            }
+            if error?.code == "MOVED" { checkRole() } else { checkRole(after: response) }
             completion(response, reading)
         }
     }
@@ -167,7 +173,7 @@ final class RedisLockNode: MasterNode {
             if let refusal = registration?.serverError { connection.onTrackingRefused?(refusal) }
             let isRegistered = registration != nil && registration?.serverError == nil
             let response = response(to: results[isRegistered ? 1 : 0], ScriptReply.look)
-            if case .reply(.held) = response { checkRole() }
+            checkRole(after: response)
             completion(response)
         }
     }
@@ -182,13 +188,16 @@ final class RedisLockNode: MasterNode {
     }
 
     /// Of the reply that is being delivered.
-    private func reading(_ time: Int64, sent: Instant) -> ClockReading {
+    func reading(_ time: Int64, sent: Instant) -> ClockReading {
         ClockReading(server: time, sent: sent, received: connection.lastArrival)
     }
 
     // MARK: Connection
 
-    func hurry() { connection.hurry() }
+    func hurry() {
+        batcher?.flush()
+        connection.hurry()
+    }
 
     /// The server may have been replaced without knowing it: a master that is cut off never says `READONLY`.
     func lookForSuccessor() {
@@ -252,6 +261,7 @@ final class RedisLockNode: MasterNode {
 
     func close(deadline: Instant, completion: @escaping () -> Void) {
         isClosed = true
+        batcher.take()?.flush()
         wakeChannel.take()?.closeNow()
         watch?.closeNow()
         watch = nil
@@ -263,6 +273,7 @@ final class RedisLockNode: MasterNode {
     }
 
     private func healthChanged(_ health: RedisHealth) {
+        batcher?.connectionChanged()
         if server.isKnown { isCluster = server.facts.isCluster }
         if health == .ready { watch?.commandsAreReady() } else { watch?.commandsAreGone() }
         if case .backingOff(_, let error) = health {
@@ -297,6 +308,13 @@ final class RedisLockNode: MasterNode {
     }
 
     /// Asks for the role from time to time, when an answer may be that of a replica.
+    func checkRole(after response: NodeResponse) {
+        switch response {
+        case .reply(.held), .reply(.heldByTickets), .reply(.queue): checkRole()
+        default: break
+        }
+    }
+
     private func checkRole() {
         guard reactor.now - roleChecked >= Self.roleInterval, let command = server.facts.info.roleCommand else {
             return

@@ -30,6 +30,11 @@ package struct LockName: Hashable, Sendable {
         lane = Keyspace.lane(of: key)
     }
 
+    /// Different names seldom share a lane.
+    package static func == (left: LockName, right: LockName) -> Bool {
+        left.lane == right.lane && left.bytes == right.bytes
+    }
+
     package func hash(into hasher: inout Hasher) { bytes.withUnsafeBytes { hasher.combine(bytes: $0) } }
 
     package var string: String { String(decoding: bytes, as: UTF8.self) }

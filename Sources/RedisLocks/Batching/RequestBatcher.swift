@@ -1,0 +1,162 @@
+import Hiredis
+import Reactor
+
+/// Sends the acquires and the releases that one turn of the reactor has for a server as one script call each.
+///
+/// Nobody waits for a batch to fill. Requests for one name keep their order, and each request gets its own response.
+final class RequestBatcher {
+    /// What is known about the present connection.
+    private enum State {
+        case untested
+        case probing
+        /// One server process has all keys.
+        case batching(runID: String)
+        case unsuitable
+    }
+
+    /// A client that never has this many requests under way gains nothing from batches, and is spared the probe.
+    private static let busyCount: Int = 3
+    /// Requests with many different ttls must not make each further one slower.
+    private static let mostBatches: Int = 8
+
+    private let node: RedisLockNode
+    private let isGuarded: Bool
+    private var state: State = .untested
+    private var batches: [RequestBatch] = []
+    private var isFlushPlanned: Bool = false
+    private var connection: RedisConnection { node.connection }
+
+    init(_ node: RedisLockNode, isGuarded: Bool) {
+        self.node = node
+        self.isGuarded = isGuarded
+    }
+
+    /// Returns whether the request will be sent from here. Otherwise the caller must ``flush()``, and send it.
+    func add(_ request: NodeRequest, deadline: Instant, completion: @escaping MasterNode.Completion) -> Bool {
+        switch state {
+        case .untested where connection.pendingCount >= Self.busyCount:
+            RequestBatch.Member(request, deadline: deadline, completion: completion).map(probe)
+            return false
+        case .untested, .probing, .unsuitable: return false
+        case .batching:
+            guard let member = RequestBatch.Member(request, deadline: deadline, completion: completion) else {
+                return false
+            }
+            add(member)
+            return true
+        }
+    }
+
+    /// The next connection may lead to another server, or to a proxy.
+    func connectionChanged() { state = .untested }
+
+    // MARK: Collecting
+
+    private func add(_ member: RequestBatch.Member) {
+        // Releases leave first. So an acquire may follow a pending release of its name, and nothing else may follow anything.
+        let mustFollow = batches.contains {
+            ($0.kind != .release || member.kind == .release) && $0.contains(member.name)
+        }
+        if mustFollow || batches.count == Self.mostBatches { flush() }
+        guard let index = batches.firstIndex(where: { $0.admits(member) }) else {
+            batches.append(RequestBatch(member, at: node.reactor.now))
+            return planFlush()
+        }
+        batches[index].add(member)
+        if batches[index].isFull { node.hurry() }
+    }
+
+    private func planFlush() {
+        guard !isFlushPlanned else { return }
+        isFlushPlanned = true
+        node.reactor.beforeEndOfTurn {
+            self.isFlushPlanned = false
+            self.flush()
+        }
+    }
+
+    /// Hands all pending requests to the connection.
+    func flush() {
+        guard !batches.isEmpty else { return }
+        let pending = batches
+        batches = []
+        for batch in pending where batch.kind == .release { send(batch) }
+        for batch in pending where batch.kind != .release { send(batch) }
+    }
+
+    // MARK: Sending
+
+    private func send(_ batch: RequestBatch) {
+        guard batch.members.count > 1, case .batching(let runID) = state else {
+            return batch.members.forEach(sendAlone)
+        }
+        var call = batch.call(runID: runID)
+        call.isBoundToConnection = true
+        let sent = node.reactor.now
+        let patience = batch.kind == .release ? node.releasePatience : nil
+        connection.evaluate(call, deadline: batch.deadline, patience: patience) { [self] result in
+            switch result {
+            case .success(.error(let error)):
+                // No name was changed. The cause may be a single member, as with a key that the user may not use.
+                if error.outcome != .notApplied { state = .unsuitable }
+                batch.members.forEach(sendAlone)
+            case .success(let reply):
+                let reading = ScriptReply.serverTime(reply).map { node.reading($0, sent: sent) }
+                answer(batch, with: batch.responses(in: reply), reading)
+            case .failure(let error) where error.mayHaveBeenExecuted:
+                let response = node.response(to: result) { _ in nil }
+                for member in batch.members { member.completion(response, nil) }
+            case .failure: batch.members.forEach(sendAlone)
+            }
+        }
+    }
+
+    private func answer(_ batch: RequestBatch, with responses: [NodeResponse?], _ reading: ClockReading?) {
+        var reading = reading
+        for (member, response) in zip(batch.members, responses) {
+            guard let response else {
+                sendAlone(member)
+                continue
+            }
+            node.checkRole(after: response)
+            // One reading of the clock is told once.
+            member.completion(response, reading.take())
+        }
+    }
+
+    private func sendAlone(_ member: RequestBatch.Member) {
+        node.sendAlone(member.request, isAsking: false, deadline: member.deadline, completion: member.completion)
+    }
+
+    // MARK: Evidence
+
+    private func probe(for member: RequestBatch.Member) {
+        guard connection.health == .ready else { return }
+        let facts = node.server.facts
+        // Keys of different slots cannot share a script. Without a run_id there is nothing to compare.
+        guard !facts.isCluster, !facts.runID.isEmpty else {
+            state = .unsuitable
+            return
+        }
+        state = .probing
+        let probe = ShardingProbe(runID: facts.runID, name: member.name)
+        // Where SCRIPT LOAD is refused, the scripts are sent by EVAL.
+        let loads = RequestBatch.scripts(isGuarded: isGuarded).map(\.loadCommand)
+        // With the member's deadline, so that a silent connection is replaced no later than without the probe.
+        connection.submit(loads + probe.commands, deadline: member.deadline) {
+            [self, generation = connection.generation] in
+            guard case .probing = state, generation == connection.generation else { return }
+            let results = Array($0.dropFirst(loads.count))
+            if probe.isPassed(by: results) {
+                state = .batching(runID: probe.runID)
+            } else {
+                state = results.contains(where: Self.mayPassLater) ? .untested : .unsuitable
+            }
+        }
+    }
+
+    private static func mayPassLater(_ result: Result<RedisValue, RedisError>) -> Bool {
+        guard case .success(let reply) = result else { return true }
+        return reply.serverError?.outcome == .notApplied
+    }
+}

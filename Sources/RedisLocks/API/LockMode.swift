@@ -37,8 +37,9 @@ public struct LockMode: Sendable, Hashable {
             let names = terms.nameStrings
             throw LockError(.misconfigured, "The lock \(names.quoted) was asked for \(flaw)", names: names)
         }
-        terms.kind = kind
-        if ticket.role == .candidate { terms.times.maximumHold = nil }
+        var times = terms.times
+        if ticket.role == .candidate { times.maximumHold = nil }
+        terms = terms.with(times: times, kind: kind)
     }
 
     private func flaw(of ticket: LockTicket, nodes: Int) -> String? {

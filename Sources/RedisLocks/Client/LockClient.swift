@@ -54,8 +54,10 @@ final class LockClient: Sendable {
         throws(LockError) -> LockRequest
     {
         let names = try configuration.names(strings)
-        var terms = LockTerms(names: names, times: defaultTimes)
-        if ttl != nil { terms = try configuration.terms(names: names, ttl: ttl, nodes: quorum.size) }
+        var terms =
+            ttl == nil || ttl == defaultTimes.ttl
+            ? LockTerms(names: names, times: defaultTimes)
+            : try configuration.terms(names: names, ttl: ttl, nodes: quorum.size)
         try mode.apply(to: &terms, nodes: quorum.size)
         let held = try HeldLocks.names(in: self, besides: names)
         return engine.request(terms, wait: (wait ?? configuration.wait).budget, hasBody: hasBody, holding: held)

@@ -86,7 +86,10 @@ final class AttemptDriver {
             tell(.granted(tokens: max(top - request.block + 1, 1)...top, deadline: deadline))
         case .refused(let refusal):
             // A ticket whose attempts fail for other reasons leaves, so that it blocks nobody. It keeps its number.
-            if refusal.isDueToOthers, terms.kind.ticket?.mayWait == true { terms.kind.ticket?.yields = true }
+            if refusal.isDueToOthers, var ticket = terms.kind.ticket, ticket.mayWait {
+                ticket.yields = true
+                terms = terms.with(kind: .ticket(ticket))
+            }
             abandon()
             tell(.refused(refusal))
         case .tellLease: onLateAnswer(response, node)

@@ -1,17 +1,29 @@
 import Reactor
 
 /// What a request for locks asks for: the names, the checked settings, and the kind of lease.
-package struct LockTerms: Sendable, Equatable {
-    package var names: [LockName]
-    package var times: LockTimes
-    package var kind = LeaseKind.exclusive
+///
+/// A class, because every part of the engine keeps it, and a copy of the times would cost more than a reference.
+package final class LockTerms: Sendable, Equatable {
+    package let names: [LockName]
+    package let times: LockTimes
+    package let kind: LeaseKind
 
-    package init(names: [LockName], times: LockTimes) {
+    package init(names: [LockName], times: LockTimes, kind: LeaseKind = .exclusive) {
         self.names = names
         self.times = times
+        self.kind = kind
     }
 
     package var nameStrings: [String] { names.map(\.string) }
+
+    /// The same terms, except for what you pass.
+    package func with(names: [LockName]? = nil, times: LockTimes? = nil, kind: LeaseKind? = nil) -> LockTerms {
+        LockTerms(names: names ?? self.names, times: times ?? self.times, kind: kind ?? self.kind)
+    }
+
+    package static func == (left: LockTerms, right: LockTerms) -> Bool {
+        left.names == right.names && left.times == right.times && left.kind == right.kind
+    }
 }
 
 /// Everything that an attempt, an extension and a lease need to know about time.

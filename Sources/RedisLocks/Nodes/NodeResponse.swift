@@ -3,7 +3,7 @@ import Hiredis
 /// What comes of a ``NodeRequest``.
 package enum NodeResponse: Sendable, Equatable {
     case reply(NodeReply)
-    case failure(NodeFailure)
+    indirect case failure(NodeFailure)
 
     var queue: LockStatus.Queue? { if case .reply(.queue(let queue)) = self { queue } else { nil } }
     var holding: Holding? { if case .reply(.holding(let holding)) = self { holding } else { nil } }
@@ -20,6 +20,7 @@ package enum NodeResponse: Sendable, Equatable {
     }
 }
 
+/// The large cases are boxed, so that the replies to plain locks are cheap to copy.
 package enum NodeReply: Sendable, Equatable {
     /// ACQUIRE 1: `top` is the last token of the block.
     case granted(top: Int64)
@@ -30,16 +31,16 @@ package enum NodeReply: Sendable, Equatable {
     /// The same, where the name has a queue that a plain lock may join.
     case heldByTickets(remaining: Int64?)
     /// QUEUE 3: the ticket is not admitted.
-    case queued(QueuePlace)
+    indirect case queued(QueuePlace)
     /// QUEUE -3.
     case queueIsFull
     /// What `readQueue` saw.
-    case queue(LockStatus.Queue)
+    indirect case queue(LockStatus.Queue)
     case occurrence(Occurrence.Verdict)
     /// What `readHolder` saw; `nil` if the key is no lock of ours.
-    case holding(Holding?)
+    indirect case holding(Holding?)
     /// `nil` without a record.
-    case lastRun(LockStatus.Run?)
+    indirect case lastRun(LockStatus.Run?)
     indirect case scanned(KeyScan)
     /// What `look` saw: nobody holds the name. Otherwise it answers `held`.
     case free
@@ -56,7 +57,7 @@ package enum NodeReply: Sendable, Equatable {
     /// RELEASE, and breaking a lock: how many keys were deleted.
     case released(Int64)
     /// What `inspect` saw. `remaining` in ms; `nil` for a key without expiry.
-    case inspected(Inspection)
+    indirect case inspected(Inspection)
     case pong
     /// The boot record is written.
     case initialized

@@ -23,5 +23,5 @@ package struct LockRequest: Sendable {
 
 package enum AcquireResult: Sendable {
     case granted(Grant)
-    case failed(LockError)
+    indirect case failed(LockError)
 }

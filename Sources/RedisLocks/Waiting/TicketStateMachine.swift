@@ -67,7 +67,7 @@ struct TicketStateMachine {
         if ticket.number == 0 { ticket.number = number() }
         ticket.attempt += 1
         ticket.mayWait = now < request.budgetEnd
-        request.terms.kind.ticket = ticket
+        request.terms = request.terms.with(kind: .ticket(ticket))
         if ticket.mayWait { mayStand = NodeSet(quorum.nodes) }
         tracked = isShutOut ? watching : []
         (sent, answers, changed, isWoken, poll) = (now, [:], [], false, nil)

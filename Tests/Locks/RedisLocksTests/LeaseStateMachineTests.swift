@@ -112,8 +112,9 @@ struct LeaseStateMachineTests {
     ]
 
     private static func run(_ events: [Event], maximumHold: Duration? = nil) -> (LeaseStateMachine, [Action]) {
-        var terms = LockTerms.forTests(names: ["a"])
-        terms.times.maximumHold = maximumHold
+        var times = LockTerms.forTests(names: ["a"]).times
+        times.maximumHold = maximumHold
+        let terms = LockTerms.forTests(names: ["a"]).with(times: times)
         var generator = SeededGenerator(seed: 1)
         var round = AcquireRound(Quorum(of: 3), times: terms.times, start: start)
         for node in 0..<2 { _ = round.answered(by: node, with: won, at: start) }

@@ -103,7 +103,7 @@ final class SimulatedTask: @unchecked Sendable {
 
     private func ask(_ names: [LockName], terms: LockTerms, wait: Int64) {
         var terms = terms
-        terms.names = names
+        terms = terms.with(names: names)
         if world.plan.hasModes, !client.plan.isRaw {
             terms = terms.with(client.random.pick(LockMode.mixed), nodes: world.servers.count)
         }

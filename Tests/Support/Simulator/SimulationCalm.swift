@@ -21,7 +21,7 @@ final class SimulationCalm: @unchecked Sendable {
         guard !clients.isEmpty, world.doClocksAgree else { return nil }
         self.world = world
         var terms = world.plan.catalogue.terms[world.plan.catalogue.terms.count - 1]
-        terms.names = [SimulationCatalogue.names[0]]
+        terms = terms.with(names: [SimulationCatalogue.names[0]])
         self.terms = terms
     }
 

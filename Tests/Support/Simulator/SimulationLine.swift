@@ -28,7 +28,7 @@ final class SimulationLine {
         self.world = world
         isHerd = world.chaos.chance(500)
         terms = world.plan.catalogue.terms[0]
-        terms.names = [SimulationCatalogue.names[0]]
+        terms = terms.with(names: [SimulationCatalogue.names[0]])
     }
 
     func run() {

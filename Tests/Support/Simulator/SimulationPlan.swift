@@ -240,14 +240,16 @@ struct SimulationPlan {
         let hold = random.chance(250) ? random.between(1, 3) : nil
         let isGenerous = random.chance(300)
         for index in terms.indices {
-            let ttl = terms[index].times.ttl
-            if let timeout { terms[index].times.nodeTimeout = min(timeout, terms[index].times.nodeTimeout) }
-            if let hold { terms[index].times.maximumHold = ttl * Int(hold) }
+            var times = terms[index].times
+            let ttl = times.ttl
+            if let timeout { times.nodeTimeout = min(timeout, times.nodeTimeout) }
+            if let hold { times.maximumHold = ttl * Int(hold) }
             if isGenerous, !isTiny {
                 // As much time for a request, and as little left of a lease, as there may be.
-                terms[index].times.nodeTimeout = ttl / 4
-                terms[index].times.minimumValidity = ttl / 4 + .milliseconds(1)
+                times.nodeTimeout = ttl / 4
+                times.minimumValidity = ttl / 4 + .milliseconds(1)
             }
+            terms[index] = terms[index].with(times: times)
         }
     }
 }

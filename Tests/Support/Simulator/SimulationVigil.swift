@@ -86,7 +86,7 @@ final class SimulationVigil: @unchecked Sendable {
 
     private func join(_ client: SimulatedClient) {
         var terms = world.plan.catalogue.terms[0]
-        terms.names = [name]
+        terms = terms.with(names: [name])
         let operation = world.begin(client: client, terms)
         let place = waiters.count
         let id = client.acquire(terms, wait: .seconds(600)) { [self] in answered($0, place) }

@@ -50,7 +50,7 @@ final class FailoverTask: @unchecked Sendable {
 
     func begin() {
         guard !isStopped else { return isDone = true }
-        self.terms.names = loop.random.pick(habit.names)
+        self.terms = self.terms.with(names: loop.random.pick(habit.names))
         let terms = habit.modes.isEmpty ? self.terms : self.terms.with(loop.random.pick(habit.modes), nodes: 1)
         operation = log.history.operations.count
         log.history.operations.append(

@@ -128,18 +128,18 @@ package final class Reactor: SerialExecutor, TaskExecutor, TimerScheduler, TurnS
     /// Runs `action` once after the jobs of this turn. What it submits to a connection is still written in this turn.
     package func beforeEndOfTurn(_ action: @escaping () -> Void) {
         checkIsolated()
-        loop.beforeEndOfTurn.append(action)
+        loop.beforeEndOfTurn.append(ReactorAction(run: action))
     }
 
     /// Runs `action` once after the jobs of this turn and before the reactor waits: the place to write what they queued.
     package func atEndOfTurn(_ action: @escaping () -> Void) {
         checkIsolated()
-        loop.endOfTurn.append(action)
+        loop.endOfTurn.append(ReactorAction(run: action))
     }
 
     package func afterTurn(_ action: @escaping () -> Void) {
         checkIsolated()
-        loop.afterTurn.append(action)
+        loop.afterTurn.append(ReactorAction(run: action))
     }
 
     /// How often the thread came out of `poll`, since the beginning. Stands still while nothing happens.

@@ -8,9 +8,9 @@ enum ReactorJob {
 /// What belongs to the reactor's thread: its job queue, timers and descriptors, and the steps of a turn.
 final class ReactorLoop {
     var jobs = Deque<ReactorJob>()
-    var beforeEndOfTurn: Deque<() -> Void> = []
-    var endOfTurn: [() -> Void] = []
-    var afterTurn: [() -> Void] = []
+    var beforeEndOfTurn: Deque<ReactorAction> = []
+    var endOfTurn: [ReactorAction] = []
+    var afterTurn: [ReactorAction] = []
     var timers = TimerHeap()
     let descriptors: PollSet
 
@@ -48,10 +48,13 @@ final class ReactorLoop {
 
     /// What the last two stages add is for the next turn.
     func endTurn() {
-        while let action = beforeEndOfTurn.popFirst() { action() }
-        let actions = endOfTurn + afterTurn
-        (endOfTurn, afterTurn) = ([], [])
-        for action in actions { action() }
+        while let action = beforeEndOfTurn.popFirst() { action.run() }
+        let writes = endOfTurn
+        let answers = afterTurn
+        endOfTurn = []
+        afterTurn = []
+        for action in writes { action.run() }
+        for action in answers { action.run() }
     }
 
     func fireDueTimers() {

@@ -58,10 +58,10 @@ final class LeaseDriver {
             using: &context.generator)
         let lease = Lease(machine, request: attempt.request, holder: holder)
         leases[holder.id] = lease
-        attempt.onLateAnswer = { response, node in
+        attempt.onLateAnswer = { [wasRepeated = attempt.round.number > 0] response, node in
             self.drive(lease) {
                 $0.acquireAnswered(
-                    by: node, with: response, wasRepeated: round.number > 0, at: $1, using: &self.context.generator)
+                    by: node, with: response, wasRepeated: wasRepeated, at: $1, using: &self.context.generator)
             }
         }
         arm(lease)

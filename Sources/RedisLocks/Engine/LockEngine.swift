@@ -1,7 +1,7 @@
 import Reactor
 import Synchronization
 
-/// Where tasks hand their requests over to the reactor. It owns the client's life cycle, and joins waiters and leases.
+/// Where tasks hand their requests over to the reactor. It owns the client's life cycle.
 ///
 /// Everything between a request and its answer happens on the reactor: fan-out, replies, timers, renewal. Nothing of the
 /// user's runs here. A task is answered when the turn's writes are done: who hears of a release that is not waited for,
@@ -10,18 +10,19 @@ package actor LockEngine {
     private enum State {
         /// No node has been made.
         case new
-        case running(Session)
+        case running(EngineSession)
         /// With the further callers of ``close()``, which must not stop the thread meanwhile.
-        case closing(Session, [CheckedContinuation<Void, Never>])
+        case closing(EngineSession, [CheckedContinuation<Void, Never>])
         case closed
     }
 
-    struct Session {
-        let context: EngineContext
-        let waiters: WaiterDriver
-        let tickets: TicketDriver
-        let leases: LeaseDriver
-        let observers: LeaderWatches
+    /// What a task hands over to the reactor.
+    private enum Job {
+        case acquire(LockRequest, @Sendable (AcquireResult) -> Void)
+        case release(LockRequest.ID, LeaseState, began: Instant, ReleaseMode, @Sendable (ReleaseResult?) -> Void)
+        case abandon(LockRequest.ID, LeaseState)
+        case leader(LockName, LeaderWatch.Question, LockRequest.ID, @Sendable (LeaderWatch.Answer) -> Void)
+        case cancel(LockRequest.ID)
     }
 
     nonisolated let runtime: LockRuntime
@@ -62,15 +63,7 @@ package actor LockEngine {
             waiting.wrappingSubtract(1, ordering: .relaxed)
             return completion(.failed(.tooManyWaiters(request.terms.nameStrings, configuration.maximumWaiters)))
         }
-        let answer: @Sendable (AcquireResult) -> Void = { [weak self, turns = runtime.turns] result in
-            self?.waiting.wrappingSubtract(1, ordering: .relaxed)
-            turns.afterTurn { completion(result) }
-        }
-        enter { engine in
-            guard let session = engine.open() else { return answer(.failed(.closedClient(request.terms.nameStrings))) }
-            guard request.terms.kind == .exclusive else { return session.tickets.admit(request, completion: answer) }
-            session.waiters.admit(request, completion: answer)
-        }
+        submit(.acquire(request, completion))
     }
 
     /// `completion` is called exactly once.
@@ -78,20 +71,11 @@ package actor LockEngine {
         of name: LockName, _ question: LeaderWatch.Question, id: LockRequest.ID,
         completion: @escaping @Sendable (LeaderWatch.Answer) -> Void
     ) {
-        enter { [turns = runtime.turns] engine in
-            guard let session = engine.open() else { return completion(.failure(.closedClient([name.string]))) }
-            session.observers.add(id, name, question) { answer in turns.afterTurn { completion(answer) } }
-        }
+        submit(.leader(name, question, id, completion))
     }
 
     /// Ends the wait of a request that has been handed in and not been answered.
-    package nonisolated func cancel(_ id: LockRequest.ID) {
-        enter { engine in
-            engine.session?.tickets.cancel(id)
-            engine.session?.waiters.cancel(id)
-            engine.session?.observers.cancel(id)
-        }
-    }
+    package nonisolated func cancel(_ id: LockRequest.ID) { submit(.cancel(id)) }
 
     /// Gives the names back, or passes them on, in bounded time.
     ///
@@ -99,45 +83,53 @@ package actor LockEngine {
     package nonisolated func release(
         _ grant: Grant, _ mode: ReleaseMode = .confirmed, completion: @escaping @Sendable (ReleaseResult?) -> Void
     ) {
-        enter { [turns = runtime.turns] engine in
-            let answer = { (result: ReleaseResult?) in turns.afterTurn { completion(result) } }
-            guard mode == .pipelined else {
-                if let known = engine.release(grant.id, later: answer) { answer(known) }
-                return
-            }
-            let (held, report) = (engine.runtime.timers.now - grant.began, engine.report)
-            let known = engine.release(grant.id) { [tellsOfSuccess = engine.runtime.tellsOfSuccess] result in
-                if result != .released || tellsOfSuccess { report(.released(grant.state.names, result, held: held)) }
-            }
-            answer(known)
-        }
+        submit(.release(grant.id, grant.state, began: grant.began, mode, completion))
     }
 
     /// The holder threw its lease away: release it, and say so, for that is a mistake in the program.
-    nonisolated func abandon(_ grant: Grant) {
-        enter { engine in
-            if grant.state.status(at: engine.runtime.timers.now) == .held {
-                engine.report(.leaseAbandoned(names: grant.state.names.map(\.string)))
+    nonisolated func abandon(_ grant: Grant) { submit(.abandon(grant.id, grant.state)) }
+
+    private nonisolated func submit(_ job: Job) {
+        runtime.turns.execute { self.assumeIsolated { $0.run(job) } }
+    }
+
+    // MARK: On the reactor
+
+    private func run(_ job: Job) {
+        let turns = runtime.turns
+        switch job {
+        case .acquire(let request, let completion):
+            let answer = { (result: AcquireResult) in
+                self.waiting.wrappingSubtract(1, ordering: .relaxed)
+                turns.afterTurn { completion(result) }
             }
-            _ = engine.release(grant.id) { _ in }
+            guard let session = open() else { return answer(.failed(.closedClient(request.terms.nameStrings))) }
+            session.admit(request, completion: answer)
+        case .release(let id, _, _, .confirmed, let completion):
+            let answer = { (result: ReleaseResult) in turns.afterTurn { completion(result) } }
+            guard let session else { return answer(.notHeld) }
+            if let known = session.release(id, later: answer) { answer(known) }
+        case .release(let id, let lease, let began, .pipelined, let completion):
+            let known = releaseUnawaited(id, names: lease.names, held: runtime.timers.now - began)
+            turns.afterTurn { completion(known) }
+        case .abandon(let id, let lease):
+            if lease.status(at: runtime.timers.now) == .held {
+                report(.leaseAbandoned(names: lease.names.map(\.string)))
+            }
+            _ = session?.release(id) { _ in }
+        case .leader(let name, let question, let id, let completion):
+            guard let session = open() else { return completion(.failure(.closedClient([name.string]))) }
+            session.observers.add(id, name, question) { answer in turns.afterTurn { completion(answer) } }
+        case .cancel(let id): session?.cancel(id)
         }
     }
 
-    private nonisolated func enter(_ work: @escaping @Sendable (isolated LockEngine) -> Void) {
-        runtime.turns.execute { self.assumeIsolated(work) }
-    }
-
-    /// Returns the result if no node is waited for; otherwise `later` gets it.
-    private func release(_ id: LockRequest.ID, later: @escaping (ReleaseResult) -> Void) -> ReleaseResult? {
-        guard let session, let terms = session.leases.terms(of: id) else { return .notHeld }
-        let (waiters, leases) = (session.waiters, session.leases)
-        if leases.mayHandOff(id), waiters.handOff(from: id, terms, grant: { leases.handOff(from: id, to: $0) }) {
-            return .released
+    /// Returns the result if no node is waited for; otherwise it is reported later.
+    private func releaseUnawaited(_ id: LockRequest.ID, names: [LockName], held: Duration) -> ReleaseResult? {
+        guard let session else { return .notHeld }
+        return session.release(id) { [report, tellsOfSuccess = runtime.tellsOfSuccess] result in
+            if result != .released || tellsOfSuccess { report(.released(names, result, held: held)) }
         }
-        let known = leases.release(id, later: later)
-        // The next acquire goes out behind the release, on the same connections and mostly in the same write.
-        waiters.holderReleased(id, names: terms.names)
-        return known
     }
 
     // MARK: The nodes, for operators
@@ -161,7 +153,7 @@ package actor LockEngine {
 
     // MARK: Life cycle
 
-    var session: Session? {
+    var session: EngineSession? {
         switch state {
         case .running(let session), .closing(let session, _): session
         case .new, .closed: nil
@@ -169,31 +161,13 @@ package actor LockEngine {
     }
 
     /// `nil` when no new requests are taken.
-    private func open() -> Session? {
+    private func open() -> EngineSession? {
         switch state {
         case .running(let session): return session
         case .closing, .closed: return nil
         case .new: break
         }
-        let context = EngineContext(runtime, configuration, report: report)
-        let leases = LeaseDriver(context)
-        let tickets = TicketDriver(context, grant: leases.add)
-        let waiters = WaiterDriver(context, tickets: tickets, grant: leases.add)
-        let observers = LeaderWatches(context)
-        leases.onLoss = { [weak waiters] in waiters?.holderLost($0) }
-        context.nodes.onReady = { [weak waiters, weak tickets] in
-            tickets?.nodesAreReady()
-            waiters?.nodesAreReady()
-        }
-        context.nodes.observe { [weak waiters, weak tickets, weak leases, weak observers] in
-            [waiters?.isEmpty, tickets?.isEmpty, leases?.isEmpty, observers?.isEmpty].contains(false)
-        } onChange: { [weak waiters, weak tickets, weak observers] in
-            tickets?.told($0, by: $1)
-            waiters?.told($0, by: $1)
-            observers?.told($0)
-        }
-        state = .running(
-            Session(context: context, waiters: waiters, tickets: tickets, leases: leases, observers: observers))
+        state = .running(EngineSession(EngineContext(runtime, configuration, report: report)))
         return session
     }
 
@@ -221,13 +195,10 @@ package actor LockEngine {
         state = .closed
     }
 
-    private func beginClosing() -> Session? {
+    private func beginClosing() -> EngineSession? {
         guard case .running(let session) = state else { return nil }
         state = .closing(session, [])
-        session.waiters.close()
-        session.tickets.close()
-        session.observers.close()
-        session.leases.close()
+        session.close()
         return session
     }
 }

@@ -27,16 +27,16 @@ final class TicketDriver {
     }
 
     private let context: EngineContext
-    private let makeGrant: WaiterDriver.MakeGrant
+    private let leases: LeaseDriver
     private var waiters: [LockRequest.ID: Waiter] = [:]
     private var byOwner: [[UInt8]: Waiter] = [:]
     private var byName: [LockName: Set<LockRequest.ID>] = [:]
     private var lastNumber: Int64 = 0
     private var nodes: NodeGroup { context.nodes }
 
-    init(_ context: EngineContext, grant: @escaping WaiterDriver.MakeGrant) {
+    init(_ context: EngineContext, leases: LeaseDriver) {
         self.context = context
-        makeGrant = grant
+        self.leases = leases
     }
 
     var isEmpty: Bool { waiters.isEmpty }
@@ -153,7 +153,7 @@ final class TicketDriver {
             note(for: waiter) { $0.answered(by: node, with: vote, at: context.now) }
         case (.askedAgain, _): break
         case (.granted(let tokens, let deadline), let attempt?):
-            var grant = makeGrant(waiter.machine.request, attempt, tokens, deadline)
+            var grant = leases.add(for: waiter.machine.request, wonBy: attempt, tokens: tokens, deadline: deadline)
             grant.attempts = Int(waiter.machine.attempt)
             forget(waiter)
             waiter.completion(.granted(grant))

@@ -2,9 +2,6 @@ import Reactor
 
 /// Routes events to the ``WaiterStateMachine`` of each waiting task, and performs what it decides.
 final class WaiterDriver {
-    /// Makes a lease of an attempt that has won these tokens, with this deadline.
-    typealias MakeGrant = (LockRequest, AttemptDriver, ClosedRange<Int64>, Instant) -> Grant
-
     private final class Waiter {
         var machine: WaiterStateMachine
         let completion: (AcquireResult) -> Void
@@ -25,7 +22,7 @@ final class WaiterDriver {
 
     private let context: EngineContext
     private let tickets: TicketDriver
-    private let makeGrant: MakeGrant
+    private let leases: LeaseDriver
     private var waiters: [LockRequest.ID: Waiter] = [:]
     /// Has the holders, too.
     private var queue = WaitQueue()
@@ -33,10 +30,10 @@ final class WaiterDriver {
     private var lastChronicThrottle: Instant?
     private var nodes: NodeGroup { context.nodes }
 
-    init(_ context: EngineContext, tickets: TicketDriver, grant: @escaping MakeGrant) {
+    init(_ context: EngineContext, tickets: TicketDriver, leases: LeaseDriver) {
         self.context = context
         self.tickets = tickets
-        makeGrant = grant
+        self.leases = leases
         policy = HandOffPolicy(context.configuration.handOff, hasRivals: context.runtime.hasRivals)
     }
 
@@ -123,12 +120,12 @@ final class WaiterDriver {
     // MARK: Holders
 
     /// Passes the names on to the next in line, if that one wants the same and the policy allows it.
-    func handOff(from holder: LockRequest.ID, _ terms: LockTerms, grant: (LockRequest) -> Grant) -> Bool {
+    func handOff(from holder: LockRequest.ID, _ terms: LockTerms) -> Bool {
         guard let next = queue.successor(of: holder).flatMap({ waiters[$0] }), next.terms == terms,
-            policy.handOff(from: holder, to: next.request, at: context.now)
+            leases.mayHandOff(holder), policy.handOff(from: holder, to: next.request, at: context.now)
         else { return false }
         _ = queue.leave(holder)
-        answer(next, .granted(grant(next.request)))
+        answer(next, .granted(leases.handOff(from: holder, to: next.request)))
         return true
     }
 
@@ -187,7 +184,7 @@ final class WaiterDriver {
             let attempts = waiter.machine.attempts
             policy.granted(
                 waiter.request, waiter.turn, atOnce: attempts == 1, latency: now - attempt.round.sent, at: now)
-            var grant = makeGrant(waiter.request, attempt, tokens, deadline)
+            var grant = leases.add(for: waiter.request, wonBy: attempt, tokens: tokens, deadline: deadline)
             grant.attempts = attempts
             answer(waiter, .granted(grant))
         case (.refused(let refusal), let waiter?, let attempt?):
@@ -263,8 +260,8 @@ final class WaiterDriver {
             let next = queue.successor(of: waiter.id).flatMap { waiters[$0] }
             let block = policy.blockSize(
                 isFollowed: next.map { $0.terms == request.terms } ?? waiter.turn.followsHolder)
-            waiter.attempt = AttemptDriver(request, block: block, isTracked: isTracked, context) { [weak self] in
-                self?.handle($0, of: query, names: names)
+            waiter.attempt = AttemptDriver(request, block: block, isTracked: isTracked, context) {
+                self.handle($0, of: query, names: names)
             }
         case .register(let query, let deadline, let end):
             perform(.park(until: end), for: waiter)

@@ -245,7 +245,7 @@ struct LeaseStateMachine {
         case .held where now < deadline, .renewing where now < deadline:
             let round = ReleaseRound(quorum, names: terms.names.count, unreached: repair.unreached, absences: absences)
             state = .releasing(round)
-            return [.invalidate] + round.requests.flatMap(actions)
+            return [.invalidate] + round.requests.compactMap(action)
         case .held, .renewing:
             // The loss lets the next in line ask, which must come behind the release.
             state = .abandoned
@@ -261,14 +261,14 @@ struct LeaseStateMachine {
         guard case .releasing(var round) = state else { return [] }
         let steps = round.answered(by: node, with: response)
         state = .releasing(round)
-        return steps.flatMap(actions)
+        return steps.compactMap(action)
     }
 
-    private func actions(for step: ReleaseRound.Action) -> [Action] {
+    private func action(for step: ReleaseRound.Action) -> Action? {
         switch step {
-        case .send(let node): [.release(node)]
-        case .retryInBackground(let node): releaseInBackground(at: [node])
-        case .finish(let verdict): [.released(verdict)]
+        case .send(let node): .release(node)
+        case .retryInBackground(let node): releaseInBackground(at: [node]).first
+        case .finish(let verdict): .released(verdict)
         }
     }
 

@@ -3,7 +3,7 @@ import Reactor
 /// Performs what one ``AcquireRound`` decides, until the last node has answered.
 final class AttemptDriver {
     enum Event {
-        /// An answer as it counts, in time or late.
+        /// An answer as it counts, in time or late, unless the attempt has succeeded.
         case vote(NodeResponse, node: Int)
         case askedAgain
         case granted(tokens: ClosedRange<Int64>, deadline: Instant)
@@ -73,8 +73,9 @@ final class AttemptDriver {
         let vote = context.nodes.vote(in: response, of: node, times: terms.times)
         if context.runtime.timesNodes { latencies[node] = now - round.sent }
         if case .reply(.heldByTickets) = vote { hasMetQueue = true }
-        tell(.vote(vote, node: node))
-        switch round.answered(by: node, with: vote, absences: context.nodes.health.absences, at: now) {
+        let action = round.answered(by: node, with: vote, absences: context.nodes.health.absences, at: now)
+        if round.state != .granted { tell(.vote(vote, node: node)) }
+        switch action {
         case .wait: break
         case .askAgain: sendAgain()
         case .askLater(let failures, let limit):

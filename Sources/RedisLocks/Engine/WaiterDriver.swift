@@ -58,15 +58,17 @@ final class WaiterDriver {
         guard queue.join(request.id, names: names, holding: held) else {
             return perform(.park(until: request.budgetEnd), for: waiter)
         }
-        begin([request.id], turn: policy.turn(for: request))
+        begin(waiter, turn: policy.turn(for: request))
     }
 
     /// These are first in line now.
     private func begin(_ ids: [LockRequest.ID], turn: HandOffPolicy.Turn? = nil) {
-        for waiter in ids.compactMap({ waiters[$0] }) {
-            if let turn { waiter.turn = turn }
-            drive(waiter) { [turn = waiter.turn] in $0.becameFirst(pausesUntil: turn.pausesUntil, $1) }
-        }
+        for waiter in ids.compactMap({ waiters[$0] }) { begin(waiter, turn: turn) }
+    }
+
+    private func begin(_ waiter: Waiter, turn: HandOffPolicy.Turn? = nil) {
+        if let turn { waiter.turn = turn }
+        drive(waiter) { [pause = waiter.turn.pausesUntil] in $0.becameFirst(pausesUntil: pause, $1) }
     }
 
     func cancel(_ id: LockRequest.ID) {
@@ -106,7 +108,7 @@ final class WaiterDriver {
             waiter.attempt?.abandon()
             for successor in next {
                 let action = successor.machine.takeOverRegistration(from: waiter.machine)
-                if let action { perform(action, for: successor) } else { begin([successor.id]) }
+                if let action { perform(action, for: successor) } else { begin(successor) }
             }
         }
         answer(waiter, .failed(error))
@@ -224,11 +226,16 @@ final class WaiterDriver {
         _ event: (inout WaiterStateMachine, WaiterStateMachine.Conditions) -> WaiterStateMachine.Action
     ) {
         let (names, times) = (waiter.terms.names, waiter.terms.times)
-        let conditions = WaiterStateMachine.Conditions(
+        var conditions = WaiterStateMachine.Conditions(
             now: context.now, isConnected: nodes.state == .ready, distance: nodes.distance(times),
-            timeout: nodes.longestTimeout(times), watching: nodes.watching(names),
-            isContended: policy.isContended(names), courtesy: policy.courtesy(for: names),
-            hasSuccessor: queue.successor(of: waiter.id) != nil)
+            timeout: times.nodeTimeout, isContended: policy.isContended(names))
+        // The rest matters only where others want the names, and most locks are granted at the first attempt.
+        if waiter.machine.attempts > 0 || conditions.isContended {
+            conditions.timeout = nodes.longestTimeout(times)
+            conditions.watching = nodes.watching(names)
+            conditions.courtesy = policy.courtesy(for: names)
+            conditions.hasSuccessor = queue.successor(of: waiter.id) != nil
+        }
         perform(event(&waiter.machine, conditions), for: waiter)
     }
 

@@ -23,9 +23,14 @@ struct RecentReleases {
 
     /// The longest pause of the names, or else their longest streak.
     func turn(for names: [LockName], at now: Instant) -> HandOffPolicy.Turn {
-        let known = names.compactMap { releases[$0] }
-        if let pause = known.compactMap(\.next.pausesUntil).max(), pause > now { return .init(pausesUntil: pause) }
-        let streaks = known.compactMap { now - $0.at < Self.gap ? $0.next.streak : nil }
-        return .init(streak: streaks.min { $0.began < $1.began })
+        var turn = HandOffPolicy.Turn()
+        for name in names {
+            guard let (next, released) = releases[name] else { continue }
+            if let pause = next.pausesUntil, pause > turn.pausesUntil ?? now { turn.pausesUntil = pause }
+            guard now - released < Self.gap, let streak = next.streak else { continue }
+            if turn.streak.map({ streak.began < $0.began }) ?? true { turn.streak = streak }
+        }
+        if turn.pausesUntil != nil { turn.streak = nil }
+        return turn
     }
 }

@@ -35,6 +35,9 @@ struct WaitQueue {
     /// How many stand in line, holders included.
     var count: Int { members.count }
 
+    /// `false` while everybody has one name, and has it alone. That is the usual case, and needs no look-up.
+    private var mayHaveFollowers: Bool { setCount > 0 || members.count > lines.count }
+
     /// Whether a waiter that joins now is up at once.
     func isFree(_ names: [LockName], holding held: [LockName] = []) -> Bool {
         let dependents = dependents(onHolderOf: held)
@@ -60,7 +63,7 @@ struct WaitQueue {
                 lines[name, default: Line()].ids.append(id)
             }
         }
-        if isUp(id) { return true }
+        if !mayHaveFollowers || isUp(id) { return true }
         if !held.isEmpty { heldByID[id] = held }
         for name in held { waitingHolders[name, default: []].insert(id) }
         return false
@@ -157,7 +160,7 @@ struct WaitQueue {
 
     /// The waiter behind `id` for all of its names, if `id` is up.
     func successor(of id: ID) -> ID? {
-        guard isUp(id) else { return nil }
+        guard mayHaveFollowers, isUp(id) else { return nil }
         let next = (members[id] ?? []).map { lines[$0]?.ids.dropFirst().first { members[$0] != nil } }
         return next.allSatisfy { $0 == next[0] } ? next.first ?? nil : nil
     }

@@ -1,13 +1,16 @@
 /// Which locks the current task holds through `withLock`: asking for one of them again would wait for itself.
 enum HeldLocks {
-    private struct Held: Sendable {
+    struct Held: Sendable {
         let client: ObjectIdentifier
         let state: LeaseState
     }
 
-    @TaskLocal private static var held: [Held] = []
+    @TaskLocal static var held: [Held] = []
 
-    static func run(under lease: Lease, in client: LockClient, _ body: () async throws -> Void) async throws {
+    /// What a body under this lease holds.
+    @inline(never)  // See `TaskCanceller.run`.
+    static func adding(_ lease: Lease) -> [Held] {
+        let client = lease.handle.client
         var all = held
         // Drops ended leases: otherwise a chain of tasks, each started in the body of the last, would collect them all.
         if !all.isEmpty {
@@ -16,7 +19,7 @@ enum HeldLocks {
             all.removeAll { $0.client == own ? $0.state.status(at: now) != .held : $0.state.hasEnded }
         }
         all.append(Held(client: ObjectIdentifier(client), state: lease.state))
-        try await $held.withValue(all) { try await body() }
+        return all
     }
 
     /// The names that the current task holds. Throws if one of `names` is among them.

@@ -8,20 +8,26 @@ struct LeaseScope {
     /// Whether a lock that somebody else holds is no error: then the body does not run.
     var mayBeHeld = false
 
-    func run<Result>(isolation: isolated (any Actor)?, _ body: LockBody<Result>.Closure) async throws -> Result {
+    func run<Result>(isolation: isolated (any Actor)?, _ body: LockBody.Closure<Result>) async throws -> Result {
         guard let result = try await runIfGranted(isolation: isolation, body) else {
             preconditionFailure("A lock was held, and its body has not run.")
         }
         return result
     }
 
-    func runIfGranted<Result>(isolation: isolated (any Actor)?, _ body: LockBody<Result>.Closure) async throws
+    func runIfGranted<Result>(isolation: isolated (any Actor)?, _ body: LockBody.Closure<Result>) async throws
         -> Result?
     {
-        try await LockBody.lend(body, isolation: isolation) { @Sendable in try await run($0) }
+        var result: Result?
+        try await withoutActuallyEscaping(body) { closure in
+            let body = LockBody({ result = try await closure($0) }, isolation: isolation)
+            defer { body.forget() }
+            try await run(body)
+        }
+        return result
     }
 
-    private func run(_ body: LockBody<some Any>) async throws {
+    private func run(_ body: LockBody) async throws {
         let lease: Lease
         do {
             lease = try await client.acquire(request)
@@ -29,31 +35,24 @@ struct LeaseScope {
             if mayBeHeld, error.code == .waitTimedOut { return }
             throw error.asUntyped
         }
+        var bodyError: (any Error)?
         do {
-            try await run(under: lease) { try await body.run(under: lease) }
-        } catch {
-            try await end(lease, bodyError: error)
-            throw error
-        }
-        try await end(lease, bodyError: nil)
-    }
-
-    /// Runs `body` in a child task that is cancelled when the lease is lost.
-    private func run(under lease: Lease, _ body: @escaping @Sendable () async throws -> Void) async throws {
-        try await withThrowingDiscardingTaskGroup { [client] group in
-            group.addTaskOnThisThread {
-                try await HeldLocks.run(under: lease, in: client) {
-                    try await TaskCanceller.run(
-                        cancelledBy: lease.state, on: client.engine.runtime.cancellationExecutor, body)
+            // In a child task, so that a loss cancels the body and not its caller.
+            try await withThrowingDiscardingTaskGroup { group in
+                group.addTaskOnThisThread {
+                    try await HeldLocks.$held.withValue(HeldLocks.adding(lease)) {
+                        try await TaskCanceller.run(body, under: lease)
+                    }
                 }
             }
+        } catch {
+            bodyError = error
         }
-    }
-
-    /// Throws if the lease was lost. A body may have released it itself; there is nothing left to do then.
-    private func end(_ lease: Lease, bodyError: (any Error)?) async throws {
-        guard case .lost(let reason) = await lease.handle.release(mode) else { return }
-        throw LockError.lostLease(lease, reason, bodyError: bodyError.flatMap { besidesLoss($0, of: lease) })
+        // A body may have released the lease itself; there is nothing left to do then.
+        if case .lost(let reason) = await lease.handle.release(mode) {
+            throw LockError.lostLease(lease, reason, bodyError: bodyError.flatMap { besidesLoss($0, of: lease) })
+        }
+        if let bodyError { throw bodyError }
     }
 
     /// Cancellation is what the loss does to a body, and the body may have noticed the loss itself: neither is an error of its own.

@@ -64,7 +64,9 @@ final class LockClient: Sendable {
     }
 
     func acquire(_ request: LockRequest) async throws(LockError) -> Lease {
-        switch await observer.observe(request, on: engine.runtime.timers, { await wait(for: request) }) {
+        let result =
+            observer.isTracing ? await observer.trace(request) { await wait(for: request) } : await wait(for: request)
+        switch result {
         case .failed(let error): throw error
         case .granted(let grant):
             guard Task.isCancelled else { return Lease(handle: LeaseHandle(grant, of: self)) }
@@ -86,8 +88,10 @@ final class LockClient: Sendable {
     }
 
     private func wait(for request: LockRequest) async -> AcquireResult {
-        guard waitsOutPauses, request.mayQueue else { return await waitOnce(for: request) }
-        return await waitOutPauses(for: request)
+        let result =
+            waitsOutPauses && request.mayQueue ? await waitOutPauses(for: request) : await waitOnce(for: request)
+        observer.tell(result, of: request, on: engine.runtime.timers)
+        return result
     }
 
     @inline(never)

@@ -31,7 +31,7 @@ struct PeriodicJob {
     }
 
     func run<Result>(
-        _ body: LockBody<Result>.Closure, _ guarantee: RunGuarantee, ttl: Duration?, wait: Wait?,
+        _ body: LockBody.Closure<Result>, _ guarantee: RunGuarantee, ttl: Duration?, wait: Wait?,
         isolation: isolated (any Actor)?
     ) async throws -> RunOutcome<Result> {
         let wait = wait ?? (guarantee == .untilDone ? .milliseconds(occurrence.period) : .zero)

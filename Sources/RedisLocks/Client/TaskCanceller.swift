@@ -28,18 +28,15 @@ final class TaskCanceller: Sendable {
     /// the optimizer looks up only once for the whole function. Behind the body, which may end on another thread, that
     /// address is wrong, and unlocking a contended mutex would end the process. `scripts/check-thread-ids` looks for
     /// such places.
-    static func run(
-        cancelledBy state: LeaseState, on executor: (any TaskExecutor)?, _ body: @Sendable () async throws -> Void
-    ) async throws {
+    static func run(_ body: LockBody, under lease: Lease) async throws {
         try await withUnsafeCurrentTask { task in
-            guard let task else { return try await body() }
-            let canceller = TaskCanceller(task, on: executor)
-            state.setCanceller(canceller)
+            let canceller = task.map { TaskCanceller($0, on: lease.handle.client.engine.runtime.cancellationExecutor) }
+            lease.state.setCanceller(canceller)
             defer {
-                state.setCanceller(nil)
-                canceller.disarm()
+                lease.state.setCanceller(nil)
+                canceller?.disarm()
             }
-            return try await body()
+            try await body.run(under: lease, on: body.isolation)
         }
     }
 

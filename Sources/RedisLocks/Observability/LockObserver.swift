@@ -10,7 +10,7 @@ final class LockObserver: Sendable {
     private let logger: Logger
     private let metrics = LockMetrics()
     /// Whether there is a tracer, from the beginning: like the metrics, tracing is set up when a process starts.
-    private let isTracing = !(InstrumentationSystem.tracer is NoOpTracer)
+    let isTracing: Bool = !(InstrumentationSystem.tracer is NoOpTracer)
     private let events: AsyncStream<EngineEvent>.Continuation
 
     /// Events that are kept while the log handler is slow; older ones are dropped, but losses are counted all the same.
@@ -60,21 +60,13 @@ final class LockObserver: Sendable {
         logger.log(level: level, message, metadata: metadata)
     }
 
-    /// Runs `acquire` in a span, and tells what came of it.
-    func observe(
-        _ request: LockRequest, on clock: any TimerScheduler, _ acquire: () async -> AcquireResult
-    ) async -> AcquireResult {
-        guard isTracing else {
-            let result = await acquire()
-            tell(result, of: request, on: clock)
-            return result
-        }
-        return await withSpan("redis-locks acquire", ofKind: .client) { span in
+    /// Runs `acquire` in a span.
+    func trace(_ request: LockRequest, _ acquire: () async -> AcquireResult) async -> AcquireResult {
+        await withSpan("redis-locks acquire", ofKind: .client) { span in
             if span.isRecording {
                 span.attributes["redis_locks.names"] = request.terms.nameStrings.joined(separator: ",")
             }
             let result = await acquire()
-            tell(result, of: request, on: clock)
             guard span.isRecording else { return result }
             switch result {
             case .granted(let grant):
@@ -89,7 +81,7 @@ final class LockObserver: Sendable {
     }
 
     @inline(never)  // See `TaskCanceller.run`.
-    private func tell(_ result: AcquireResult, of request: LockRequest, on clock: any TimerScheduler) {
+    func tell(_ result: AcquireResult, of request: LockRequest, on clock: any TimerScheduler) {
         if metrics.areCollected {
             metrics.acquireTime.recordNanoseconds(clock.now.nanoseconds(since: request.started))
         }

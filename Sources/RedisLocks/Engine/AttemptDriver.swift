@@ -51,7 +51,7 @@ final class AttemptDriver {
     private func send(took: Duration) {
         let nodes = context.nodes
         request.top = context.tokens.propose(
-            request.block, for: terms, in: round, took: took, at: nodes.clocks.time(at: round.sent))
+            request.block, for: terms, in: round, took: took, clocks: nodes.clocks)
         for node in nodes.quorum.nodes {
             let deadline = round.sent + nodes.timeout(at: node, terms.times)
             nodes.send(.acquire(request), to: node, deadline: deadline) { [number = round.number] response in

@@ -167,7 +167,7 @@ struct LeaseStateMachine {
     /// Then back to a grid, so that one process's renewals share a write, and those who wait for the names wake once.
     private mutating func planRenewal(after instant: Instant, using generator: inout some RandomNumberGenerator) {
         let interval = terms.times.renewalInterval.nanoseconds
-        let delay = Int64(Double(interval) * .random(in: 0.9...1.1, using: &generator))
+        let delay = interval - interval / 10 + Int64(generator.next() % UInt64(interval / 5))
         let grid = interval / 50
         nextRenewal = origin + Duration(nanoseconds: (instant.nanoseconds(since: origin) + delay) / grid * grid)
     }
@@ -245,7 +245,7 @@ struct LeaseStateMachine {
         case .held where now < deadline, .renewing where now < deadline:
             let round = ReleaseRound(quorum, names: terms.names.count, unreached: repair.unreached, absences: absences)
             state = .releasing(round)
-            return [.invalidate] + round.requests.compactMap(action)
+            return actions(for: round.requests, after: [.invalidate])
         case .held, .renewing:
             // The loss lets the next in line ask, which must come behind the release.
             state = .abandoned
@@ -261,15 +261,19 @@ struct LeaseStateMachine {
         guard case .releasing(var round) = state else { return [] }
         let steps = round.answered(by: node, with: response)
         state = .releasing(round)
-        return steps.compactMap(action)
+        return actions(for: steps)
     }
 
-    private func action(for step: ReleaseRound.Action) -> Action? {
-        switch step {
-        case .send(let node): .release(node)
-        case .retryInBackground(let node): releaseInBackground(at: [node]).first
-        case .finish(let verdict): .released(verdict)
+    private func actions(for steps: [ReleaseRound.Action], after first: [Action] = []) -> [Action] {
+        var actions = first
+        for step in steps {
+            switch step {
+            case .send(let node): actions.append(.release(node))
+            case .retryInBackground(let node): actions += releaseInBackground(at: [node])
+            case .finish(let verdict): actions.append(.released(verdict))
+            }
         }
+        return actions
     }
 
     private func releaseInBackground(at nodes: some Sequence<Int>) -> [Action] {

@@ -55,8 +55,8 @@ package struct LockTimes: Sendable, Equatable {
 
     /// How long a request may take to a node whose answers have lately taken so long.
     func timeout(roundTrip: Duration?) -> Duration {
-        guard let roundTrip, roundTrip * 3 > nodeTimeout else { return nodeTimeout }
-        return min(roundTrip * 3, longestNodeTimeout)
+        let threeTrips = Duration(nanoseconds: (roundTrip?.nanoseconds ?? 0) * 3)
+        return threeTrips > nodeTimeout ? min(threeTrips, longestNodeTimeout) : nodeTimeout
     }
 
     /// Whether such answers come too late to be of use.

@@ -6,20 +6,17 @@ package struct OwnerID: Hashable, Sendable {
     package let bytes: [UInt8]
 
     package static let length: Int = 40
-    private static let digits = Array("0123456789abcdef".utf8)
 
     package init(using generator: inout some RandomNumberGenerator, holderName: String? = nil) {
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(Self.length)
         var random: UInt64 = 0
-        for place in 0..<Self.length {
+        let digits: [UInt8] = (0..<Self.length).map { place in
             // One number has 16 digits.
             if place.isMultiple(of: 16) { random = generator.next() }
-            bytes.append(Self.digits[Int(random % 16)])
+            let digit = UInt8(random % 16)
             random /= 16
+            return digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10
         }
-        bytes += HolderName.suffix(for: holderName)
-        self.bytes = bytes
+        bytes = holderName == nil ? digits : digits + HolderName.suffix(for: holderName)
     }
 
     package var holderName: String? { HolderName.read(from: bytes.dropFirst(Self.length)) }

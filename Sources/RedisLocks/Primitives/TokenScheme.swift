@@ -10,13 +10,14 @@ enum TokenScheme {
 
     /// The last token of the block that the round's present request asks for; 0 where the node issues it.
     ///
-    /// `took` is the time of the request before, and `time` what the nodes' clocks show, in microseconds.
+    /// `took` is the time of the request before.
     mutating func propose(
-        _ block: Int64, for terms: LockTerms, in round: AcquireRound, took: Duration, at time: Int64?
+        _ block: Int64, for terms: LockTerms, in round: AcquireRound, took: Duration, clocks: ClockMonitor
     ) -> Int64 {
         guard case .lanes(var proposer) = self else { return 0 }
         defer { self = .lanes(proposer) }
         let times = terms.times
+        let time = clocks.time(at: round.sent)
         if round.number > 0 {
             let token = round.passedToken
             let room = TokenProposer.room(after: token, at: time, refusals: round.tokenRounds, took: took, times: times)

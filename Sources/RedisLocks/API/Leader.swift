@@ -23,7 +23,7 @@ public struct LeaderSequence: AsyncSequence, Sendable {
     /// Asks the servers only while an element is awaited.
     public struct AsyncIterator: AsyncIteratorProtocol {
         let sequence: LeaderSequence
-        var question = LeaderWatch.Question.now
+        var question = LeaderWatchStateMachine.Question.now
 
         /// Waits for the next change.
         public mutating func next() async throws -> Leader?? {

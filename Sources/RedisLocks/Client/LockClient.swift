@@ -120,7 +120,7 @@ final class LockClient: Sendable {
         }
     }
 
-    func leader(of name: String, _ question: LeaderWatch.Question) async throws(LockError) -> Leader? {
+    func leader(of name: String, _ question: LeaderWatchStateMachine.Question) async throws(LockError) -> Leader? {
         let (name, id) = (try LockName(name), engine.nextID())
         return try await suspend(as: id) { engine.leader(of: name, question, id: id, completion: $0) }.get()
     }

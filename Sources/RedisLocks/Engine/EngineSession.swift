@@ -4,14 +4,14 @@ final class EngineSession {
     let waiters: WaiterDriver
     let tickets: TicketDriver
     let leases: LeaseDriver
-    let observers: LeaderWatches
+    let observers: LeaderWatchDriver
 
     init(_ context: EngineContext) {
         self.context = context
         leases = LeaseDriver(context)
         tickets = TicketDriver(context, leases: leases)
         waiters = WaiterDriver(context, tickets: tickets, leases: leases)
-        observers = LeaderWatches(context)
+        observers = LeaderWatchDriver(context)
         // Only the session is held weakly: an object with a weak reference is slower to retain, and each lock retains the drivers.
         leases.onLoss = { [weak self] in self?.waiters.holderLost($0) }
         context.nodes.onReady = { [weak self] in

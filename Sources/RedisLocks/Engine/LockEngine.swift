@@ -21,7 +21,9 @@ package actor LockEngine {
         case acquire(LockRequest, @Sendable (AcquireResult) -> Void)
         case release(LockRequest.ID, LeaseState, began: Instant, ReleaseMode, @Sendable (ReleaseResult?) -> Void)
         case abandon(LockRequest.ID, LeaseState)
-        case leader(LockName, LeaderWatch.Question, LockRequest.ID, @Sendable (LeaderWatch.Answer) -> Void)
+        case leader(
+            LockName, LeaderWatchStateMachine.Question, LockRequest.ID,
+            @Sendable (LeaderWatchStateMachine.Answer) -> Void)
         case cancel(LockRequest.ID)
     }
 
@@ -68,8 +70,8 @@ package actor LockEngine {
 
     /// `completion` is called exactly once.
     nonisolated func leader(
-        of name: LockName, _ question: LeaderWatch.Question, id: LockRequest.ID,
-        completion: @escaping @Sendable (LeaderWatch.Answer) -> Void
+        of name: LockName, _ question: LeaderWatchStateMachine.Question, id: LockRequest.ID,
+        completion: @escaping @Sendable (LeaderWatchStateMachine.Answer) -> Void
     ) {
         submit(.leader(name, question, id, completion))
     }

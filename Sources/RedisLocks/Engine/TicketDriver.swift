@@ -42,6 +42,11 @@ final class TicketDriver {
     var isEmpty: Bool { waiters.isEmpty }
     private var inOrder: [Waiter] { waiters.values.sorted { $0.id < $1.id } }
 
+    /// What a ticket has heard from the nodes; `nil` if that request has no ticket.
+    func progress(of id: LockRequest.ID) -> WaitDiagnosis.Progress? {
+        waiters[id].map { ($0.machine.diagnosis, $0.attempt?.round.firstSent) }
+    }
+
     // MARK: Coming and going
 
     /// `onDecline` is called in place of `completion` for a plain lock that the queue does not take.
@@ -79,7 +84,7 @@ final class TicketDriver {
         forget(waiter)
         for node in nodes.quorum.nodes {
             if waiter.machine.mayStand.contains(node) { leave(waiter, at: node) }
-            if waiter.machine.changed.contains(node) { nameChanged(waiter.terms.names[0], at: node) }
+            if waiter.machine.tracker.changed.contains(node) { nameChanged(waiter.terms.names[0], at: node) }
         }
     }
 
@@ -103,22 +108,21 @@ final class TicketDriver {
     func told(_ change: NodeChange, by node: Int) {
         guard !waiters.isEmpty else { return }
         switch change {
-        case .admitted(let owner): if let waiter = byOwner[owner] { note(for: waiter) { $0.wake() } }
-        case .emptied, .channelChanged: for waiter in inOrder { note(for: waiter) { $0.wake() } }
+        case .admitted(let owner): if let waiter = byOwner[owner] { note(.woken, for: waiter) }
+        case .emptied, .channelChanged: for waiter in inOrder { note(.woken, for: waiter) }
         case .changed(let keys): for key in keys { nameChanged(LockName(key: key), at: node) }
-        case .began, .ended: for waiter in inOrder { note(for: waiter) { $0.stoppedWatching(at: node) } }
+        case .began, .ended: for waiter in inOrder { note(.stoppedWatching(node: node), for: waiter) }
         }
     }
 
     /// One request is enough: it admits all whose turn it is, and wakes them.
     private func nameChanged(_ name: LockName, at node: Int) {
         guard let first = byName[name]?.min().flatMap({ waiters[$0] }) else { return }
-        note(for: first) { $0.nameChanged(at: node, now: context.now) }
+        note(.changed(node: node), for: first)
     }
 
-    private func note(for waiter: Waiter, _ event: (inout TicketStateMachine) -> Void) {
-        event(&waiter.machine)
-        perform(waiter.machine.plan(watching: nodes.watching(waiter.terms.names), at: context.now), for: waiter)
+    private func note(_ news: TicketStateMachine.News, for waiter: Waiter) {
+        perform(waiter.machine.note(news, watching: nodes.watching(waiter.terms.names), at: context.now), for: waiter)
     }
 
     // MARK: Attempts
@@ -127,13 +131,9 @@ final class TicketDriver {
         context.reset(&waiter.timer)
         waiter.machine.begin(number: nextNumber, watching: nodes.watching(waiter.terms.names), at: context.now)
         let (request, number) = (waiter.machine.request, waiter.machine.attempt)
-        var isGranted = false
-        waiter.attempt = AttemptDriver(
-            request, owner: waiter.owner, block: 1, isTracked: !waiter.machine.tracked.isEmpty, context
-        ) { [weak self] event in
-            guard !isGranted, number == waiter.machine.attempt else { return }
-            if case .granted = event { isGranted = true }
-            self?.handle(event, for: waiter)
+        let isTracked = !waiter.machine.tracker.tracked.isEmpty
+        waiter.attempt = AttemptDriver(request, owner: waiter.owner, block: 1, isTracked: isTracked, context) { event in
+            if number == waiter.machine.attempt { self.handle(event, for: waiter) }
         }
     }
 
@@ -149,8 +149,7 @@ final class TicketDriver {
         case (.vote(let vote, let node), _) where waiters[waiter.id] !== waiter:
             // A request that had to be sent again may have come behind the leave.
             if case .reply(.queued) = vote, waiter.terms.kind.ticket?.mayWait == true { leave(waiter, at: node) }
-        case (.vote(let vote, let node), _):
-            note(for: waiter) { $0.answered(by: node, with: vote, at: context.now) }
+        case (.vote(let vote, let node), _): note(.vote(vote, node: node), for: waiter)
         case (.askedAgain, _): break
         case (.granted(let tokens, let deadline), let attempt?):
             var grant = leases.add(for: waiter.machine.request, wonBy: attempt, tokens: tokens, deadline: deadline)
@@ -176,7 +175,7 @@ final class TicketDriver {
         switch action {
         case .none: break
         case .ask(let instant):
-            if waiter.machine.isShutOut { nodes.setWatched(true, by: .tickets) }
+            if waiter.machine.tracker.isShutOut { nodes.setWatched(true, by: .tickets) }
             guard instant > context.now else { return ask(waiter) }
             context.reset(&waiter.timer, to: instant) { self.ask(waiter) }
         case .giveUp:

@@ -115,7 +115,9 @@ final class WaiterDriver {
     }
 
     private func errorWithoutAsking(_ request: LockRequest) -> LockError {
-        let heads = request.terms.names.compactMap(head).map { ($0.machine.diagnosis, $0.attempt?.round.firstSent) }
+        let heads: [WaitDiagnosis.Progress] = request.terms.names.compactMap(queue.first).compactMap { id in
+            waiters[id].map { ($0.machine.diagnosis, $0.attempt?.round.firstSent) } ?? tickets.progress(of: id)
+        }
         return WaitDiagnosis.error(for: request, behind: heads, nodes: nodes, at: context.now)
     }
 
@@ -191,11 +193,10 @@ final class WaiterDriver {
             answer(waiter, .granted(grant))
         case (.refused(let refusal), let waiter?, let attempt?):
             waiter.attempt = nil
-            let (outcomes, latency) = (attempt.round.outcomes, now - attempt.round.sent)
-            guard case .contended = refusal, attempt.hasMetQueue, now < waiter.request.budgetEnd else {
-                return refuse(waiter, refusal, outcomes: outcomes, latency: latency)
+            if case .contended = refusal, attempt.hasMetQueue, waiter.machine.takeTicket(at: now) {
+                return moveToTickets(waiter)
             }
-            joinQueue(waiter) { self.refuse(waiter, refusal, outcomes: outcomes, latency: latency) }
+            refuse(waiter, refusal, outcomes: attempt.round.outcomes, latency: now - attempt.round.sent)
         case (.granted, _, _), (.refused, _, _): preconditionFailure("No waiter has an attempt that is \(event).")
         }
     }
@@ -210,13 +211,16 @@ final class WaiterDriver {
         drive(waiter) { $0.refused(refusal, outcomes: outcomes, latency: latency, $1, using: &context.generator) }
     }
 
-    /// Takes a writer's ticket, or readers could keep it out for ever. Here it stays first in line, and attempting.
-    private func joinQueue(_ waiter: Waiter, onDecline: @escaping () -> Void) {
-        let completion = { [self] (result: AcquireResult) in
-            guard waiters[waiter.id] != nil else { return }
+    /// The waiter takes a writer's ticket, or readers could keep it out for ever. Until it comes back, only ``TicketDriver`` knows
+    /// it; like a holder, it merely keeps its place in ``queue``.
+    private func moveToTickets(_ waiter: Waiter) {
+        waiters[waiter.id] = nil
+        tickets.admit(waiter.request) { [self] result in
             if case .failed(let error) = result { fail(waiter, error) } else { answer(waiter, result) }
+        } onDecline: { [self] in
+            waiters[waiter.id] = waiter
+            drive(waiter) { $0.ticketDeclined($1) }
         }
-        tickets.admit(waiter.request, completion: completion, onDecline: onDecline)
     }
 
     // MARK: Actions

@@ -4,8 +4,21 @@ import Reactor
 ///
 /// Every attempt is the same request, which joins the queue, keeps the ticket alive, and collects an admission.
 struct TicketStateMachine {
+    enum State: Equatable {
+        /// The client's first connections are being made.
+        case connecting
+        case attempting
+        /// Others are ahead of it. See ``TicketTracker/nextAttempt(poll:repairTime:watching:at:)``.
+        case queued(poll: Instant, repairTime: Duration)
+        /// Its attempt has failed for another reason. A wake-up does not shorten this wait.
+        case backingOff(until: Instant)
+        /// Its time is over, but the name may be free, which is worth a few more attempts.
+        case retrying
+        /// It gives up, or goes back to waiting as a plain lock.
+        case leaving
+    }
+
     enum Action: Equatable {
-        /// An attempt is under way.
         case none
         case ask(at: Instant)
         case giveUp
@@ -14,68 +27,58 @@ struct TicketStateMachine {
         case decline
     }
 
-    /// Those further back look later when something expires, so that many expiries cause no herd.
-    private static let stagger: Duration = .milliseconds(2)
+    enum News {
+        /// An answer to the last attempt, in time or late.
+        case vote(NodeResponse, node: Int)
+        /// The ticket was admitted, or may have missed that.
+        case woken
+        case changed(node: Int)
+        case stoppedWatching(node: Int)
+    }
 
+    private(set) var state: State = .connecting
     /// With the ticket of the last attempt.
     private(set) var request: LockRequest
+    private(set) var tracker: TicketTracker
     private(set) var diagnosis: WaitDiagnosis
     /// The nodes that may have the ticket.
     private(set) var mayStand: NodeSet = []
-    /// The nodes that have announced a change of the name since the last attempt began.
-    private(set) var changed: NodeSet = []
-    /// The nodes that were asked to announce that.
-    private(set) var tracked: NodeSet = []
+    /// Its place in the queue at the last refusal.
+    private(set) var position: Int?
 
     private let quorum: Quorum
     private var ticket: LockTicket
-    private var sent: Instant
-    private var answers: [Int: (vote: NodeResponse, at: Instant)] = [:]
-    private var isWoken = false
-    /// When to ask if no node will tell; `nil` until the attempt is refused.
-    private var poll: Instant?
-    /// When the first change was announced, and how long to leave the nodes alone after it if the holder lacks one.
-    private var firstChange: Instant
-    private var repairTime = Duration.zero
-    private var retries = RetryPolicy()
-    private var lastPosition: Int?
+    private var retries: RetryPolicy = RetryPolicy()
 
     init(_ request: LockRequest, _ quorum: Quorum) {
         self.request = request
         self.quorum = quorum
         ticket = request.terms.kind.ticket ?? LockTicket(role: .plain)
+        tracker = TicketTracker(quorum, sent: request.started)
         diagnosis = WaitDiagnosis(quorum)
-        (sent, firstChange) = (request.started, request.started)
     }
 
     var attempt: Int64 { ticket.attempt }
-    var isShutOut: Bool { places.contains { $0.place.isShutOut } }
-
-    /// Of several nodes the worst, for a majority must admit it.
-    var position: Int? { ticket.mayWait ? places.map(\.place.position).max() : nil }
-
-    private var places: [(node: Int, place: QueuePlace, at: Instant)] {
-        answers.compactMap { node, answer in
-            if case .reply(.queued(let place)) = answer.vote { (node, place, answer.at) } else { nil }
-        }
-    }
-
-    // MARK: Events
 
     /// An attempt begins. `number` is asked while the ticket has none; `watching` are the nodes that can announce changes.
     mutating func begin(number: () -> Int64, watching: NodeSet, at now: Instant) {
+        guard state != .attempting, state != .leaving else { impossible("begins an attempt") }
+        state = .attempting
         if ticket.number == 0 { ticket.number = number() }
         ticket.attempt += 1
         ticket.mayWait = now < request.budgetEnd
         request.terms = request.terms.with(kind: .ticket(ticket))
         if ticket.mayWait { mayStand = NodeSet(quorum.nodes) }
-        tracked = isShutOut ? watching : []
-        (sent, answers, changed, isWoken, poll) = (now, [:], [], false, nil)
+        tracker = TicketTracker(quorum, sent: now, tracked: tracker.isShutOut ? watching : [])
     }
 
-    /// A node has answered the last attempt, in time or late.
-    mutating func answered(by node: Int, with vote: NodeResponse, at now: Instant) {
-        answers[node] = (vote, now)
+    mutating func note(_ news: News, watching: NodeSet, at now: Instant) -> Action {
+        tracker.note(news, at: now)
+        if case .vote(let vote, let node) = news { count(vote, of: node) }
+        return plan(watching: watching, at: now)
+    }
+
+    private mutating func count(_ vote: NodeResponse, of node: Int) {
         diagnosis.answered(by: node, with: vote)
         switch vote {
         case .reply(.queued) where !ticket.mayWait, .reply(.held), .reply(.queueIsFull): mayStand.remove(node)
@@ -87,74 +90,62 @@ struct TicketStateMachine {
         }
     }
 
-    /// It was admitted, or may have missed that.
-    mutating func wake() { isWoken = true }
-
-    mutating func nameChanged(at node: Int, now: Instant) {
-        if changed.isEmpty { firstChange = now }
-        changed.insert(node)
-    }
-
-    mutating func stoppedWatching(at node: Int) { tracked.remove(node) }
-
     /// Its attempt has failed. `outcomes` are those of the nodes that decided it.
     mutating func refused(
         _ refusal: AcquireRound.Refusal, outcomes: [NodeReport.Outcome?], watching: NodeSet, at now: Instant,
         using generator: inout some RandomNumberGenerator
     ) -> Action {
+        guard state == .attempting else { impossible("is refused") }
         diagnosis.refused(refusal, outcomes: outcomes)
-        if diagnosis.refusal == .misconfigured { return ticket.role == .plain ? .decline : .giveUp }
-        if isKeptOut(by: .queueIsFull) { return .queueIsFull }
-        if ticket.role == .plain, isKeptOut(by: .held(remaining: nil)) { return .decline }
+        let newPosition = ticket.mayWait ? tracker.position : nil
+        if newPosition != position { retries.resetBackOff() }
+        position = newPosition
+        if diagnosis.refusal == .misconfigured { return leave(ticket.role == .plain ? .decline : .giveUp) }
+        if tracker.isKeptOut(by: .queueIsFull) { return leave(.queueIsFull) }
+        if ticket.role == .plain, tracker.isKeptOut(by: .held(remaining: nil)) { return leave(.decline) }
         guard now < request.budgetEnd else { return afterBudget(outcomes, at: now, using: &generator) }
-        if position != lastPosition { retries.resetBackOff() }
-        lastPosition = position
-        poll = now + retries.backOff(hint: nil, using: &generator)
-        repairTime = BackOff.delay(failures: 1, hint: nil, using: &generator)
+        let poll = now + retries.backOff(hint: nil, using: &generator)
+        let repairTime = BackOff.delay(failures: 1, hint: nil, using: &generator)
+        if case .contended = diagnosis.refusal {
+            state = .queued(poll: poll, repairTime: repairTime)
+        } else {
+            state = .backingOff(until: poll)
+        }
         return plan(watching: watching, at: now)
     }
 
-    /// What follows from all that is known since the last refusal.
-    func plan(watching: NodeSet, at now: Instant) -> Action {
-        guard let poll else { return .none }
-        var next = min(sent + request.terms.times.renewalInterval, request.budgetEnd)
-        // A wake-up does not shorten the back-off of one whose attempts fail.
-        guard case .contended = diagnosis.refusal else { return .ask(at: min(next, poll)) }
-        var silent = answers.count
-        for (node, place, answered) in places {
-            let mustTrack = place.isShutOut && !tracked.contains(node)
-            if mustTrack && watching.contains(node) || place.nextExpiry == 0 { return .ask(at: now) }
-            if place.isShutOut, changed.contains(node) { next = min(next, afterChange) }
-            next = min(next, answered + .milliseconds(place.nextExpiry) + Self.stagger * (place.position - 1))
-            if place.isAnnounced, !mustTrack { silent -= 1 }
+    private func plan(watching: NodeSet, at now: Instant) -> Action {
+        // An attempt also keeps the ticket alive.
+        let latest = min(tracker.sent + request.terms.times.renewalInterval, request.budgetEnd)
+        switch state {
+        case .connecting, .attempting, .retrying, .leaving: return .none
+        case .backingOff(let end): return .ask(at: min(end, latest))
+        case .queued(let poll, let repairTime):
+            let next = tracker.nextAttempt(poll: poll, repairTime: repairTime, watching: watching, at: now)
+            return .ask(at: min(next ?? latest, latest))
         }
-        return .ask(at: isWoken ? now : quorum.isReached(by: silent) ? min(next, poll) : next)
     }
 
-    /// The change may be a plain holder's renewal, after which it repairs the nodes that it lacks. A ticket that asked at once
-    /// would take those each time, and leave it with a bare majority.
-    private var afterChange: Instant {
-        answers.values.count { $0.vote.failure == nil } > places.count ? firstChange + repairTime : firstChange
-    }
-
-    /// Whether nodes that say this leave no majority.
-    private func isKeptOut(by reply: NodeReply) -> Bool {
-        let refusing = answers.values.count { $0.vote == .reply(reply) }
-        return refusing > 0 && quorum.isPrevented(by: refusing + answers.values.count { $0.vote.failure != nil })
-    }
-
-    /// A name that may be free is worth a few more requests: after a split vote, and behind expired tickets.
+    /// A name that may be free is worth a few more requests: behind expired tickets, and after a split vote.
     private mutating func afterBudget(
         _ outcomes: [NodeReport.Outcome?], at now: Instant, using generator: inout some RandomNumberGenerator
     ) -> Action {
-        guard diagnosis.refusal?.isDueToOthers == true else { return .giveUp }
+        guard diagnosis.refusal?.isDueToOthers == true else { return leave(.giveUp) }
         let times = request.terms.times
-        if places.contains(where: { $0.place.nextExpiry == 0 }), now < request.budgetEnd + times.ttl {
-            return .ask(at: now)
-        }
+        state = .retrying
+        if tracker.hasUnfinishedWork, now < request.budgetEnd + times.ttl { return .ask(at: now) }
         guard outcomes.contains(.won),
-            let delay = retries.lateTry(latency: now - sent, timeout: times.nodeTimeout, using: &generator)
-        else { return .giveUp }
+            let delay = retries.lateTry(latency: now - tracker.sent, timeout: times.nodeTimeout, using: &generator)
+        else { return leave(.giveUp) }
         return .ask(at: now + delay)
+    }
+
+    private mutating func leave(_ action: Action) -> Action {
+        state = .leaving
+        return action
+    }
+
+    private func impossible(_ event: String) -> Never {
+        preconditionFailure("A ticket that is \(state) \(event).")
     }
 }

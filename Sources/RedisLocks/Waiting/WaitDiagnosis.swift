@@ -2,6 +2,9 @@ import Reactor
 
 /// What a waiter has heard from the nodes, late answers too: the error that it gets when its time is over.
 struct WaitDiagnosis {
+    /// What a waiter has heard, and since when its present attempt has been asking.
+    typealias Progress = (diagnosis: WaitDiagnosis, asked: Instant?)
+
     /// Why its last attempt failed; `nil` before the first has.
     private(set) var refusal: AcquireRound.Refusal?
     private let quorum: Quorum
@@ -59,7 +62,7 @@ struct WaitDiagnosis {
     /// The error for a waiter that never asked. Those who are first in line ask for all behind them, and know whether
     /// the lock or the nodes are the problem: `heads` has what they heard, and since when they have been asking.
     static func error(
-        for request: LockRequest, behind heads: [(diagnosis: WaitDiagnosis, asked: Instant?)], nodes: NodeGroup,
+        for request: LockRequest, behind heads: [Progress], nodes: NodeGroup,
         at now: Instant
     ) -> LockError {
         let (names, waited, timeout) = (

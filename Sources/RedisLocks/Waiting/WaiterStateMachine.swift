@@ -12,6 +12,8 @@ struct WaiterStateMachine {
         /// It pings nodes that were too slow. An attempt's grants would be of no use, and would keep others out.
         case measuring
         case attempting
+        /// It has met a server's queue, and a ``TicketStateMachine`` waits in its place. It gets no events meanwhile.
+        case ticketed
         /// It reads the name, so that the node announces its next change.
         case registering(until: Instant)
         /// The nodes will tell when the names change; at that instant they expire.
@@ -74,6 +76,8 @@ struct WaiterStateMachine {
     /// What the answers to `query` and later notifications have told; `nil` where that decides nothing.
     private var availability: AvailabilityTracker?
     private var retries = RetryPolicy()
+    /// The attempt that follows a declined ticket, and must not lead to another at once.
+    private var attemptWithoutTicket: Int?
 
     init(_ request: LockRequest, _ quorum: Quorum) {
         self.request = request
@@ -96,7 +100,7 @@ struct WaiterStateMachine {
         switch state {
         case .queued: return giveUp()
         case .yielding, .registering, .parked, .backingOff, .retrying: return ask(conditions)
-        case .connecting, .measuring, .attempting, .givingUp: impossible("has a timer")
+        case .connecting, .measuring, .attempting, .ticketed, .givingUp: impossible("has a timer")
         }
     }
 
@@ -143,6 +147,24 @@ struct WaiterStateMachine {
     private mutating func giveUp() -> Action {
         state = .givingUp
         return .giveUp
+    }
+
+    // MARK: A server's queue
+
+    /// Its attempt was refused because tickets have the name. Returns whether it takes one, too; otherwise it is simply refused.
+    mutating func takeTicket(at now: Instant) -> Bool {
+        guard state == .attempting else { impossible("meets a queue") }
+        guard now < request.budgetEnd, attempts != attemptWithoutTicket else { return false }
+        state = .ticketed
+        availability = nil
+        return true
+    }
+
+    /// The queue does not take it. It asks again, since it has missed all news.
+    mutating func ticketDeclined(_ conditions: Conditions) -> Action {
+        guard state == .ticketed else { impossible("is declined") }
+        attemptWithoutTicket = attempts + 1
+        return ask(conditions)
     }
 
     // MARK: Refusals
@@ -273,7 +295,7 @@ struct WaiterStateMachine {
         case (.parked(let expiry), .waitUntil(let advised)) where expiry == advised: return .none
         case (.registering, _), (.parked, _), (.backingOff, _), (.retrying, _):
             return follow(advice, hint: availability.expiry.map { $0 - conditions.now }, conditions, using: &generator)
-        case (.queued, _), (.yielding, _), (.connecting, _), (.measuring, _), (.givingUp, _):
+        case (.queued, _), (.yielding, _), (.connecting, _), (.measuring, _), (.ticketed, _), (.givingUp, _):
             impossible("follows the nodes' news")
         }
     }

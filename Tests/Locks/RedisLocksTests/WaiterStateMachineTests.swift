@@ -183,6 +183,20 @@ struct WaiterStateMachineTests {
         #expect(second.state == (isAllowed ? .attempting : .queued))
     }
 
+    @Test("At a server's queue it takes a ticket. If that is declined, it asks once without one")
+    func ticket() {
+        var machine = Self.waiter(1)
+        Self.run([.first()], on: &machine)
+        expect(machine.takeTicket(at: Self.at(5000)), is: false)
+        expect(machine.takeTicket(at: Self.start), is: true)
+        #expect(machine.state == .ticketed)
+        let conditions = WaiterStateMachine.Conditions(now: Self.start, timeout: .milliseconds(500))
+        expect(machine.ticketDeclined(conditions), is: .attempt(Self.query(2), isTracked: false))
+        expect(machine.takeTicket(at: Self.start), is: false)
+        Self.run([Self.held, .timer], on: &machine)
+        expect(machine.takeTicket(at: Self.start), is: true)
+    }
+
     @Test("The next in line takes a registration over, and gets its answer")
     func registration() {
         var (first, second) = (Self.waiter(1), Self.waiter(2))

@@ -39,7 +39,10 @@ final class SimulationLine {
             leaveAll()
             pass(2 * (world.plan.catalogue.guardTime ?? 0) + 3 * world.plan.catalogue.maximumTTL)
         }
-        (terms.times.ttl, terms.times.drift) = (.seconds(300), .seconds(30))
+        var times = terms.times
+        times.ttl = .seconds(300)
+        times.drift = .seconds(30)
+        terms = terms.with(times: times)
         let mayLoseOne = world.servers.count > 2 && !world.plan.faults.has(.skew)
         if mayLoseOne, world.chaos.chance(300) { world.kill(world.servers[0], .byPersistence) }
         serveLine()

@@ -1,0 +1,156 @@
+import Reactor
+import TestSupport
+import Testing
+
+@testable import RedisLocks
+
+@Suite("The states of a ticket")
+struct TicketStateMachineTests {
+    enum Event {
+        case begin
+        case news(TicketStateMachine.News)
+        case refused(AcquireRound.Refusal, [NodeReport.Outcome?] = [])
+        /// These change the conditions.
+        case time(Int64)
+        case watching(NodeSet)
+    }
+
+    enum Expected {
+        case exactly(TicketStateMachine.Action)
+        /// After a random time, within so many ms of the start.
+        case asksWithin(ClosedRange<Int64>)
+    }
+
+    struct Row: Sendable, CustomTestStringConvertible {
+        let testDescription: String
+        let nodes: Int
+        let role: LockTicket.Role
+        let events: [Event]
+        let state: String
+        let action: Expected
+
+        init(
+            _ title: String, nodes: Int = 1, role: LockTicket.Role = .explicit, _ events: [Event], _ state: String,
+            _ action: Expected
+        ) {
+            testDescription = title
+            self.nodes = nodes
+            self.role = role
+            self.events = events
+            self.state = state
+            self.action = action
+        }
+    }
+
+    static let start = Instant.now
+    static func at(_ milliseconds: Int64) -> Instant { start + .milliseconds(milliseconds) }
+    static func asks(at milliseconds: Int64) -> Expected { .exactly(.ask(at: at(milliseconds))) }
+
+    static func place(
+        _ position: Int = 1, expiry: Int64 = 9000, isShutOut: Bool = false, isAnnounced: Bool = true, node: Int = 0
+    ) -> Event {
+        let place = QueuePlace(
+            number: 77, position: position, nextExpiry: expiry, isShutOut: isShutOut, isAnnounced: isAnnounced)
+        return .news(.vote(.reply(.queued(place)), node: node))
+    }
+
+    static let contended = Event.refused(.contended(hint: nil))
+    static let queued: [Event] = [.begin, place(), contended]
+    static let shutOut: [Event] = [.begin, place(isShutOut: true), contended]
+    static let tracking = [.watching([0])] + shutOut + shutOut
+    static let failed: [Event] = [.begin, .refused(.unreachable)]
+    static let held = Event.news(.vote(.reply(.held(remaining: nil)), node: 0))
+
+    /// The wait is 5 s, and the ttl 10 s.
+    static let rows = [
+        Row("Before the first attempt, news change nothing", [.news(.woken)], "connecting", .exactly(.none)),
+        Row("Nor do they during an attempt", [.begin, place()], "attempting", .exactly(.none)),
+        Row("In the queue, it keeps its ticket alive", queued, "queued", asks(at: 3333)),
+        Row("It asks a last time when its wait ends", [.time(4000)] + queued, "queued", asks(at: 5000)),
+        Row("A wake-up makes it ask at once", queued + [.time(10), .news(.woken)], "queued", asks(at: 10)),
+        Row(
+            "So does one that overtook the refusal", [.begin, .news(.woken), place(), contended], "queued", asks(at: 0)),
+        Row(
+            "It looks at an expiry, later if further back", [.begin, place(3, expiry: 50), contended], "queued",
+            asks(at: 54)),
+        Row(
+            "It goes on with a script's unfinished work", [.begin, place(expiry: 0), contended], "queued", asks(at: 0)),
+        Row(
+            "Without a channel it polls", [.begin, place(isAnnounced: false), contended], "queued", .asksWithin(0...100)
+        ),
+        Row("So it does behind a plain lock that nobody watches", shutOut, "queued", .asksWithin(0...100)),
+        Row("If the node can watch, it registers at once", [.watching([0])] + shutOut, "queued", asks(at: 0)),
+        Row("Then it waits to be told", tracking, "queued", asks(at: 3333)),
+        Row(
+            "A change of the name makes it ask", tracking + [.time(20), .news(.changed(node: 0))], "queued",
+            asks(at: 20)),
+        Row(
+            "When the node stops watching, it polls again",
+            tracking + [.watching([]), .news(.stoppedWatching(node: 0))],
+            "queued", .asksWithin(0...100)),
+        Row(
+            "One silent node of three is no reason to poll", nodes: 3,
+            [.begin, place(), place(node: 1), place(isAnnounced: false, node: 2), contended], "queued", asks(at: 3333)),
+        Row("After a failure it backs off", failed, "backingOff", .asksWithin(0...100)),
+        Row(
+            "A wake-up does not change that", failed + [.time(900), .news(.woken)], "backingOff", .asksWithin(0...100)),
+        Row("It gives up when its time is over", [.time(5000)] + queued, "leaving", .exactly(.giveUp)),
+        Row(
+            "Unless expired tickets are in its way", [.time(5000), .begin, place(expiry: 0), contended], "retrying",
+            asks(at: 5000)),
+        Row(
+            "Or the vote was split", nodes: 3,
+            [.time(5000), .begin, .refused(.contended(hint: nil), [.won, nil, nil])],
+            "retrying", .asksWithin(5000...5500)),
+        Row("A refusal for good ends it", [.begin, .refused(.misconfigured)], "leaving", .exactly(.giveUp)),
+        Row(
+            "So does a full queue", [.begin, .news(.vote(.reply(.queueIsFull), node: 0)), contended], "leaving",
+            .exactly(.queueIsFull)),
+        Row(
+            "A plain lock that may not queue goes back", role: .plain, [.begin, .refused(.misconfigured)], "leaving",
+            .exactly(.decline)),
+        Row(
+            "So does one that finds no queue any more", role: .plain, [.begin, held, contended], "leaving",
+            .exactly(.decline)),
+    ]
+
+    private static func run(_ row: Row) -> (TicketStateMachine, TicketStateMachine.Action) {
+        let terms = LockTerms.forTests(names: ["a"]).with(kind: .ticket(LockTicket(role: row.role)))
+        let request = LockRequest(id: 1, terms: terms, held: [], started: start, budgetEnd: at(5000), hasBody: false)
+        var machine = TicketStateMachine(request, Quorum(of: row.nodes))
+        var generator = SeededGenerator(seed: 1)
+        var now = start
+        var watching: NodeSet = []
+        var action = TicketStateMachine.Action.none
+        for event in row.events {
+            switch event {
+            case .begin: machine.begin(number: { 0 }, watching: watching, at: now)
+            case .news(let news): action = machine.note(news, watching: watching, at: now)
+            case .refused(let refusal, let outcomes):
+                action = machine.refused(refusal, outcomes: outcomes, watching: watching, at: now, using: &generator)
+            case .time(let time): now = at(time)
+            case .watching(let nodes): watching = nodes
+            }
+        }
+        return (machine, action)
+    }
+
+    @Test(arguments: rows)
+    func transitions(_ row: Row) {
+        let (machine, action) = Self.run(row)
+        #expect("\(machine.state)".prefix { $0 != "(" } == row.state)
+        switch (row.action, action) {
+        case (.exactly(let expected), _): #expect(action == expected)
+        case (.asksWithin(let range), .ask(let instant)): #expect(range.contains((instant - Self.start).milliseconds))
+        case (.asksWithin, _): Issue.record("It does not ask again: \(action)")
+        }
+    }
+
+    @Test("A ticket keeps the number that a lone node gave it, and knows where it must leave")
+    func number() {
+        let (machine, _) = Self.run(Row("", Self.queued + [.begin], "", .exactly(.none)))
+        #expect(machine.request.terms.kind.ticket?.number == 77 && machine.attempt == 2)
+        #expect(machine.position == 1 && machine.mayStand == [0])
+        #expect(Self.run(Row("", [.time(5000)] + Self.queued, "", .exactly(.none))).0.mayStand.isEmpty)
+    }
+}

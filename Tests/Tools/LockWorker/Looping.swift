@@ -29,7 +29,9 @@ struct Looping {
         let end = ContinuousClock.now + duration
         var tally = Tally()
         try await RedisLocks.with(client.nodes, configuration: client.configuration) { locks in
-            while ContinuousClock.now < end { try await attempt(locks, &tally) }
+            while ContinuousClock.now < end {
+                try await Companions(client: client).accompany(on: locks) { try await attempt(locks, &tally) }
+            }
         }
         await store.close()
         tally.tokenRounds = metrics.value("redis_locks_token_rounds_total")

@@ -70,6 +70,10 @@ struct Contending {
     private func takeTurn(_ locks: RedisLocks, after holds: Int) async throws {
         switch mode {
         case "plain": try await increment { try await locks.acquire(client.names, wait: client.wait) }
+        case "accompanied":
+            try await Companions(client: client).accompany(on: locks) {
+                try await increment { try await locks.acquire(client.names, wait: client.wait) }
+            }
         #if canImport(HistoryChecking)
             case "fair": try await increment { try await NamedMode.fair.acquire(from: locks, for: client) }
             case "in-turn":

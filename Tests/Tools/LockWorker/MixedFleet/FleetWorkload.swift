@@ -3,6 +3,7 @@ enum FleetWorkload: String, CaseIterable {
     case oneName = "one name"
     case handOff = "hand-off"
     case sets = "sets of names"
+    case batches = "many names at once"
     case modes = "plain locks beside every mode in turn"
     case fair = "fair locks"
     case shared = "readers and writers"
@@ -31,6 +32,7 @@ enum FleetWorkload: String, CaseIterable {
         case .oneName, .handOff, .modes: [Role(), Role()]
         case .sets where isReleased: [Role(names: ["a", "b"]), Role()]
         case .sets: [Role(names: ["b", "c"]), Role(names: ["a", "b", "c"])]
+        case .batches: [Role(mode: "accompanied")]
         case .fair: [Role(mode: "fair"), Role(mode: "fair")]
         case .shared: [Role(mode: "reader"), Role(mode: "fair")]
         case .jobs: [Role(mode: "job")]

@@ -31,7 +31,7 @@ struct MixedFleet {
             plans.append((.nodes(count, isGuarded: true), [.oneName, .handOff, .sets]))
         }
         if !isPlainOnly {
-            plans.append((.failover, [.oneName, .shared]))
+            plans.append((.failover, [.batches, .shared]))
             plans += [true, false].map { (.newTerm(isRecordedByRelease: $0), [.oneName]) }
         }
         return plans.flatMap { kind, workloads in

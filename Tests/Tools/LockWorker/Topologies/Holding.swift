@@ -25,7 +25,12 @@ struct Holding: Sendable {
             try await withThrowingDiscardingTaskGroup { group in
                 for task in 0..<Self.tasks {
                     group.addTask {
-                        while access(stopFile, F_OK) != 0 { try await attempt(locks, as: "\(client.name)-\(task)") }
+                        let companions = Companions(client: client, label: "-\(task)")
+                        while access(stopFile, F_OK) != 0 {
+                            try await companions.accompany(on: locks) {
+                                try await attempt(locks, as: "\(client.name)-\(task)")
+                            }
+                        }
                     }
                 }
             }

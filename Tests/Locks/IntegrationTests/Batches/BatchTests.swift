@@ -1,0 +1,185 @@
+import Foundation
+import TestSupport
+import Testing
+
+@testable import RedisLocks
+
+@Suite("Batches on a real server", .timeLimit(.minutes(5)))
+struct BatchTests {
+    private func withRig(
+        _ configuration: RedisLocks.Configuration = .patient, _ body: (RedisTestServer, NodeRig) async throws -> Void
+    ) async throws {
+        try await RedisTestServer.with { server in
+            try await NodeRig.with(server.url, configuration: configuration) { try await body(server, $0) }
+        }
+    }
+
+    private static func isBatch(_ request: FaultProxy.Request) -> Bool {
+        request.arguments[0] == "EVALSHA" && request.script == nil
+    }
+
+    @Test("A turn takes one script for each 32 acquires", arguments: [(1, 1), (2, 1), (32, 1), (33, 2), (100, 4)])
+    func size(requests: Int, scripts: Int) async throws {
+        try await withRig { server, rig in
+            let count = try await server.scripts {
+                let tokens = await rig.turn(NodeRequest.acquires(requests)).compactMap(\.token)
+                #expect(Set(tokens).count == requests && tokens == tokens.sorted())
+            }
+            #expect(count == scripts)
+        }
+    }
+
+    @Test("Releases go first, so that their names can be taken in the same turn")
+    func releasesFirst() async throws {
+        try await withRig { server, rig in
+            _ = await rig.turn(NodeRequest.acquires(10))
+            let count = try await server.scripts {
+                let responses = await rig.turn(
+                    (0..<10).flatMap { [.release("seat:\($0)", by: 0), .acquire("seat:\($0)", by: 1)] })
+                #expect(responses.compactMap(\.token).count == 10)
+                #expect(responses.count { $0 == .reply(.released(1)) } == 10)
+            }
+            #expect(count == 2)
+        }
+    }
+
+    @Test("The setting turns batches and their probe off")
+    func setting() async throws {
+        try await withRig(.patient.with { $0.batchesRequests = false }) { server, rig in
+            let count = try await server.scripts { _ = await rig.turn(NodeRequest.acquires(10)) }
+            #expect(try count == 10 && server.calls(of: ["eval"]) == 0)
+        }
+    }
+
+    @Test("A request that is out of time fails alone")
+    func deadlines() async throws {
+        try await withRig { _, rig in
+            let responses = await rig.turn(NodeRequest.acquires(5), timeouts: [.seconds(60), .zero])
+            #expect(responses.map { $0.token != nil } == [true, false, true, true, true])
+        }
+    }
+
+    @Test("The manual's user gets batches, and a name that it may not use fails no other")
+    func permissions() async throws {
+        let manual = URL(filePath: #filePath).appending(path: "../../../../../docs/redis.md").standardized
+        let page = try String(contentsOf: manual, encoding: .utf8)
+        let rule = try #require(page.split(separator: "\n").first { $0.hasPrefix("ACL SETUSER locks reset") })
+        try await RedisTestServer.with { server in
+            #expect(try server.send(rule.split(separator: " ").map(String.init)) == .text("OK"))
+            try await NodeRig.with(server.url(user: "locks", password: "PASSWORD")) { rig async throws in
+                #expect(try await server.scripts { _ = await rig.turn(NodeRequest.acquires(10)) } == 1)
+                #expect(try server.command("ACL", "LOG").isEmpty)
+                let responses = await rig.turn(NodeRequest.acquires(3, of: "seat:more") + [.acquire("other", by: 0)])
+                #expect(responses.compactMap(\.token).count == 3)
+                #expect(responses[3].failure?.effect == .permanent)
+            }
+        }
+    }
+
+    @Test("A user who could not release a lock gets none")
+    func withoutGet() async throws {
+        try await RedisTestServer.with { server in
+            try server.command("ACL", "SETUSER", "blind", "on", ">secret", "~*", "+@all", "-get")
+            try await NodeRig.with(server.url(user: "blind", password: "secret")) { rig in
+                #expect(await rig.turn(NodeRequest.acquires(5)).allSatisfy { $0.failure?.effect == .permanent })
+            }
+        }
+    }
+
+    @Test("A full server grants nothing, but releases, and tells what is held", arguments: [0, 4_000_000_000_000_000])
+    func fullServer(top: Int64) async throws {
+        try await withRig { server, rig in
+            _ = await rig.turn((0..<3).map { .acquire("seat:\($0)", by: 0, top: top) })
+            try server.command("CONFIG", "SET", "maxmemory", "1")
+            let responses = await rig.turn(
+                [.release("seat:0", by: 0), .release("seat:1", by: 0)]
+                    + (2..<5).map { .acquire("seat:\($0)", by: 2, top: top * 2) })
+            #expect(responses[..<2].allSatisfy { $0 == .reply(.released(1)) })
+            #expect(responses[2].failure == nil && responses[2].token == nil)
+            #expect(responses[3...].allSatisfy { $0.failure?.effect == .notApplied })
+            #expect(try server.command("KEYS", "seat:*") == "seat:2")
+        }
+    }
+
+    @Test("A server that has lost its scripts gets them again")
+    func flushedScripts() async throws {
+        try await withRig { server, rig in
+            try server.command("SCRIPT", "FLUSH")
+            #expect(await rig.turn(NodeRequest.acquires(10)).compactMap(\.token).count == 10)
+        }
+    }
+
+    @Test("When the answer is lost, all are in doubt, and their repetition is granted")
+    func lostAnswer() async throws {
+        try await RedisTestServer.with { server in
+            try await FaultProxy.with(to: server.port) { proxy in
+                try await NodeRig.with(proxy.url) { rig in
+                    proxy.set(.replies) { Self.isBatch($0) ? .cut : .pass }
+                    #expect(await rig.turn(NodeRequest.acquires(5)).allSatisfy { $0.failure?.effect == .ambiguous })
+                    let lost = try #require(try server.lastToken())
+                    proxy.set(.replies, .pass)
+                    await rig.warmUp()
+                    #expect(await rig.turn(NodeRequest.acquires(5)).allSatisfy { $0.token ?? 0 > lost })
+                }
+            }
+        }
+    }
+
+    @Test("Under the failover guard, a batch checks the term once, and pauses as a whole")
+    func failoverGuard() async throws {
+        try await RedisTestGroup.with { group in
+            try await NodeRig.with(group.url, configuration: .guarded()) { rig in
+                _ = await rig.turn([.checkReplicas])
+                let paused = await rig.turn(NodeRequest.acquires(10))
+                #expect(paused.allSatisfy { if case .reply(.quarantined) = $0 { true } else { false } })
+                #expect(await rig.turn([.initialize(isForced: true)]) == [.reply(.initialized)])
+                let count = try await group.master.scripts {
+                    #expect(await rig.turn(NodeRequest.acquires(10)).compactMap(\.token).count == 10)
+                }
+                #expect(count == 1)
+                for replica in group.replicas { try replica.pause() }
+                let unconfirmed = await rig.turn(NodeRequest.acquires(10, of: "more"))
+                for replica in group.replicas { try replica.resume() }
+                #expect(unconfirmed.allSatisfy { $0.failure?.effect == .ambiguous })
+            }
+        }
+    }
+
+    @Test("A batch that waits behind a WAIT does not go to the next connection, which may lead to a proxy")
+    func nextConnection() async throws {
+        try await RedisTestGroup.with { group in
+            try await FaultProxy.with(to: group.master.port) { proxy in
+                try await NodeRig.with(proxy.url, configuration: .guarded()) { rig in
+                    #expect(await rig.turn([.initialize(isForced: true)]) == [.reply(.initialized)])
+                    proxy.set(.requests) { $0.arguments.starts(with: ["WAIT", "1"]) ? .hold : .pass }
+                    async let first = rig.turn([.acquire("first", by: 0)])
+                    try await proxy.waitForHeld(.requests, count: 1)
+                    let turns = await rig.turns
+                    async let batch = rig.turn(NodeRequest.acquires(5))
+                    try await waitUntil("the batch was asked for") { await rig.turns > turns }
+                    // It fails at the end of a turn, so the batch has been handed to the connection by then.
+                    _ = await rig.turn([.ping], timeouts: [.zero])
+                    proxy.set(.requests, .pass)
+                    proxy.cut()
+                    _ = await (first, batch)
+                    let later = proxy.seen.requests.filter { $0.connection > 1 && $0.arguments.contains("seat:0") }
+                    #expect(!later.isEmpty && later.allSatisfy { !$0.arguments.contains("seat:1") })
+                }
+            }
+        }
+    }
+
+    @Test("A Cluster gets no batches, even for names of one hash tag")
+    func cluster() async throws {
+        try await RedisTestCluster.with(.init()) { cluster in
+            let master = try cluster.master(of: "{hall}")
+            try await NodeRig.with(master.url) { rig in
+                _ = await rig.turn(NodeRequest.acquires(10, of: "{hall}:warm"))
+                let count = try await master.scripts {
+                    #expect(await rig.turn(NodeRequest.acquires(10, of: "{hall}")).compactMap(\.token).count == 10)
+                }
+                #expect(count == 10)
+            }
+        }
+    }
+}

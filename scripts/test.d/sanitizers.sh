@@ -39,7 +39,7 @@ thread_sanitizer_in_real_time() {
 # run_thread_sanitizer SKIPPED SHARD...: each shard is the filter of one process.
 run_thread_sanitizer() {
     # Databases' plans for 100,000 reservations have no races to show, nor have 27,000 round trips or what repeats other tests.
-    local alone="\.PlanTests/|^IntegrationTests\.(Queue)?ConformanceTests/|$pooler|$torture|$1"
+    local alone="\.PlanTests/|^IntegrationTests\.((Queue)?Conformance|BatchComparison)Tests/|$pooler|$torture|$1"
     shift
     # One test after the other: under the sanitizer, many at once queue for a lock inside the Swift runtime, each for
     # minutes. What a test itself does at once is what is looked at.

@@ -102,7 +102,9 @@ first_phases_in_real_time() {
 ci_phases_in_real_time() {
     $phase service examples 'the page in a browser' limited 1200 scripts/test.d/browser.sh
     $phase locks fleet 'locks beside the latest release' limited 1200 Tests/Compatibility/mixed-fleet
-    $phase locks,cli examples 'beside redis-py' limited 900 Tests/Locks/Interop/run
+    local short=(--runs 25 --kills 5 --redis-py-runs 25)
+    ((tier < FULL)) || short=()
+    $phase locks,cli examples 'beside redis-py' limited 900 Tests/Locks/Interop/run ${short[@]+"${short[@]}"}
     $phase locks root 'torture of locks' run_tests --filter "^IntegrationTests\..*$torture"
     $phase reservations root 'torture of reservations' run_tests --filter "^$torture"
     $phase service examples chaos debug Examples scripts/chaos-service --seconds 10 --buyers 10

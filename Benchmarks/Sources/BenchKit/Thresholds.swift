@@ -43,6 +43,8 @@ package struct Thresholds: Sendable, Equatable, Codable {
     static func allowance(of counter: String, limit: Double) -> Double {
         switch counter {
         case "allocations": max(limit * 0.05, 0.5)
+        // They also depend on the system's libraries, and on how many requests meet in a batch.
+        case "instructions": limit * 0.1
         // The limit is a promise.
         case "bytes": 0
         case "writes", "reads": limit * 0.25 + 0.5

@@ -106,7 +106,7 @@ enum Counted {
         return try calmest(periods).filter { $0.key == "allocations" }
     }
 
-    private static func run(_ count: Int, names: [String], locks: RedisLocks, _ hold: @escaping Hold) async throws {
+    static func run(_ count: Int, names: [String], locks: RedisLocks, _ hold: @escaping Hold) async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in
             for name in names {
                 group.addTask {

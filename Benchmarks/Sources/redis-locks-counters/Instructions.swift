@@ -2,29 +2,58 @@ import ArgumentParser
 import BenchKit
 import Foundation
 import LockParts
+import RedisLocks
+import TestSupport
 
-/// Instructions for each part, as valgrind counts them: the same on every run, whatever else the machine does.
+/// Instructions as valgrind counts them, which hardly depends on what else the machine does.
 enum Instructions {
+    static let lockName: String = "withLock, 1 node(s), 64 worker(s)"
+    private static let workers: Int = 64
+
     static func report() throws {
         var table = TextTable(["for each", "instructions"], leftColumns: 1)
         for part in Part.all {
-            // What starting costs is in both.
-            let few = try count(part, repetitions: 100)
-            let many = try count(part, repetitions: 1100)
-            table.add([part.name, ((many - few) / 1000).short])
+            table.add([part.name, try each(["--part", part.name], few: 100, many: 1100).short])
         }
+        table.add([lockName, try ofLock().short])
         print(table.text)
     }
 
-    private static func count(_ part: Part, repetitions: Int) throws -> Double {
+    /// What all threads of the client do for one lock and its release.
+    static func ofLock() throws -> Double {
+        let server = try RedisTestServer()
+        defer { server.cleanUp() }
+        return (try each(["--locks", server.url], few: 10, many: 110) / Double(workers)).rounded()
+    }
+
+    /// What ``ofLock()`` counts, in a process of its own.
+    static func takeLocks(at url: String, repetitions: Int) async throws {
+        var configuration = RedisLocks.Configuration()
+        // Under valgrind, all takes fifty times as long.
+        configuration.ttl = .seconds(60)
+        configuration.nodeTimeout = .seconds(15)
+        configuration.connectTimeout = .seconds(30)
+        try await RedisLocks.with(.node(url), configuration: configuration) { locks in
+            let names = (0..<workers).map { "bench-counted:\($0)" }
+            try await Counted.run(repetitions, names: names, locks: locks) { try await $0.withLock($1) { _ in } }
+        }
+    }
+
+    /// What starting costs is in both runs.
+    private static func each(_ arguments: [String], few: Int, many: Int) throws -> Double {
+        try (count(arguments + ["\(many)"]) - count(arguments + ["\(few)"])) / Double(many - few)
+    }
+
+    private static func count(_ arguments: [String]) throws -> Double {
         let process = Process()
         let output = Pipe()
         process.executableURL = URL(fileURLWithPath: "/usr/bin/env")
-        process.arguments = [
-            "valgrind", "--tool=callgrind", "--callgrind-out-file=/dev/null", CommandLine.arguments[0], "--part",
-            part.name,
-            "\(repetitions)",
-        ]
+        process.arguments =
+            [
+                "valgrind", "--tool=callgrind", "--fair-sched=try", "--callgrind-out-file=/dev/null",
+                CommandLine.arguments[0],
+            ]
+            + arguments
         process.standardError = output
         try process.run()
         let text = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)

@@ -16,6 +16,17 @@ struct Main {
             Part.all.first { $0.name == arguments[2] }?.make()(repetitions)
             return
         }
+        if arguments.count == 4, arguments[1] == "--locks", let repetitions = Int(arguments[3]) {
+            Task.detached {
+                do {
+                    try await Instructions.takeLocks(at: arguments[2], repetitions: repetitions)
+                    exit(0)
+                } catch {
+                    CountersCommand.exit(withError: error)
+                }
+            }
+            while true { pause() }
+        }
         Task {
             await CountersCommand.main()
             exit(0)
@@ -63,6 +74,7 @@ struct CountersCommand: AsyncParsableCommand {
         measured["body, release pipelined"] = try await Self.holds {
             try await $0.withLock($1, release: .pipelined) { _ in }
         }
+        measured[Instructions.lockName] = ["instructions": try Instructions.ofLock()]
         show(measured)
         try judge(measured)
     }
@@ -101,7 +113,7 @@ struct CountersCommand: AsyncParsableCommand {
     }
 
     private func show(_ measured: [String: [String: Double]]) {
-        let columns = ["allocations", "bytes", "writes", "wakes", "reads", "polls", "sleeps"]
+        let columns = ["allocations", "bytes", "writes", "wakes", "reads", "polls", "sleeps", "instructions"]
         var table = TextTable(["for each"] + columns, leftColumns: 1)
         for (operation, figures) in measured.sorted(by: { $0.key < $1.key }) {
             table.add([operation] + columns.map { column in figures[column].map { $0.formatted(2) } ?? "" })

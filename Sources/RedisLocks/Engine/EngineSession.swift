@@ -12,7 +12,6 @@ final class EngineSession {
         tickets = TicketDriver(context, leases: leases)
         waiters = WaiterDriver(context, tickets: tickets, leases: leases)
         observers = LeaderWatchDriver(context)
-        // Only the session is held weakly: an object with a weak reference is slower to retain, and each lock retains the drivers.
         leases.onLoss = { [weak self] in self?.waiters.holderLost($0) }
         context.nodes.onReady = { [weak self] in
             self?.tickets.nodesAreReady()

@@ -27,6 +27,11 @@ package actor LockEngine {
         case cancel(LockRequest.ID)
     }
 
+    /// A class of its own, so that a waiting request does not keep the engine alive.
+    private final class Counter: Sendable {
+        let count: Atomic<Int> = Atomic(0)
+    }
+
     nonisolated let runtime: LockRuntime
     package nonisolated var unownedExecutor: UnownedSerialExecutor { runtime.reactor.asUnownedSerialExecutor() }
 
@@ -34,7 +39,7 @@ package actor LockEngine {
     private let report: @Sendable (EngineEvent) -> Void
     private var state = State.new
     private nonisolated let lastID = Atomic<LockRequest.ID>(0)
-    private nonisolated let waiting = Atomic<Int>(0)
+    private nonisolated let waiting: Counter = Counter()
 
     /// `report` is called on the reactor, and must only pass the event on.
     package init(
@@ -46,7 +51,7 @@ package actor LockEngine {
     }
 
     /// How many requests have not been answered.
-    package nonisolated var waiterCount: Int { waiting.load(ordering: .relaxed) }
+    package nonisolated var waiterCount: Int { waiting.count.load(ordering: .relaxed) }
 
     // MARK: Requests, from any thread
 
@@ -61,8 +66,8 @@ package actor LockEngine {
 
     /// Waits for the names and takes them. `completion` is called exactly once.
     package nonisolated func acquire(_ request: LockRequest, completion: @escaping @Sendable (AcquireResult) -> Void) {
-        guard waiting.wrappingAdd(1, ordering: .relaxed).newValue <= configuration.maximumWaiters else {
-            waiting.wrappingSubtract(1, ordering: .relaxed)
+        guard waiting.count.wrappingAdd(1, ordering: .relaxed).newValue <= configuration.maximumWaiters else {
+            waiting.count.wrappingSubtract(1, ordering: .relaxed)
             return completion(.failed(.tooManyWaiters(request.terms.nameStrings, configuration.maximumWaiters)))
         }
         submit(.acquire(request, completion))
@@ -101,8 +106,8 @@ package actor LockEngine {
         let turns = runtime.turns
         switch job {
         case .acquire(let request, let completion):
-            let answer = { (result: AcquireResult) in
-                self.waiting.wrappingSubtract(1, ordering: .relaxed)
+            let answer = { [waiting] (result: AcquireResult) in
+                waiting.count.wrappingSubtract(1, ordering: .relaxed)
                 turns.afterTurn { completion(result) }
             }
             guard let session = open() else { return answer(.failed(.closedClient(request.terms.nameStrings))) }

@@ -132,8 +132,9 @@ final class TicketDriver {
         waiter.machine.begin(number: nextNumber, watching: nodes.watching(waiter.terms.names), at: context.now)
         let (request, number) = (waiter.machine.request, waiter.machine.attempt)
         let isTracked = !waiter.machine.tracker.tracked.isEmpty
-        waiter.attempt = AttemptDriver(request, owner: waiter.owner, block: 1, isTracked: isTracked, context) { event in
-            if number == waiter.machine.attempt { self.handle(event, for: waiter) }
+        waiter.attempt = AttemptDriver(request, owner: waiter.owner, block: 1, isTracked: isTracked, context) {
+            [weak self] event in
+            if number == waiter.machine.attempt { self?.handle(event, for: waiter) }
         }
     }
 

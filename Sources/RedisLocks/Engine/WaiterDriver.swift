@@ -271,8 +271,8 @@ final class WaiterDriver {
             let next = queue.successor(of: waiter.id).flatMap { waiters[$0] }
             let block = policy.blockSize(
                 isFollowed: next.map { $0.terms == request.terms } ?? waiter.turn.followsHolder)
-            waiter.attempt = AttemptDriver(request, block: block, isTracked: isTracked, context) {
-                self.handle($0, of: query, names: names)
+            waiter.attempt = AttemptDriver(request, block: block, isTracked: isTracked, context) { [weak self] in
+                self?.handle($0, of: query, names: names)
             }
         case .register(let query, let deadline, let end):
             perform(.park(until: end), for: waiter)

@@ -148,8 +148,8 @@ extension RedisLocks {
 
         /// Whether plain locks that tasks take or release at the same moment share one script call. Default `true`.
         ///
-        /// No request waits for others. The client first checks that one server has all keys, so a Cluster and a proxy that shards
-        /// by hash get no batches. Set this to `false` behind a proxy that chooses servers by a key's prefix, which that check can miss.
+        /// No request waits for others, and a Cluster gets no batches. **Set this to `false` behind a proxy that shards.** The client
+        /// checks on each connection that one server has all keys, but that check cannot find every such proxy: see `docs/redis.md`.
         public var batchesRequests: Bool = true
 
         /// How many names one lock may cover: 1 ... 128. Default 16.

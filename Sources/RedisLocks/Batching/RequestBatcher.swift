@@ -3,11 +3,12 @@ import Reactor
 
 /// Sends the acquires and the releases that one turn of the reactor has for a server as one script call each.
 ///
-/// Nobody waits for a batch to fill. Requests for one name keep their order, and each request gets its own response.
+/// Nobody waits for a batch to fill, and each request gets its own response. Requests for one name keep their order, except that one
+/// which is repeated after an error may be overtaken, as after `NOSCRIPT`.
 final class RequestBatcher {
     /// What is known about the present connection.
     private enum State {
-        case untested
+        case untested(probesAt: Instant)
         case probing
         /// One server process has all keys.
         case batching(runID: String)
@@ -18,10 +19,12 @@ final class RequestBatcher {
     private static let busyCount: Int = 3
     /// Requests with many different ttls must not make each further one slower.
     private static let mostBatches: Int = 8
+    /// A server that is in trouble is probed at most this often.
+    private static let probeInterval: Duration = .seconds(1)
 
     private let node: RedisLockNode
     private let isGuarded: Bool
-    private var state: State = .untested
+    private var state: State
     private var batches: [RequestBatch] = []
     private var isFlushPlanned: Bool = false
     private var connection: RedisConnection { node.connection }
@@ -29,12 +32,13 @@ final class RequestBatcher {
     init(_ node: RedisLockNode, isGuarded: Bool) {
         self.node = node
         self.isGuarded = isGuarded
+        state = .untested(probesAt: node.reactor.now)
     }
 
     /// Returns whether the request will be sent from here. Otherwise the caller must ``flush()``, and send it.
     func add(_ request: NodeRequest, deadline: Instant, completion: @escaping MasterNode.Completion) -> Bool {
         switch state {
-        case .untested where connection.pendingCount >= Self.busyCount:
+        case .untested(let due) where connection.pendingCount >= Self.busyCount && node.reactor.now >= due:
             RequestBatch.Member(request, deadline: deadline, completion: completion).map(probe)
             return false
         case .untested, .probing, .unsuitable: return false
@@ -48,7 +52,13 @@ final class RequestBatcher {
     }
 
     /// The next connection may lead to another server, or to a proxy.
-    func connectionChanged() { state = .untested }
+    func connectionChanged() { state = .untested(probesAt: node.reactor.now) }
+
+    /// Sends the pending requests one by one: a connection that is closing would refuse to repeat a batch's members.
+    func close() {
+        state = .unsuitable
+        flush()
+    }
 
     // MARK: Collecting
 
@@ -97,18 +107,23 @@ final class RequestBatcher {
         connection.evaluate(call, deadline: batch.deadline, patience: patience) { [self] result in
             switch result {
             case .success(.error(let error)):
-                // No name was changed. The cause may be a single member, as with a key that the user may not use.
                 if error.outcome != .notApplied { state = .unsuitable }
+                // A proxy may report an error although the script has run.
+                guard error.outcome != .ambiguous else { return fail(batch, with: result) }
+                // The cause may be a single member, as with a key that the user may not use.
                 batch.members.forEach(sendAlone)
             case .success(let reply):
                 let reading = ScriptReply.serverTime(reply).map { node.reading($0, sent: sent) }
                 answer(batch, with: batch.responses(in: reply), reading)
-            case .failure(let error) where error.mayHaveBeenExecuted:
-                let response = node.response(to: result) { _ in nil }
-                for member in batch.members { member.completion(response, nil) }
+            case .failure(let error) where error.mayHaveBeenExecuted: fail(batch, with: result)
             case .failure: batch.members.forEach(sendAlone)
             }
         }
+    }
+
+    private func fail(_ batch: RequestBatch, with result: Result<RedisValue, RedisError>) {
+        let response = node.response(to: result) { _ in nil }
+        for member in batch.members { member.completion(response, nil) }
     }
 
     private func answer(_ batch: RequestBatch, with responses: [NodeResponse?], _ reading: ClockReading?) {
@@ -150,7 +165,9 @@ final class RequestBatcher {
             if probe.isPassed(by: results) {
                 state = .batching(runID: probe.runID)
             } else {
-                state = results.contains(where: Self.mayPassLater) ? .untested : .unsuitable
+                state =
+                    results.contains(where: Self.mayPassLater)
+                    ? .untested(probesAt: node.reactor.now + Self.probeInterval) : .unsuitable
             }
         }
     }

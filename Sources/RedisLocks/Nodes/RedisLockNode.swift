@@ -261,7 +261,7 @@ final class RedisLockNode: MasterNode {
 
     func close(deadline: Instant, completion: @escaping () -> Void) {
         isClosed = true
-        batcher.take()?.flush()
+        batcher.take()?.close()
         wakeChannel.take()?.closeNow()
         watch?.closeNow()
         watch = nil

@@ -7,6 +7,7 @@
 --
 -- Why it is safe: a free name gets its token by ACQUIRE's rules, and every other case is left to ACQUIRE. With lanes the name is set
 -- before its token, so that a refusal raises no lane. An error of the whole call comes before any name is set.
+-- luacheck: read globals acquire
 local n = #KEYS - 2
 local tokens, boot = KEYS[n + 1], KEYS[n + 2]
 local ttl, guard, run_id, durable = unpack(ARGV, 1, 4)

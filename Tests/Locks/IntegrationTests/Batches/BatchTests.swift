@@ -125,6 +125,21 @@ struct BatchTests {
         }
     }
 
+    @Test("A proxy's error may come after the script has run, so a release that met one is in doubt, and not denied")
+    func errorOfProxy() async throws {
+        try await RedisTestServer.with { server in
+            try await FaultProxy.with(to: server.port) { proxy in
+                try await NodeRig.with(proxy.url) { rig in
+                    _ = await rig.turn(NodeRequest.acquires(2))
+                    let reply = "*1\r\n*2\r\n:1\r\n:1\r\n"
+                    proxy.set(.replies) { Self.isBatch($0) ? .replace(reply, with: "-ERR upstream?\r\n") : .pass }
+                    let responses = await rig.turn([.release("seat:0", by: 0), .release("seat:1", by: 0)])
+                    #expect(responses.allSatisfy { $0.failure?.effect == .ambiguous })
+                }
+            }
+        }
+    }
+
     @Test("Under the failover guard, a batch checks the term once, and pauses as a whole")
     func failoverGuard() async throws {
         try await RedisTestGroup.with { group in

@@ -12,7 +12,10 @@ struct RollingRestartTortureTests {
         cd "$2" || exit
         long='mkdir "$REDISLOCK_KEY" || exit 9; until [ -e stop ]; do sleep 0.2; done; rmdir "$REDISLOCK_KEY"'
         short='mkdir "$REDISLOCK_KEY" || exit 9; echo "$REDISLOCK_FENCING_TOKEN" >> "$REDISLOCK_KEY.tokens"; sleep 0.5; rmdir "$REDISLOCK_KEY"'
-        run() { said=$("$tool" run "$@" 2>&1) || echo "run $1 $2: status $?: $said"; }
+        run() {
+            said=$("$tool" run "$@" 2>&1) || echo "run $1 $2: status $?: $said"
+            case $said in *"not released"*) echo "run $1 $2: $said" ;; esac
+        }
         run --key "{$key}long" -- sh -c "$long" &
         for candidate in a b; do run --key "{$key}leader" --metadata $candidate -- sh -c "$long" & done
         for mode in --exclusive --fair; do
@@ -70,6 +73,20 @@ struct RollingRestartTortureTests {
         }
     }
 
+    /// A replica that has just restarted may lack a link or the latest epoch, and so lose its election. Its master then stands still
+    /// for seconds, which is an outage and no orderly failover.
+    private func waitForBus(of cluster: RedisTestCluster) async throws {
+        try await waitUntil("all servers are linked, and know one epoch") {
+            let epochs = try cluster.servers.map { server in
+                try server.command("CLUSTER", "INFO").split(whereSeparator: \.isNewline).first {
+                    $0.hasPrefix("cluster_current_epoch")
+                }
+            }
+            return try Set(epochs).count == 1
+                && cluster.servers.allSatisfy { try !$0.command("CLUSTER", "NODES").contains("disconnected") }
+        }
+    }
+
     @Test("No job is lost and none overlaps another while a Sentinel group is restarted")
     func sentinel() async throws {
         try await RedisTestGroup.with(.init(sentinels: 3)) { group in
@@ -96,6 +113,7 @@ struct RollingRestartTortureTests {
                 for shard in cluster.shards {
                     for server in shard.reversed() {
                         if server === shard[0] {
+                            try await waitForBus(of: cluster)
                             try await cluster.failOver(to: shard[1])
                             try await cluster.waitUntilSettled()
                         }

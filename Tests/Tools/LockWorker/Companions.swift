@@ -24,7 +24,7 @@ struct Companions {
         let names = ["companion:\(Int.random(in: 0..<Self.names))"]
         do {
             _ = try await client.recorder.withLease(client: holder, names: names) {
-                try await locks.acquire(names, wait: .zero)
+                try await locks.acquire(names, wait: .upTo(.zero))
             } body: { _, _ in
                 await Task.yield()
             }

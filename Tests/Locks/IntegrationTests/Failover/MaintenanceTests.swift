@@ -38,8 +38,9 @@ struct MaintenanceTests {
                 #expect(refusal?.code == .quorumUnreachable && refusal?.message.contains("repl-timeout") == true)
                 async let waiting = locks.acquire("job", wait: .patient)
                 await #expect(throws: LockError.self) { try await locks.acquire("other", wait: .zero) }
-                try group.master.command("CLIENT", "KILL", "TYPE", "replica")
+                // Cut first, or it may reconnect before the cut, and leave another half-open link.
                 try group.cut(.silent, [group.replicas[1]])
+                try group.master.command("CLIENT", "KILL", "TYPE", "replica")
                 try await group.follow(group.replicas[1])
                 try await waiting.release()
             }

@@ -43,6 +43,7 @@ enum Answers {
         let reference: String?
         let replaces: ReservationID?
         let replacedBy: ReservationID?
+        let isExchange: Bool?
     }
 
     private struct ShortageAnswer: Decodable {
@@ -55,6 +56,7 @@ enum Answers {
         let next: Int64?
         let asOf: Int64
         let restriction: ItemRestriction?
+        let opensAt: Int64?
     }
 
     private struct FenceAnswer: Decodable {
@@ -96,7 +98,9 @@ enum Answers {
             id: answer.id, holder: answer.holder, lines: Cart(trusted: lines).lines, state: answer.state,
             expiresAt: date(answer.expiresAt), hardDeadline: date(answer.hardDeadline),
             createdAt: date(answer.createdAt), resolvedAt: answer.resolvedAt.map(date)
-        ).linked(reference: answer.reference, replaces: answer.replaces, replacedBy: answer.replacedBy)
+        ).linked(
+            reference: answer.reference, replaces: answer.replaces, replacedBy: answer.replacedBy,
+            isExchange: answer.isExchange == true)
     }
 
     static func shortages(_ json: String?) throws(StoreError) -> [Shortage] {
@@ -109,7 +113,7 @@ enum Answers {
                     state: try answer.counts.map { (counts) throws(StoreError) in try state(bucket, counts) },
                     heldByHolder: answer.own, heldByOthers: answer.others, nextReleaseAt: answer.next.map(date),
                     asOf: date(answer.asOf)
-                ).restricted(by: answer.restriction))
+                ).restricted(by: answer.restriction, opensAt: answer.opensAt.map(date)))
         }
         return shortages
     }

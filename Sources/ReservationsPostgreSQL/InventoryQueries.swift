@@ -1,5 +1,11 @@
 import Reservations
 
+#if canImport(FoundationEssentials)
+    import FoundationEssentials
+#else
+    import Foundation
+#endif
+
 /// Stock in bulk, and the terms of items.
 struct InventoryQueries {
     let store: PostgreSQLReservationStore
@@ -53,11 +59,49 @@ struct InventoryQueries {
             Statement("SELECT set_config('statement_timeout', $1, true)", [ClientConfiguration.milliseconds(timeout)]),
             Statement(sql, BucketArrays(levels.map(\.bucket)).parameters + parameters + more),
         ]
+        let hasSeating = try await store.read("SELECT to_regclass('reservation_seat')", [])[0, 0] != nil
+        let locations = SeatQueries.writing(locationsOf: levels)
+        guard hasSeating || (locations == nil && terms.allSatisfy { $0.window == SaleWindow() }) else {
+            throw StoreError(
+                .misconfigured,
+                "The schema has no windows of sale and no seat locations yet: migrate once as its owner.")
+        }
+        let further = hasSeating && !dryRun ? [Self.writing(windowsOf: terms), locations].compactMap(\.self) : []
         let results = try await store.asking { () async throws(DatabaseError) in
-            try await store.client.run(statements, mayCommit: !dryRun, timeout: timeout + .seconds(5))
+            guard !further.isEmpty else {
+                return try await store.client.run(statements, mayCommit: !dryRun, timeout: timeout + .seconds(5))
+            }
+            return try await store.client.withTransaction(timeout: timeout + .seconds(5)) {
+                (transaction) async throws(DatabaseError) in
+                let results = try await transaction.run(statements)
+                if let rows = results.last, Self.wasApplied(levels, rows) { _ = try await transaction.run(further) }
+                return results
+            }
         }
         guard let rows = results.last else { throw .nonsense }
         return rows
+    }
+
+    /// Whether `set_stock` or `count_stock`, which gave these rows, has written anything.
+    private static func wasApplied(_ levels: [StockLevel], _ rows: Rows) -> Bool {
+        rows.map { row in
+            let numbers = row.map { $0.flatMap { Int($0) } }
+            guard let place = numbers[0], levels.indices.contains(place - 1) else { return false }
+            let level = levels[place - 1]
+            let wanted = (numbers.count > 3 ? numbers[3] : nil) ?? level.capacity
+            return (numbers[2] ?? 0) <= wanted && wanted <= level.bucket.maximumCapacity && row.last != "reused"
+        }.allSatisfy(\.self)
+    }
+
+    private static func writing(windowsOf terms: [ItemTerms]) -> Statement? {
+        guard !terms.isEmpty else { return nil }
+        let milliseconds = { (time: Date?) in time.map { Int64(($0.timeIntervalSince1970 * 1000).rounded()) } }
+        return Statement(
+            "SELECT set_windows($1, $2, $3)",
+            [
+                Statement.array(terms.map(\.item)), Statement.array(terms.map { milliseconds($0.window.opensAt) }),
+                Statement.array(terms.map { milliseconds($0.window.closesAt) }),
+            ])
     }
 
     /// - Parameter rows: for each bucket that changes, its level's place, its capacity before, and its commitments.
@@ -81,13 +125,21 @@ struct InventoryQueries {
 
     func items(after last: String?, limit: Int) async throws(StoreError) -> [ItemState] {
         try await store.read(
-            "SELECT item, buyer_limit, attributes, closed FROM reservation_item WHERE item > $1 ORDER BY item LIMIT $2",
+            // Through JSON, because a schema that its owner has yet to migrate lacks these two columns.
+            """
+            SELECT item, buyer_limit, attributes, closed,
+                micros((to_jsonb(i)->>'opens_at')::timestamptz), micros((to_jsonb(i)->>'closes_at')::timestamptz)
+            FROM reservation_item i WHERE item > $1 ORDER BY item LIMIT $2
+            """,
             [last ?? "", Answers.limit(limit)]
         ).map { (row) throws(StoreError) in
             guard let item = row[0] else { throw .nonsense }
             let attributes = try Answers.decode([String: String].self, row[2])
+            let times: [Date?] = [row[4], row[5]].map { $0.flatMap { Int64($0) }.map { Answers.date($0) } }
+            let window = SaleWindow(opensAt: times[0], closesAt: times[1])
             return ItemState(
-                terms: ItemTerms(item, limitPerBuyer: row[1].flatMap { Int($0) }, attributes: attributes),
+                terms: ItemTerms(
+                    item, limitPerBuyer: row[1].flatMap { Int($0) }, attributes: attributes, window: window),
                 isClosed: row[3] == "t")
         }
     }

@@ -4,7 +4,9 @@ import Reservations
 struct OrderQueries {
     let store: PostgreSQLReservationStore
 
-    func replace(_ change: Replacement) async throws(StoreError) -> ResolutionOutcome {
+    func replace(_ change: Replacement, by function: String = "replace_reservation") async throws(StoreError)
+        -> ResolutionOutcome
+    {
         var parameters: [String?] = [
             "\(change.id)", change.holder, "\(change.isReturn)", "\(change.successor)", change.actor,
         ]
@@ -13,7 +15,7 @@ struct OrderQueries {
         parameters += PostgreSQLReservationStore.requestParameters(change.request)
         return try PostgreSQLReservationStore.outcome(
             try await store.write(
-                "SELECT outcome, answer FROM replace_reservation($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14)",
+                "SELECT outcome, answer FROM \(function)($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14)",
                 parameters))
     }
 
@@ -35,11 +37,12 @@ struct OrderQueries {
 
     /// For the audit's transaction. It finds nothing in a schema that its owner has yet to migrate.
     func audit(grace: Duration) async throws(StoreError) -> Statement {
-        guard try await store.read("SELECT to_regclass('reservation_item')", [])[0, 0] != nil else {
-            return Statement("SELECT 1 WHERE false")
-        }
+        let tables = try await store.read("SELECT to_regclass('reservation_item'), to_regclass('reservation_seat')", [])
+        guard tables[0, 0] != nil else { return Statement("SELECT 1 WHERE false") }
         return Statement(
-            OrderFinding.query(now: "clock_timestamp()", grace: "$1::bigint * interval '1 microsecond'"),
+            OrderFinding.query(
+                now: "clock_timestamp()", grace: "$1::bigint * interval '1 microsecond'",
+                hasSeating: tables[0, 1] != nil),
             [Answers.micros(grace)], isPrepared: false)
     }
 

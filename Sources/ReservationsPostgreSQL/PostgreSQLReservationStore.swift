@@ -206,7 +206,22 @@ public final class PostgreSQLReservationStore: ReservationStore {
     }
 }
 
-extension PostgreSQLReservationStore: OrderStore, InventoryStore {
+extension PostgreSQLReservationStore: OrderStore, InventoryStore, SeatingStore {
+    /// See `OrderStore.exchange(_:)`.
+    public func exchange(_ replacement: Replacement) async throws(StoreError) -> ResolutionOutcome {
+        try await OrderQueries(store: self).replace(replacement, by: "exchange_reservation")
+    }
+
+    /// See `SeatingStore.seats(ofItem:)`.
+    public func seats(ofItem item: String) async throws(StoreError) -> [Seat] {
+        try await SeatQueries(store: self).seats(ofItem: item)
+    }
+
+    /// See `SeatingStore.availability(ofSeats:since:)`.
+    public func availability(ofSeats item: String, since cursor: Int64?) async throws(StoreError) -> SeatAvailability {
+        try await SeatQueries(store: self).availability(ofSeats: item, since: cursor)
+    }
+
     /// See `OrderStore.replace(_:)`.
     public func replace(_ replacement: Replacement) async throws(StoreError) -> ResolutionOutcome {
         try await OrderQueries(store: self).replace(replacement)

@@ -10,6 +10,7 @@ struct Migrations {
     /// A new step is added at the end; what was released is never changed. The first makes version ``first``.
     private static let steps: [[UInt8]] = [
         PackageResources.schema_5_sql, PackageResources.schema_6_sql, PackageResources.schema_7_sql,
+        PackageResources.schema_8_sql,
     ]
 
     /// Those before it were drafts that no release had: they are not brought up to date.

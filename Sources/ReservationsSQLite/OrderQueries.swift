@@ -41,7 +41,9 @@ package struct OrderQueries {
     func findings(grace: Duration) throws -> [OrderFinding] {
         // An old backup can be audited as it is.
         guard try tables.db.tableExists("reservation_item") else { return [] }
-        return try tables.all(OrderFinding.query(now: "?1", grace: "?2"), [tables.milliseconds, grace.milliseconds]) {
+        let query = OrderFinding.query(
+            now: "?1", grace: "?2", hasSeating: try tables.db.tableExists("reservation_seat"))
+        return try tables.all(query, [tables.milliseconds, grace.milliseconds]) {
             OrderFinding(try $0.decode(OrderFinding.Rule.self, 0), ReservationID(try $0.decode(UUID.self, atIndex: 1)))
         }
     }

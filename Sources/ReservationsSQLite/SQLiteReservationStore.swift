@@ -266,7 +266,22 @@ extension ClaimRule {
     }
 }
 
-extension SQLiteReservationStore: OrderStore, InventoryStore {
+extension SQLiteReservationStore: OrderStore, InventoryStore, SeatingStore {
+    /// See `OrderStore.exchange(_:)`.
+    public func exchange(_ replacement: Replacement) async throws(StoreError) -> ResolutionOutcome {
+        try await connections.write { try Rules($0).replace(replacement, isExchange: true) }
+    }
+
+    /// See `SeatingStore.seats(ofItem:)`.
+    public func seats(ofItem item: String) async throws(StoreError) -> [Seat] {
+        try await connections.read { try SeatQueries(tables: $0).seats(ofItem: item) }
+    }
+
+    /// See `SeatingStore.availability(ofSeats:since:)`.
+    public func availability(ofSeats item: String, since cursor: Int64?) async throws(StoreError) -> SeatAvailability {
+        try await connections.read { try SeatQueries(tables: $0).availability(ofSeats: item, since: cursor) }
+    }
+
     /// See `OrderStore.replace(_:)`.
     public func replace(_ replacement: Replacement) async throws(StoreError) -> ResolutionOutcome {
         try await connections.write { try Rules($0).replace(replacement) }

@@ -5,7 +5,10 @@ package enum SQL {
     static let bucketColumns = "item, kind, label, night, capacity, held, sold, version, fence"
     static let bucketByName = """
         SELECT \(bucketColumns), id,
-            EXISTS (SELECT 1 FROM reservation_item i WHERE i.item = bucket.item AND (i.closed OR i.buyer_limit > 0)) AS restricted
+            EXISTS (
+                SELECT 1 FROM reservation_item i
+                WHERE i.item = bucket.item AND (i.closed OR coalesce(i.buyer_limit, i.opens_at, i.closes_at) IS NOT NULL)
+            ) AS restricted
         FROM bucket WHERE item = ? AND label = ? AND night = ? AND kind = ?
         """
     static let insertBucket = "INSERT INTO bucket (item, kind, label, night, capacity) VALUES (?, ?, ?, ?, 0)"
@@ -29,12 +32,14 @@ package enum SQL {
 
     // MARK: Items
 
-    static let restrictions = "SELECT closed, buyer_limit FROM reservation_item WHERE item = ?"
+    static let restrictions = "SELECT closed, buyer_limit, opens_at, closes_at FROM reservation_item WHERE item = ?"
     static let itemStates =
-        "SELECT item, buyer_limit, attributes, closed FROM reservation_item WHERE item > ? ORDER BY item LIMIT ?"
+        "SELECT item, buyer_limit, attributes, closed, opens_at, closes_at FROM reservation_item WHERE item > ? ORDER BY item LIMIT ?"
     static let writeTerms = """
-        INSERT INTO reservation_item (item, buyer_limit, attributes, limited_at) VALUES (?1, ?2, ?3, ?4)
-        ON CONFLICT (item) DO UPDATE SET buyer_limit = ?2, attributes = ?3, limited_at = iif(buyer_limit IS ?2, limited_at, ?4)
+        INSERT INTO reservation_item (item, buyer_limit, attributes, limited_at, opens_at, closes_at, scheduled_at)
+        VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?4)
+        ON CONFLICT (item) DO UPDATE SET buyer_limit = ?2, attributes = ?3, limited_at = iif(buyer_limit IS ?2, limited_at, ?4),
+            opens_at = ?5, closes_at = ?6, scheduled_at = iif(opens_at IS ?5 AND closes_at IS ?6, scheduled_at, ?4)
         """
     static let writeClosed =
         "INSERT INTO reservation_item (item, closed) VALUES (?1, ?2) ON CONFLICT (item) DO UPDATE SET closed = ?2"
@@ -50,7 +55,7 @@ package enum SQL {
     // MARK: Reservations
 
     static let reservation = """
-        SELECT holder, state, expires_at, hard_deadline, created_at, resolved_at, reference, replaces, replaced_by
+        SELECT holder, state, expires_at, hard_deadline, created_at, resolved_at, reference, replaces, replaced_by, is_exchange
         FROM reservation WHERE id = ?
         """
     static let lines = """
@@ -58,8 +63,8 @@ package enum SQL {
         FROM reservation_line l JOIN bucket b ON b.id = l.bucket_id WHERE l.reservation_id = ?
         """
     static let insertReservation = """
-        INSERT INTO reservation (id, holder, state, expires_at, hard_deadline, created_at, resolved_at, reference, replaces)
-        VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)
+        INSERT INTO reservation (id, holder, state, expires_at, hard_deadline, created_at, resolved_at, reference, replaces, is_exchange)
+        VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
         """
     static let insertLine = """
         INSERT INTO reservation_line (reservation_id, bucket_id, quantity, exclusive, state, expires_at)

@@ -36,7 +36,8 @@ extension Tables {
         try all(SQL.itemStates, [last ?? "", max(limit, 0)]) { row in
             let terms = ItemTerms(
                 try row.decode(atIndex: 0), limitPerBuyer: try row.decode(atIndex: 1),
-                attributes: try StoreError.decode([String: String].self, row.decode(atIndex: 2)))
+                attributes: try StoreError.decode([String: String].self, row.decode(atIndex: 2)),
+                window: SaleWindow(opensAt: try row.optionalDate(4), closesAt: try row.optionalDate(5)))
             return ItemState(terms: terms, isClosed: try row.decode(atIndex: 3))
         }
     }

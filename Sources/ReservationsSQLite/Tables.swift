@@ -13,7 +13,7 @@ final class Tables: StoreTransaction {
     let milliseconds: Int64
     /// Of the buckets that were read.
     private var ids: [Bucket: Int64] = [:]
-    /// The item of the bucket that was read last, if it is open and has no limit: that spares most holds a query.
+    /// The item of the bucket that was read last, if it has no terms that could refuse: that spares most holds a query.
     private var unrestricted: String?
 
     init(db: Database, now: Date) {
@@ -92,17 +92,25 @@ final class Tables: StoreTransaction {
 
     // MARK: Items
 
-    func restrictions(of item: String) throws -> (isClosed: Bool, limit: Int?) {
-        if unrestricted?.hasSameBytes(as: item) == true { return (false, nil) }
+    func restrictions(of item: String) throws -> Restrictions {
+        if unrestricted?.hasSameBytes(as: item) == true { return Restrictions() }
         return try first(SQL.restrictions, [item]) {
-            (try $0.decode(Bool.self, atIndex: 0), try $0.decode(Int?.self, atIndex: 1))
-        } ?? (false, nil)
+            try Restrictions(
+                isClosed: $0.decode(Bool.self, atIndex: 0), limit: $0.decode(Int?.self, atIndex: 1),
+                window: SaleWindow(opensAt: $0.optionalDate(2), closesAt: $0.optionalDate(3)))
+        } ?? Restrictions()
     }
 
     func write(_ terms: ItemTerms) throws {
         try run(
-            SQL.writeTerms, [terms.item, terms.limitPerBuyer, try StoreError.encode(terms.attributes), milliseconds])
+            SQL.writeTerms,
+            [
+                terms.item, terms.limitPerBuyer, try StoreError.encode(terms.attributes), milliseconds,
+                terms.window.opensAt?.milliseconds, terms.window.closesAt?.milliseconds,
+            ])
     }
+
+    func write(locationsOf levels: [StockLevel]) throws { try SeatQueries(tables: self).write(locationsOf: levels) }
 
     func write(isClosed: Bool, item: String) throws { try run(SQL.writeClosed, [item, isClosed]) }
 
@@ -121,7 +129,8 @@ final class Tables: StoreTransaction {
             ).linked(
                 reference: try row.decode(atIndex: 6),
                 replaces: try row.decode(UUID?.self, atIndex: 7).map(ReservationID.init),
-                replacedBy: try row.decode(UUID?.self, atIndex: 8).map(ReservationID.init))
+                replacedBy: try row.decode(UUID?.self, atIndex: 8).map(ReservationID.init),
+                isExchange: try row.decode(atIndex: 9))
         }
     }
 
@@ -141,6 +150,7 @@ final class Tables: StoreTransaction {
                 id, reservation.holder, reservation.state.rawValue, reservation.expiresAt.milliseconds,
                 reservation.hardDeadline.milliseconds, reservation.createdAt.milliseconds,
                 reservation.resolvedAt?.milliseconds, reservation.reference, reservation.replaces?.uuid,
+                reservation.isExchange,
             ])
         for line in reservation.lines {
             try run(

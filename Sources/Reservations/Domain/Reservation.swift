@@ -121,13 +121,21 @@ public struct Reservation: Hashable, Sendable, Codable {
     public let resolvedAt: Date?
     /// The key of its confirmation, such as the id of a payment or an order. Kept for ever, and by the rest of a partial return.
     public var reference: String?
-    /// The reservation whose place it took: by a change, a partial return or a late confirmation.
+    /// The reservation whose place it took: by a change, a partial return, an exchange or a late confirmation.
     public var replaces: ReservationID?
     /// The reservation that took its place.
     public var replacedBy: ReservationID?
 
-    /// Whether a partial return made it: it was never held, and is no late confirmation.
-    var isRestOfReturn: Bool { replaces != nil && replaces != id.replacement && hardDeadline <= createdAt }
+    /// Whether the buyer got it in exchange for the confirmed reservation that it ``replaces``.
+    public var isExchange: Bool {
+        get { exchange == true }
+        set { exchange = newValue ? true : nil }
+    }
+    /// Optional, so that a reservation which was encoded without it can be decoded.
+    private var exchange: Bool?
+
+    /// Whether a partial return or an exchange made it: it was never held, and is no late confirmation.
+    var continuesSale: Bool { replaces != nil && replaces != id.replacement && hardDeadline <= createdAt }
 
     /// Whether it has its units.
     var isLive: Bool { state == .held || state == .confirmed }
@@ -159,7 +167,7 @@ public struct Reservation: Hashable, Sendable, Codable {
         Reservation(
             id: id, holder: holder, lines: lines, state: state, expiresAt: expiresAt, hardDeadline: hardDeadline,
             createdAt: createdAt, resolvedAt: time
-        ).linked(reference: reference, replaces: replaces, replacedBy: replacedBy)
+        ).linked(like: self)
     }
 
     /// The same, held until another time.
@@ -167,11 +175,20 @@ public struct Reservation: Hashable, Sendable, Codable {
         Reservation(
             id: id, holder: holder, lines: lines, state: state, expiresAt: time, hardDeadline: hardDeadline,
             createdAt: createdAt, resolvedAt: resolvedAt
-        ).linked(reference: reference, replaces: replaces, replacedBy: replacedBy)
+        ).linked(like: self)
     }
 
-    package func linked(reference: String?, replaces: ReservationID?, replacedBy: ReservationID? = nil) -> Reservation {
+    func linked(like other: Reservation) -> Reservation {
+        linked(
+            reference: other.reference, replaces: other.replaces, replacedBy: other.replacedBy,
+            isExchange: other.isExchange)
+    }
+
+    package func linked(
+        reference: String?, replaces: ReservationID?, replacedBy: ReservationID? = nil, isExchange: Bool = false
+    ) -> Reservation {
         var linked = self
+        linked.isExchange = isExchange
         (linked.reference, linked.replaces, linked.replacedBy) = (reference, replaces, replacedBy)
         return linked
     }

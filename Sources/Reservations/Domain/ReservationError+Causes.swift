@@ -152,6 +152,12 @@ extension ReservationError {
         if let unknown = shortages.first(where: { $0.state == nil }) {
             return .unknown(unknown.bucket, attempts: attempts)
         }
+        if let first = shortages.first, let opensAt = first.opensAt {
+            return ReservationError(
+                .itemNotOpen(first.bucket.item, opensAt: opensAt),
+                "The sale of \(first.bucket.item) opens at \(opensAt.ISO8601Format()).",
+                retryAfter: Duration(clampingSeconds: opensAt.timeIntervalSince(first.asOf)), attempts: attempts)
+        }
         if let first = shortages.first, let restriction = first.restriction {
             return .restricted(first.bucket.item, by: restriction, attempts: attempts)
         }

@@ -69,13 +69,18 @@ public struct ReservationError: Error, Sendable {
         case failed
         /// The holder has `current` units of the item, held or sold, and would have more than ``ItemTerms/limitPerBuyer``.
         case buyerLimit(item: String, limit: Int, current: Int)
-        /// The item is offered no more.
+        /// The item is offered no more: it was closed, or its ``SaleWindow`` has ended.
         case itemClosed(String)
         /// A change or a partial return has put another reservation in its place. If `confirm` throws this, the payment was
         /// for other lines, and has bought nothing.
         case alreadyChanged(to: ReservationID)
         /// The holder cannot be erased, because they have this many live holds and waiting requests.
         case holderActive(holds: Int, waiting: Int)
+        /// The item's ``SaleWindow`` has yet to open. ``ReservationError/retryAfter`` is the time until then, by the store's clock.
+        case itemNotOpen(String, opensAt: Date)
+        /// No block of `requested` adjacent seats is free. `largestBlock` is the size of the largest that is, and `available`
+        /// the number of all free seats. Both count only the section that was asked for.
+        case noSeatsTogether(item: String, requested: Int, largestBlock: Int, available: Int)
     }
 
     /// A bucket that has less than was asked for.
@@ -179,6 +184,7 @@ public struct ReservationError: Error, Sendable {
         switch code {
         case .busy, .unavailable, .outcomeUnknown, .idempotencyInProgress, .queueFull, .lineClosed, .cancelled, .closed:
             true
+        case .itemNotOpen: true
         case .outOfStock(let shortfalls): shortfalls.allSatisfy(\.mayBecomeAvailable)
         default: false
         }
@@ -225,6 +231,8 @@ extension ReservationError.Code {
         case .itemClosed: "item-closed"
         case .holderActive: "holder-active"
         case .alreadyChanged: "already-changed"
+        case .itemNotOpen: "item-not-open"
+        case .noSeatsTogether: "no-seats-together"
         }
     }
 }

@@ -20,6 +20,7 @@ extension ReservationError.Code {
         case .capacityBelowCommitments(let bucket, let committed):
             .capacityBelowCommitments(bucket.renaming(name), committed: committed)
         case .itemClosed(let item): .itemClosed(name(item))
+        case .itemNotOpen(let item, let opensAt): .itemNotOpen(name(item), opensAt: opensAt)
         case .buyerLimit(let item, let limit, let current):
             .buyerLimit(item: name(item), limit: limit, current: current)
         // Seats go by their labels, and no other sentence has an item in it.

@@ -59,6 +59,10 @@ enum EnglishSentences {
         case .extensionLimit: "This reservation cannot be held any longer. Please confirm it in time."
         case .alreadyChanged: "This reservation was changed meanwhile. Please look at your reservations again."
         case .itemClosed(let item): "\"\(item)\" is no longer on sale."
+        case .itemNotOpen(let item, _): "\"\(item)\" is not on sale yet. Please come back\(after(error))."
+        case .noSeatsTogether(_, _, _, 0): "There are no free seats left."
+        case .noSeatsTogether(_, let requested, let largest, let available):
+            "There are no \(requested) free seats together. The largest block has \(largest), of \(available) free in all."
         case .buyerLimit(let item, let limit, let current):
             "Each buyer can have \(limit) of \"\(item)\" at most."
                 + (current > 0 ? " You have \(current) already." : "")
@@ -158,6 +162,10 @@ enum KoreanSentences {
         case .extensionLimit: "예약 시간을 더 연장할 수 없습니다. 시간 안에 확정해 주세요."
         case .alreadyChanged: "이미 변경된 예약입니다. 예약 내역을 다시 확인해 주세요."
         case .itemClosed(let item): "'\(item)' 상품은 판매가 종료되었습니다."
+        case .itemNotOpen(let item, _): "'\(item)' 상품은 아직 판매 전입니다. \(after(error))다시 시도해 주세요."
+        case .noSeatsTogether(_, _, _, 0): "남은 좌석이 없습니다."
+        case .noSeatsTogether(_, let requested, let largest, let available):
+            "붙어 있는 \(requested)석이 없습니다. 남은 \(available)석 중 최대 \(largest)석이 붙어 있습니다."
         case .buyerLimit(let item, let limit, let current):
             "'\(item)' 상품은 1인당 \(limit)개까지 예약할 수 있습니다." + (current > 0 ? " 이미 \(current)개를 예약하셨습니다." : "")
         case .holderActive: "진행 중인 예약이나 대기 요청이 끝난 뒤에 구매자 정보를 삭제할 수 있습니다."

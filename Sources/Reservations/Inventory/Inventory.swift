@@ -90,6 +90,12 @@ public struct Inventory: Sendable {
             try await service.names.flaw(among: update.buckets)
         }
         if let flaw { throw .invalid(update.pointer(to: flaw.index), flaw.wording) }
+        for item in update.locatedItems.map(\.item) {
+            let store = try caller.store(as: (any SeatingStore).self)
+            let stored = try await caller.withRetry { () async throws(StoreError) in try await store.seats(ofItem: item)
+            }
+            try update.checkLocations(of: item, stored: stored)
+        }
     }
 
     private static func tooLow(_ lines: [Line], attempts: Int) -> ReservationError {
@@ -151,6 +157,18 @@ public struct Inventory: Sendable {
             try await store.setClosed(isClosed, item: item, actor: actor)
         }
         guard exists else { throw .unknown(.counted(item), attempts: 1) }
+    }
+
+    /// Returns the seats of an item with their stored locations, in no particular order. It needs a ``SeatingStore``.
+    public func seats(of item: String) async throws(ReservationError) -> [Seat] {
+        try service.limits.check(item: item)
+        let store = try caller.store(as: (any SeatingStore).self)
+        return try await caller.query("seats") { () async throws(StoreError) in try await store.seats(ofItem: item) }
+    }
+
+    /// Returns the sections and rows of an item, as ``ReservationService/reserve(best:for:ttl:key:)`` sees them.
+    public func layout(of item: String) async throws(ReservationError) -> SeatLayout {
+        SeatLayout(try await seats(of: item))
     }
 
     /// The items that have terms, or were ever closed, sorted by their bytes.

@@ -36,10 +36,18 @@ public struct StockLevel: Sendable, Hashable {
     public let bucket: Bucket
     /// With what is held and sold: 0 ... ``Bucket/maximumCapacity``.
     public let capacity: Int
+    /// Where a seat is. With `nil`, it keeps the location that it has. Only a ``SeatingStore`` keeps locations.
+    public var location: SeatLocation?
 
     /// Makes a level.
     public init(_ bucket: Bucket, capacity: Int) {
         (self.bucket, self.capacity) = (bucket, capacity)
+    }
+
+    /// Makes the level of a seat with a location.
+    public init(_ bucket: Bucket, capacity: Int = 1, at location: SeatLocation?) {
+        self.init(bucket, capacity: capacity)
+        self.location = location
     }
 }
 

@@ -27,6 +27,33 @@ struct StockUpdate {
             }
         }
         try checkTerms()
+        for (index, level) in levels.enumerated() where level.location != nil {
+            if let flaw = level.bucket.kind == .seat ? level.location?.flaw : "it is no seat" {
+                throw .invalid("/levels/\(index)", "\(level.bucket) cannot have this location: \(flaw).")
+            }
+        }
+    }
+
+    /// The items that get locations.
+    var locatedItems: Set<Bucket> { Set(levels.filter { $0.location != nil }.map { .counted($0.bucket.item) }) }
+
+    /// Checks that no two seats of an item end up in one place.
+    func checkLocations(of item: String, stored: [Seat]) throws(ReservationError) {
+        let located = levels.enumerated().filter { $1.location != nil && $1.bucket.item.hasSameBytes(as: item) }
+        let moved = Set(located.map(\.element.bucket))
+        var occupants: [SeatLocation: String] = [:]
+        for seat in stored where !moved.contains(.seat(item, seat.label)) {
+            if let location = seat.location { occupants[location.spot] = seat.label }
+        }
+        for (index, level) in located {
+            guard let spot = level.location?.spot, let other = occupants.updateValue(level.bucket.label, forKey: spot)
+            else {
+                continue
+            }
+            throw .invalid(
+                "/levels/\(index)",
+                "\(level.bucket) would have the position of seat \(other) in its row: give one of them another.")
+        }
     }
 
     private func checkTerms() throws(ReservationError) {
@@ -38,6 +65,7 @@ struct StockUpdate {
             guard (1...item.maximumCapacity).contains(terms.limitPerBuyer ?? 1) else {
                 throw .invalid(pointer, "The limit of \(item) can be from 1 to \(item.maximumCapacity).")
             }
+            if let flaw = terms.window.flaw { throw .invalid(pointer, "The sale of \(item) \(flaw).") }
             guard terms.attributes.reduce(0, { $0 + $1.key.utf8.count + $1.value.utf8.count }) <= 4_096 else {
                 throw .invalid(pointer, "The attributes of \(item) can have 4,096 bytes at most.")
             }

@@ -21,11 +21,16 @@ package struct Book: Sendable {
         package var isClosed = false
         /// When it got its present limit.
         package var limitedAt = Date.distantPast
+        /// When it got its present window.
+        package var scheduledAt: Date = .distantPast
     }
 
     /// By a counted bucket, which compares bytes.
     package var items: [Bucket: Item] = [:]
     package var rows: [Bucket: Row] = [:]
+    package var locations: [Bucket: SeatLocation] = [:]
+    /// One for all items.
+    var layoutVersion: Int64 = 0
     /// As written: a hold whose time is up may still be `held`.
     package var reservations: [ReservationID: Reservation] = [:]
     /// Those that are `held`.
@@ -58,6 +63,17 @@ package struct Book: Sendable {
         return before.suffix(limit) + all.dropFirst(before.count).prefix(limit)
     }
 
+    func seats(ofItem item: String) -> [Bucket] {
+        rows.keys.filter { $0.kind == .seat && $0.item.hasSameBytes(as: item) }
+    }
+
+    func availability(ofSeats item: String, now: Date) -> SeatAvailability {
+        let overdue = Set(
+            holds.compactMap { reservations[$0] }.filter { $0.expiresAt <= now }.flatMap(\.lines).map(\.bucket))
+        let free = seats(ofItem: item).filter { state(of: $0)?.available == 1 || overdue.contains($0) }
+        return SeatAvailability(free: free.map(\.label), layoutVersion: layoutVersion)
+    }
+
     // MARK: Reservations
 
     func units(of item: String, holder: String, now: Date) -> Int {
@@ -84,7 +100,7 @@ package struct Book: Sendable {
             reservations[id] = Reservation(
                 id: id, holder: pseudonym, lines: old.lines, state: old.state, expiresAt: old.expiresAt,
                 hardDeadline: old.hardDeadline, createdAt: old.createdAt, resolvedAt: old.resolvedAt
-            ).linked(reference: old.reference, replaces: old.replaces, replacedBy: old.replacedBy)
+            ).linked(like: old)
         }
         ledger = ledger.map { old in
             guard let id = old.reservation, own[id] != nil, old.kind != .expire, old.actor.hasSameBytes(as: holder)

@@ -57,13 +57,20 @@ final class BookTransaction: StoreTransaction {
 
     // MARK: Items
 
-    func restrictions(of item: String) -> (isClosed: Bool, limit: Int?) {
-        book.items[.counted(item)].map { ($0.isClosed, $0.terms.limitPerBuyer) } ?? (false, nil)
+    func restrictions(of item: String) -> Restrictions {
+        guard let row = book.items[.counted(item)] else { return Restrictions() }
+        return Restrictions(isClosed: row.isClosed, limit: row.terms.limitPerBuyer, window: row.terms.window)
+    }
+
+    func write(locationsOf levels: [StockLevel]) {
+        for level in levels { book.locations[level.bucket] = level.location }
+        if !levels.isEmpty { book.layoutVersion += 1 }
     }
 
     func write(_ terms: ItemTerms) {
         var item = book.items[.counted(terms.item)] ?? Book.Item(terms: ItemTerms(terms.item))
         if item.terms.limitPerBuyer != terms.limitPerBuyer { item.limitedAt = now }
+        if item.terms.window != terms.window { item.scheduledAt = now }
         item.terms = terms
         book.items[.counted(terms.item)] = item
     }

@@ -241,7 +241,24 @@ extension InMemoryReservationStore: BatchingStore {
     }
 }
 
-extension InMemoryReservationStore: OrderStore, InventoryStore {
+extension InMemoryReservationStore: OrderStore, InventoryStore, SeatingStore {
+    /// See ``OrderStore/exchange(_:)``.
+    public func exchange(_ replacement: Replacement) async throws(StoreError) -> ResolutionOutcome {
+        try await withRows(.resolve) { try Rules($0).replace(replacement, isExchange: true) }
+    }
+
+    /// See ``SeatingStore/seats(ofItem:)``.
+    public func seats(ofItem item: String) async throws(StoreError) -> [Seat] {
+        try await transaction(.read) { (book, _) in
+            book.seats(ofItem: item).map { Seat($0.label, location: book.locations[$0]) }
+        }
+    }
+
+    /// See ``SeatingStore/availability(ofSeats:since:)``.
+    public func availability(ofSeats item: String, since cursor: Int64?) async throws(StoreError) -> SeatAvailability {
+        try await transaction(.read) { (book, now) in book.availability(ofSeats: item, now: now) }
+    }
+
     /// See ``OrderStore/replace(_:)``.
     public func replace(_ replacement: Replacement) async throws(StoreError) -> ResolutionOutcome {
         try await withRows(.resolve) { try Rules($0).replace(replacement) }

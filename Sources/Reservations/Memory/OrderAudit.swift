@@ -4,11 +4,23 @@
     import Foundation
 #endif
 
-/// Checks the links and the buyers' limits of a book.
+/// Checks the links of a book, and that its reservations keep to the items' terms.
 struct OrderAudit {
     let book: Book
     let now: Date
     let grace: Duration
+    /// Those whose place is also another seat's.
+    private let doubledSeats: Set<Bucket>
+
+    init(book: Book, now: Date, grace: Duration) {
+        self.book = book
+        self.now = now
+        self.grace = grace
+        let places = Dictionary(grouping: book.locations) {
+            [$0.key.item, $0.value.section, $0.value.row, "\($0.value.position)"]
+        }
+        doubledSeats = Set(places.values.filter { $0.count > 1 }.joined().map(\.key))
+    }
 
     var findings: [OrderFinding] {
         book.reservations.values.flatMap { reservation in
@@ -25,9 +37,18 @@ struct OrderAudit {
             return new.replaces != nil && (old?.replacedBy != new.id || !new.belongs(to: old?.holder))
         case .deadline: return changed.map { new.hardDeadline > $0.hardDeadline } ?? false
         case .partialReturn:
-            return old?.state == .returned && new.lines.subtracting(old?.lines ?? []).contains { $0.quantity > 0 }
+            return old?.state == .returned && !new.isExchange
+                && new.lines.subtracting(old?.lines ?? []).contains { $0.quantity > 0 }
         case .buyerLimit:
             return new.seen(at: now).isLive && new.lines.contains { exceeds($0.bucket.item, new, after: changed) }
+        case .exchange: return new.isExchange && (old?.state != .returned || old?.reference != new.reference)
+        case .saleWindow:
+            return new.lines.subtracting(changed?.lines ?? []).contains { line in
+                guard line.quantity > 0, let row = book.items[.counted(line.bucket.item)] else { return false }
+                return new.createdAt > row.scheduledAt.addingTimeInterval(grace / .seconds(1))
+                    && !row.terms.window.contains(new.createdAt)
+            }
+        case .seatLocation: return new.isLive && new.lines.contains { doubledSeats.contains($0.bucket) }
         }
     }
 

@@ -12,8 +12,10 @@ extension Reservation.State {
 }
 
 extension OrderFinding {
-    /// Selects rule and reservation. A limit counts from `grace` after it was set: requests under way had not seen it.
-    package static func query(now: String, grace: String) -> String {
+    /// Selects rule and reservation. Terms count from `grace` after they were set: requests under way had not seen them.
+    ///
+    /// `hasSeating` says whether the schema has exchanges, windows and locations. An old backup is audited as it is.
+    package static func query(now: String, grace: String, hasSeating: Bool) -> String {
         """
         WITH limited AS (
             SELECT l.reservation_id AS id, i.item, i.buyer_limit, i.limited_at, sum(l.quantity) AS units
@@ -40,9 +42,31 @@ extension OrderFinding {
         UNION
         SELECT 'partialReturn', n.id
         FROM reservation n JOIN reservation o ON o.id = n.replaces JOIN reservation_line l ON l.reservation_id = n.id
-        WHERE o.state = 'returned' AND NOT EXISTS (
+        WHERE o.state = 'returned' \(hasSeating ? "AND NOT n.is_exchange" : "") AND NOT EXISTS (
             SELECT 1 FROM reservation_line x WHERE x.reservation_id = o.id AND x.bucket_id = l.bucket_id AND x.quantity >= l.quantity)
+        \(hasSeating ? seatingQuery(grace: grace) : "")
         LIMIT \(AuditReport.maximumFindings)
+        """
+    }
+
+    private static func seatingQuery(grace: String) -> String {
+        """
+        UNION
+        SELECT 'exchange', n.id FROM reservation n WHERE n.is_exchange AND NOT EXISTS (
+            SELECT 1 FROM reservation o
+            WHERE o.id = n.replaces AND o.state = 'returned' AND coalesce(o.reference, '') = coalesce(n.reference, ''))
+        UNION
+        SELECT 'saleWindow', n.id FROM reservation_item i JOIN bucket b ON b.item = i.item
+            JOIN reservation_line l ON l.bucket_id = b.id JOIN reservation n ON n.id = l.reservation_id
+        WHERE (i.opens_at IS NOT NULL OR i.closes_at IS NOT NULL) AND (n.created_at < i.opens_at OR n.created_at >= i.closes_at)
+            AND n.created_at > i.scheduled_at + \(grace) AND l.quantity > coalesce((
+                SELECT x.quantity FROM reservation o JOIN reservation_line x ON x.reservation_id = o.id
+                WHERE o.id = n.replaces AND o.state <> 'expired' AND x.bucket_id = b.id), 0)
+        UNION
+        SELECT 'seatLocation', l.reservation_id FROM (
+            SELECT item, label, count(*) OVER (PARTITION BY item, section, row_name, place) AS seats FROM reservation_seat
+        ) s JOIN bucket b ON b.item = s.item AND b.label = s.label JOIN reservation_line l ON l.bucket_id = b.id
+        WHERE s.seats > 1 AND l.state <> 'ended'
         """
     }
 }

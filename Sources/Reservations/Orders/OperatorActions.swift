@@ -33,6 +33,14 @@ public struct OperatorActions: Sendable {
         try await service.orders.giveBack(lines, of: id, holder: nil, actor: signature(), key: key)
     }
 
+    /// Exchanges what was sold for other units: see ``Orders/exchange(_:to:for:key:)``.
+    @discardableResult
+    public func exchange(_ id: ReservationID, to lines: [Line], key: String) async throws(ReservationError)
+        -> Reservation
+    {
+        try await service.orders.exchange(id, to: lines, holder: nil, actor: signature(), key: key)
+    }
+
     private func resolve(
         _ kind: Resolution.Kind, _ id: ReservationID, key: String?
     ) async throws(ReservationError) -> Reservation {

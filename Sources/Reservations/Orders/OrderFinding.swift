@@ -10,6 +10,12 @@ public struct OrderFinding: Sendable, Hashable, Codable {
         case partialReturn
         /// A holder came to have more of an item than its limit, after that was set.
         case buyerLimit
+        /// An exchange does not replace a returned reservation with the same reference.
+        case exchange
+        /// Units were taken outside their item's ``SaleWindow``, after that was set.
+        case saleWindow
+        /// A live reservation has a seat whose location is also that of another seat.
+        case seatLocation
     }
 
     /// Which rule is broken.
@@ -29,6 +35,9 @@ public struct OrderFinding: Sendable, Hashable, Codable {
         case .deadline: "Reservation \(reservation) may be held for longer than the one that it replaces."
         case .partialReturn: "Reservation \(reservation) has more than the confirmed one that it replaces."
         case .buyerLimit: "With reservation \(reservation), its holder has more of an item than its limit."
+        case .exchange: "Reservation \(reservation) is an exchange, but continues no sale."
+        case .saleWindow: "Reservation \(reservation) took units of an item that was not on sale."
+        case .seatLocation: "Reservation \(reservation) has a seat that shares its place with another seat."
         }
     }
 }

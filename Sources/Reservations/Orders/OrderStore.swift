@@ -9,6 +9,11 @@ public protocol OrderStore: ReservationStore {
     /// once, with its reference; to ask for more of any bucket is a conflict then. Shortages are of what is wanted in addition.
     func replace(_ replacement: Replacement) async throws(StoreError) -> ResolutionOutcome
 
+    /// Like ``replace(_:)`` with ``Replacement/isReturn``, but the new reservation may have other units, and ``Reservation/isExchange``.
+    ///
+    /// The default implementation throws ``StoreError/Code/misconfigured``.
+    func exchange(_ replacement: Replacement) async throws(StoreError) -> ResolutionOutcome
+
     /// At most `limit` whose ids are less than `last`, the greatest first.
     func reservations(
         matching query: ReservationQuery, after last: ReservationID?, limit: Int
@@ -28,6 +33,11 @@ public protocol OrderStore: ReservationStore {
 }
 
 extension OrderStore {
+    /// Throws ``StoreError/Code/misconfigured``.
+    public func exchange(_ replacement: Replacement) async throws(StoreError) -> ResolutionOutcome {
+        throw StoreError(.misconfigured, "The store, or a wrapper around it, must implement `exchange(_:)` for this.")
+    }
+
     /// Throws ``StoreError/Code/misconfigured``.
     public func erase(holder: String, pseudonym: String) async throws(StoreError) -> ErasureOutcome {
         throw StoreError(

@@ -10,7 +10,7 @@ public struct ReservationEvent: Sendable, Hashable, Codable {
     public enum Kind: String, Sendable, Hashable, Codable, CaseIterable {
         /// It was made.
         case held
-        /// It took the place of ``Reservation/replaces``, by a change or a partial return. That one's end has no event.
+        /// It took the place of ``Reservation/replaces``, by a change, a partial return or an exchange. That one's end has no event.
         case changed
         /// It was sold. After a late confirmation this is its first event, and ``Reservation/replaces`` is the hold.
         case confirmed
@@ -38,7 +38,10 @@ public struct ReservationEvent: Sendable, Hashable, Codable {
     public var bookmark: String { Bookmark(self).text }
 
     /// Whether it is a ``Kind/changed`` that gave back sold units, and no change of a hold.
-    public var isPartialReturn: Bool { kind == .changed && reservation.isRestOfReturn }
+    public var isPartialReturn: Bool { kind == .changed && reservation.continuesSale && !reservation.isExchange }
+
+    /// Whether it is a ``Kind/changed`` by which the buyer got other sold units in place of the earlier ones.
+    public var isExchange: Bool { kind == .changed && reservation.isExchange }
 
     /// For stores, and for tests of code that handles events.
     public init(cursor: Int64, kind: Kind, reservation: Reservation, actor: String, at: Date) {
@@ -99,7 +102,7 @@ public struct EventPage: Sendable, Hashable {
         return switch step.kind {
         case .stock: nil
         case .hold: isLate ? nil : isChange ? .changed : .held
-        case .confirm: reservation.isRestOfReturn ? nil : .confirmed
+        case .confirm: reservation.continuesSale ? nil : .confirmed
         case .cancel: reservation.replacedBy == nil ? .cancelled : nil
         case .return: reservation.replacedBy == nil ? .returned : nil
         case .expire: .expired

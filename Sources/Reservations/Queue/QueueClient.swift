@@ -151,7 +151,11 @@ struct QueueClient: Sendable {
         let seats = claim.cart.seats
         let entered: (partition: Int, asker: Int64, outcome: IntakeOutcome, news: AsyncStream<TicketNews>?)
         do throws(StoreError) {
-            if let refusal = await reserver.readRefusal(of: claim, by: strategy) {
+            // The limit on holds counts at the buyer's turn. Here it would hide that the sale is not open, or sold out.
+            let unlimited = Claim(
+                id: claim.id, holder: claim.holder, cart: claim.cart, ttl: claim.ttl, totalHold: claim.totalHold,
+                maximumLiveHolds: nil, request: claim.request)
+            if let refusal = await reserver.readRefusal(of: unlimited, by: strategy) {
                 entered = (0, 0, .decided(try refusal.outcome.get()), nil)
             } else {
                 entered = try await line.enter(claim, until: limit)

@@ -91,6 +91,7 @@ package struct StoredRefusal: Codable, Sendable {
         let nextReleaseAt: Date?
         let asOf: Date
         let restriction: ItemRestriction?
+        let opensAt: Date?
     }
 
     private var short: [Short]?
@@ -104,7 +105,7 @@ package struct StoredRefusal: Codable, Sendable {
                 Short(
                     bucket: $0.bucket, requested: $0.requested, state: $0.state, heldByHolder: $0.heldByHolder,
                     heldByOthers: $0.heldByOthers, nextReleaseAt: $0.nextReleaseAt, asOf: $0.asOf,
-                    restriction: $0.restriction)
+                    restriction: $0.restriction, opensAt: $0.opensAt)
             }
         case .holdLimit(let current): holdLimit = current
         default: return nil
@@ -118,7 +119,7 @@ package struct StoredRefusal: Codable, Sendable {
                 Shortage(
                     bucket: $0.bucket, requested: $0.requested, state: $0.state, heldByHolder: $0.heldByHolder,
                     heldByOthers: $0.heldByOthers, nextReleaseAt: $0.nextReleaseAt, asOf: $0.asOf
-                ).restricted(by: $0.restriction)
+                ).restricted(by: $0.restriction, opensAt: $0.opensAt)
             })
     }
 }

@@ -30,6 +30,7 @@ package struct InventoryRules {
         let moves = changes.map { Move(bucket: $0.bucket, kind: .stock, capacity: $0.after - ($0.before ?? 0)) }
         try rows.book(moves, of: nil, actor: actor)
         for terms in terms { try rows.write(terms) }
+        try rows.write(locationsOf: levels.filter { $0.location != nil })
         return .done(changes)
     }
 
@@ -66,6 +67,13 @@ package struct InventoryRules {
         return true
     }
 
+    /// Whether an item of these lines is outside its window. That is the same for all buyers.
+    func isOutsideWindow(_ lines: [Line]) throws -> Bool {
+        try Set(lines.map { Bucket.counted($0.bucket.item) }).contains {
+            try !rows.restrictions(of: $0.item).window.contains(rows.now)
+        }
+    }
+
     /// The first line that its item's terms refuse.
     ///
     /// - Parameter lines: sorted; negative for what the holder gives up at the same time.
@@ -73,9 +81,12 @@ package struct InventoryRules {
         var checked = ""
         for line in lines where line.quantity > 0 && !line.bucket.item.hasSameBytes(as: checked) {
             checked = line.bucket.item
-            let (isClosed, limit) = try rows.restrictions(of: checked)
-            if isClosed { return refusal(line, .closed, allowed: 0) }
-            guard let limit, case let more = lines.units(of: checked), more > 0 else { continue }
+            let terms = try rows.restrictions(of: checked)
+            if terms.isClosed || terms.window.hasClosed(at: rows.now) { return refusal(line, .closed, allowed: 0) }
+            if !terms.window.contains(rows.now) {
+                return refusal(line, .closed, allowed: 0).restricted(by: .closed, opensAt: terms.window.opensAt)
+            }
+            guard let limit = terms.limit, case let more = lines.units(of: checked), more > 0 else { continue }
             let current = try rows.units(of: checked, holder: holder)
             guard current + more > limit else { continue }
             return refusal(

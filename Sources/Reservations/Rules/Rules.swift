@@ -73,7 +73,10 @@ package struct Rules {
     package func shortages(for claims: [Claim]) throws -> [[Shortage]] {
         var admission = Admission(rows)
         return try claims.map { claim in
-            guard try !admission.shortages(of: claim.cart.lines, holder: claim.holder).isEmpty,
+            let lines = claim.cart.lines
+            guard
+                try !admission.shortages(of: lines, holder: claim.holder).isEmpty
+                    || InventoryRules(rows).isOutsideWindow(lines),
                 case .short(let shortages) = try refusal(of: claim, &admission)
             else { return [] }
             return shortages
@@ -140,28 +143,27 @@ package struct Rules {
         return try make(new, actor: resolution.actor, resolution.request)
     }
 
-    /// See ``OrderStore/replace(_:)``.
-    package func replace(_ change: Replacement) throws -> ResolutionOutcome {
+    /// See ``OrderStore/replace(_:)`` and ``OrderStore/exchange(_:)``.
+    package func replace(_ change: Replacement, isExchange: Bool = false) throws -> ResolutionOutcome {
         if let outcome = try repetition(of: change.request) { return outcome }
         guard let old = try rows.reservation(change.id, holder: change.holder) else { return .notFound }
         let more = change.cart.lines.subtracting(old.lines)
-        guard change.isReturn ? old.state == .confirmed && more.allSatisfy({ $0.quantity < 0 }) : old.state == .held
-        else {
-            return .conflict(old)
-        }
+        let takesTooMuch = change.isReturn && !isExchange && more.contains { $0.quantity > 0 }
+        guard old.state == (change.isReturn ? .confirmed : .held), !takesTooMuch else { return .conflict(old) }
         var admission = Admission(rows)
         let shortages = try admission.obstacles(to: more, holder: old.holder)
         guard shortages.isEmpty else { return .short(shortages) }
         var ended = old.with(change.isReturn ? .returned : .cancelled, at: rows.now)
         ended.replacedBy = change.successor
         try write(ended, actor: change.actor)
-        // See `Reservation.isRestOfReturn`.
+        // See `Reservation.continuesSale`.
         let deadline = change.isReturn ? min(old.hardDeadline, rows.now) : old.hardDeadline
         let new = Reservation(
             id: change.successor, holder: old.holder, lines: change.cart.lines, state: old.state,
             expiresAt: min(old.expiresAt, deadline), hardDeadline: deadline, createdAt: rows.now,
-            resolvedAt: change.isReturn ? rows.now : nil)
-        return try make(new.linked(reference: old.reference, replaces: old.id), actor: change.actor, change.request)
+            resolvedAt: change.isReturn ? rows.now : nil
+        ).linked(reference: old.reference, replaces: old.id, isExchange: isExchange)
+        return try make(new, actor: change.actor, change.request)
     }
 
     private func make(_ new: Reservation, actor: String, _ request: RequestKey?) throws -> ResolutionOutcome {

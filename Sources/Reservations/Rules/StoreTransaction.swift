@@ -19,7 +19,9 @@ package protocol StoreTransaction: AnyObject {
     /// Adds to the ledger.
     func enter(_ moves: [Move], of reservation: ReservationID?, actor: String, fence: Int64) throws
 
-    func restrictions(of item: String) throws -> (isClosed: Bool, limit: Int?)
+    func restrictions(of item: String) throws -> Restrictions
+    /// Writes the locations of these seats, and gives their items a new version of the layout.
+    func write(locationsOf levels: [StockLevel]) throws
     func write(_ terms: ItemTerms) throws
     func write(isClosed: Bool, item: String) throws
     /// Sold, or in live holds.
@@ -67,6 +69,19 @@ extension StoreTransaction {
     package func existing(_ id: ReservationID) throws -> Reservation {
         guard let found = try stored(id) else { throw StoreError.danglingAnswer }
         return found
+    }
+}
+
+/// The terms of an item that can refuse a claim.
+package struct Restrictions {
+    package let isClosed: Bool
+    package let limit: Int?
+    package let window: SaleWindow
+
+    package init(isClosed: Bool = false, limit: Int? = nil, window: SaleWindow = SaleWindow()) {
+        self.isClosed = isClosed
+        self.limit = limit
+        self.window = window
     }
 }
 

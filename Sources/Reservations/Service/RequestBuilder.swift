@@ -11,18 +11,53 @@ struct RequestBuilder: Sendable {
         try limits.check(holder: holder, key: key)
         // The `ttl` as asked for, without the default: that may change before the request is repeated.
         let fingerprint = Fingerprint.of("reserve", cart, [Fingerprint.text(of: ttl)])
-        let ttl = ttl ?? configuration.hold
-        try limits.check(hold: ttl)
+        let claim = try claim(cart, for: holder, ttl: ttl, key: key, fingerprint: fingerprint)
         try configuration.checkLines(of: cart)
         let strategy = configuration.strategy(for: cart)
         if let most = strategy.implementation.maximumBuckets, cart.lines.count > most {
             throw .tooManyBuckets(cart.lines.count, maximum: most, strategy: strategy.name)
         }
-        let claim = Claim(
+        return (claim, strategy)
+    }
+
+    /// The claim has a seat that no item has, because labels have no braces. Its fingerprint is that of the wish, and not of any
+    /// seats, so that a repetition is recognized whichever seats it would choose.
+    func probe(
+        for best: BestSeats, holder: String, ttl: Duration?, key: String
+    ) throws(ReservationError) -> (claim: Claim, strategy: Strategy) {
+        if let flaw = Bucket.counted(best.item).flaw { throw .invalid("/best/item", flaw) }
+        let cart = Cart(trusted: [Line(.seat(best.item, "{none}"))])
+        let strategy = configuration.strategy(for: cart)
+        let most = min(limits.linesPerRequest, strategy.implementation.maximumBuckets ?? .max)
+        guard best.count >= 1, best.count <= most else {
+            throw .invalid(
+                "/best/count", "\(best.count) seats were asked for; ask for 1 to \(most).",
+                korean: "좌석은 1석부터 \(most)석까지 가능한데 \(best.count)석을 요청하셨습니다.")
+        }
+        guard best.section?.utf8.count ?? 0 <= Bucket.maximumLength else {
+            throw .invalid("/best/section", "A section has at most \(Bucket.maximumLength) bytes.")
+        }
+        guard strategy.line == nil else {
+            throw .invalid(
+                "/best",
+                "'\(best.item)' has a waiting line, which takes only requests that name their seats: choose the seats.",
+                korean: "'\(best.item)'은(는) 대기열로 판매되므로 좌석을 직접 선택해 주세요.")
+        }
+        try limits.check(holder: holder, key: key)
+        let wish = [best.item, "\(best.count)", best.section.map { "in \($0)" } ?? "", "\(best.allowsApart)"]
+        let fingerprint = Fingerprint.of("reserve-best", wish + [Fingerprint.text(of: ttl)])
+        return (try claim(cart, for: holder, ttl: ttl, key: key, fingerprint: fingerprint), strategy)
+    }
+
+    private func claim(_ cart: Cart, for holder: String, ttl: Duration?, key: String, fingerprint: String)
+        throws(ReservationError) -> Claim
+    {
+        let ttl = ttl ?? configuration.hold
+        try limits.check(hold: ttl)
+        return Claim(
             id: .make(), holder: holder, cart: cart, ttl: ttl, totalHold: limits.maximumTotalHold,
             maximumLiveHolds: limits.liveHoldsPerHolder,
             request: RequestKey(caller: holder, key: key, operation: "reserve", fingerprint: fingerprint))
-        return (claim, strategy)
     }
 
     /// The caller has checked holder and key.

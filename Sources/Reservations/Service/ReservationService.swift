@@ -20,6 +20,7 @@ public final class ReservationService: Service, Sendable {
     let resolver: Resolver
     let names: NameValidator
     private let reserver: Reserver
+    private let bestSeats: BestSeatReserver
     private let requests: RequestBuilder
 
     var limits: ReservationLimits { caller.configuration.limits }
@@ -39,6 +40,7 @@ public final class ReservationService: Service, Sendable {
         caller = StoreCaller(store: store, configuration: configuration, telemetry: telemetry)
         requests = RequestBuilder(configuration: configuration)
         reserver = Reserver(caller: caller)
+        bestSeats = BestSeatReserver(caller: caller, reserver: reserver)
         resolver = Resolver(caller: caller, alternatives: reserver.alternatives)
         names = NameValidator(store: store)
     }
@@ -50,7 +52,7 @@ public final class ReservationService: Service, Sendable {
 
     /// Changes and finds reservations.
     public var orders: Orders { Orders(service: self) }
-    /// Sets stock in bulk, limits buyers, and closes items.
+    /// Sets stock in bulk, and the terms and layouts of items.
     public var inventory: Inventory { Inventory(service: self) }
     /// Tells what happens to reservations.
     public var feed: EventFeed { EventFeed(service: self) }
@@ -88,6 +90,30 @@ public final class ReservationService: Service, Sendable {
             () async throws(ReservationError) in
             guard let line = strategy.line else { return try await self.reserver.reserve(claim, by: strategy) }
             return try await self.queue.reserve(claim, in: line, by: strategy)
+        }
+    }
+
+    /// Holds the best free seats of an item that are next to each other. It needs a ``SeatingStore``.
+    ///
+    /// ```swift
+    /// let hold = try await service.reserve(best: BestSeats("gala", count: 4), for: "buyer-7", key: "click-1")
+    /// ```
+    ///
+    /// Of equally good blocks, it prefers one that leaves no single seat. Concurrent callers get different blocks. While other
+    /// processes compete for the same seats, a block may be a few rows behind the best.
+    ///
+    /// - Parameters: as for ``reserve(_:for:ttl:key:)``. A call that is repeated with the same key returns the same seats.
+    /// - Throws: as ``reserve(_:for:ttl:key:)``;
+    ///   ``ReservationError/Code/noSeatsTogether(item:requested:largestBlock:available:)`` if no such block is free;
+    ///   ``ReservationError/Code/busy`` if others were faster too often; ``ReservationError/Code/invalidRequest(_:)`` for an
+    ///   unknown section, a hall without a layout, or an item with a waiting line.
+    public func reserve(
+        best: BestSeats, for holder: String, ttl: Duration? = nil, key: String
+    ) async throws(ReservationError) -> Reservation {
+        let (probe, strategy) = try requests.probe(for: best, holder: holder, ttl: ttl, key: key)
+        return try await caller.withDeadline("reserve", by: strategy, wait: strategy.longestWait) {
+            () async throws(ReservationError) in
+            try await self.bestSeats.reserve(best, as: probe, by: strategy)
         }
     }
 

@@ -1,5 +1,7 @@
 /// Makes holds: from a claim to the buyer's answer.
 final class Reserver: Sendable {
+    typealias Decision = (outcome: ClaimOutcome, attempts: Int)
+
     let soldOut: SoldOutCheck
     let alternatives: SeatAlternatives
     private let caller: StoreCaller
@@ -18,32 +20,43 @@ final class Reserver: Sendable {
     /// For a strategy without a waiting line.
     func reserve(_ claim: Claim, by strategy: Strategy) async throws(ReservationError) -> Reservation {
         let start = ContinuousClock.now
+        let decision = try await decide(claim, by: strategy)
+        return try await answer(decision.outcome, to: claim, by: strategy, attempts: decision.attempts, since: start)
+    }
+
+    /// Asks the store until the claim's outcome is final.
+    func decide(_ claim: Claim, by strategy: Strategy) async throws(ReservationError) -> Decision {
         // A refusal that a read proves is final, and so is its error.
         let readsFirst = strategy.readsFirst || soldOut.expectsShortage(of: claim.cart)
         if readsFirst, let result = await readRefusal(of: claim, by: strategy) {
             switch result.outcome {
-            case .success(let refusal):
-                return try await reservation(
-                    from: refusal, seats: claim.cart.seats, strategy: strategy.name, attempts: 1)
+            case .success(let refusal): return (refusal, 1)
             case .failure(let error): throw ReservationError(error, attempts: result.attempts)
             }
         }
         var retry = caller.makeRetry()
-        let outcome: ClaimOutcome
         do throws(StoreError) {
             // The strategy repeats what was busy. A further round finds what the first has done by the claim's id.
-            outcome = try await retry.run(repeatsBusy: false, refusal: \.refusal) { attempts in
+            let outcome: ClaimOutcome = try await retry.run(repeatsBusy: false, refusal: \.refusal) { attempts in
                 let outcome = await send(claim, by: strategy, &attempts)
                 guard case .success(.key(.inProgress)) = outcome, await leaveLine(claim) else { return outcome }
                 return await send(claim, by: strategy, &attempts)
             }
+            return (outcome, retry.attempts)
         } catch {
             throw retry.explain(error)
         }
+    }
+
+    /// Turns a final outcome into the call's result, and reports a success.
+    func answer(
+        _ outcome: ClaimOutcome, to claim: Claim, by strategy: Strategy, attempts: Int,
+        since start: ContinuousClock.Instant
+    ) async throws(ReservationError) -> Reservation {
         let reservation = try await reservation(
-            from: outcome, seats: claim.cart.seats, strategy: strategy.name, attempts: retry.attempts)
+            from: outcome, seats: claim.cart.seats, strategy: strategy.name, attempts: attempts)
         if case .held = outcome {
-            caller.telemetry.reserved(reservation, by: strategy, attempts: retry.attempts, since: start)
+            caller.telemetry.reserved(reservation, by: strategy, attempts: attempts, since: start)
         } else {
             caller.telemetry.replayed("reserve", by: strategy, since: start)
         }

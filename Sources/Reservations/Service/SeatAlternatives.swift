@@ -21,7 +21,9 @@ final class SeatAlternatives: Sendable {
     ///
     /// - Parameter asked: the buckets of the request, which are not offered again.
     func find(for shortages: [Shortage], asked: [Bucket]) async -> [Bucket] {
-        guard let wanted = shortages.first?.bucket, shortages.allSatisfy({ $0.bucket.kind == .seat }) else { return [] }
+        guard let wanted = shortages.first?.bucket,
+            shortages.allSatisfy({ $0.bucket.kind == .seat && $0.restriction == nil })
+        else { return [] }
         let item = Bucket.counted(wanted.item)
         let key = largeItems.withLock { $0.contains(item) } ? wanted : item
         let answer = await batcher.submit(wanted, key: key) { await $0.read(self.freeNeighbours) }

@@ -10,7 +10,7 @@ final class SoldOutCheck: Sendable {
 
     private let store: any ReservationStore
     private let batcher = Batcher<Bucket, Claim, Result<[Shortage], StoreError>>(width: 1)
-    /// Buckets that were short when a claim last asked.
+    /// Buckets that were short when a claim last asked. An item that was not on sale is there as its counted bucket.
     private let short = Mutex<Set<Bucket>>([])
 
     init(store: any ReservationStore) {
@@ -21,7 +21,9 @@ final class SoldOutCheck: Sendable {
 
     /// Whether a read is likely to spare the claim.
     func expectsShortage(of cart: Cart) -> Bool {
-        short.withLock { short in cart.lines.contains { short.contains($0.bucket) } }
+        short.withLock { short in
+            cart.lines.contains { short.contains($0.bucket) || short.contains(.counted($0.bucket.item)) }
+        }
     }
 
     func note(_ outcome: ClaimOutcome) {
@@ -29,8 +31,10 @@ final class SoldOutCheck: Sendable {
             if short.count > Self.maximumRemembered { short = [] }
             if case .short(let shortages) = outcome {
                 short.formUnion(shortages.filter { $0.restriction == nil }.map(\.bucket))
+                short.formUnion(shortages.filter { $0.restriction == .closed }.map { .counted($0.bucket.item) })
             }
-            if case .held(let reservation) = outcome { short.subtract(reservation.lines.map(\.bucket)) }
+            guard case .held(let reservation) = outcome, !short.isEmpty else { return }
+            short.subtract(reservation.lines.flatMap { [$0.bucket, .counted($0.bucket.item)] })
         }
     }
 

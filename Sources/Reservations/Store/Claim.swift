@@ -104,6 +104,8 @@ public struct Shortage: Sendable, Hashable {
     /// Set where the item's terms refuse, and not its stock. Then ``state`` has only what this holder could still get, so that
     /// programs which know no terms say something true.
     public var restriction: ItemRestriction?
+    /// Set beside ``ItemRestriction/closed`` if the sale has yet to open. It is no case of its own, which older processes could not read.
+    public var opensAt: Date?
 
     /// For stores.
     public init(
@@ -119,9 +121,10 @@ public struct Shortage: Sendable, Hashable {
         self.asOf = asOf
     }
 
-    package func restricted(by restriction: ItemRestriction?) -> Shortage {
+    package func restricted(by restriction: ItemRestriction?, opensAt: Date? = nil) -> Shortage {
         var shortage = self
         shortage.restriction = restriction
+        shortage.opensAt = opensAt
         return shortage
     }
 }

@@ -68,10 +68,8 @@ struct Migration {
             return []
         }
         guard try await replacesFunctions() else { return [] }
-        for table in SchemaSource.alteredTables.filter({ $0.key > version }).values {
-            let blockers = try await lock(table)
-            guard blockers.isEmpty else { return blockers }
-        }
+        let blockers = try await lock(SchemaSource.alteredTables(after: version))
+        guard blockers.isEmpty else { return blockers }
         _ = try await value(Self.noteExistingObjects, [schema])
         try await install(after: version)
         try await execute(SchemaSource.rights)
@@ -87,17 +85,23 @@ struct Migration {
         )::text, true) FROM pg_namespace n WHERE n.nspname = $1
         """
 
-    /// Locks a table exclusively, unless long transactions are using it: sales would queue behind our request. Returns those.
-    private func lock(_ table: String) async throws(DatabaseError) -> [Blocker] {
-        let lingering = try await Blocker.lingering(on: table, for: Self.lockTimeout, in: transaction)
-        guard lingering.isEmpty else { return lingering }
+    /// Locks tables exclusively, unless long transactions are using one: sales would queue behind our request. Returns those.
+    ///
+    /// It does all long waiting before it takes the first exclusive lock.
+    private func lock(_ tables: [String]) async throws(DatabaseError) -> [Blocker] {
+        guard !tables.isEmpty else { return [] }
+        for table in tables {
+            let lingering = try await Blocker.lingering(on: table, for: Self.lockTimeout, in: transaction)
+            guard lingering.isEmpty else { return lingering }
+        }
+        let list = tables.joined(separator: ", ")
         // An autovacuum gives way only to a request that has waited for `deadlock_timeout`. Sales pass a request in this mode.
         let outlastsAutovacuum =
             "(extract(epoch FROM current_setting('deadlock_timeout')::interval) * 1000 + 2000)::int::text"
         _ = try await transaction.run([
             Statement("SELECT set_config('lock_timeout', \(outlastsAutovacuum), true)"),
-            Statement("LOCK TABLE \(table) IN SHARE UPDATE EXCLUSIVE MODE", isPrepared: false), Self.shortLockTimeout,
-            Statement("LOCK TABLE \(table) IN ACCESS EXCLUSIVE MODE", isPrepared: false),
+            Statement("LOCK TABLE \(list) IN SHARE UPDATE EXCLUSIVE MODE", isPrepared: false), Self.shortLockTimeout,
+            Statement("LOCK TABLE \(list) IN ACCESS EXCLUSIVE MODE", isPrepared: false),
         ])
         return []
     }

@@ -1,10 +1,14 @@
 /// The SQL of the schema: steps for tables, which are frozen, and functions, which are replaced.
 package enum SchemaSource {
     /// A new step is added at the end; one that has landed is never changed. The first makes ``firstVersion``.
-    package static let steps = [PackageResources.schema_6_sql, PackageResources.schema_7_sql].map(text)
+    package static let steps = [
+        PackageResources.schema_6_sql, PackageResources.schema_7_sql, PackageResources.schema_8_sql,
+    ].map(text)
 
-    /// By version, the table that its step locks against all other use.
-    static let alteredTables = [7: "reservation"]
+    /// The tables that the steps after this version lock against all other use, in the order in which a claim locks them.
+    static func alteredTables(after version: Int) -> [String] {
+        version < 7 ? ["reservation"] : version < 8 ? ["reservation_item", "reservation"] : []
+    }
 
     /// Those before it were drafts that no release had: they are not brought up to date.
     static let firstVersion = 6
@@ -17,7 +21,7 @@ package enum SchemaSource {
 
     /// Raise it with every step, and every change of a function. Older programs go on calling them: one with other parameters or answers gets a new name.
     /// A function that is no longer needed is not dropped at once: a call that is under way during the migration may still use it.
-    package static let revision = 5
+    package static let revision = 6
 
     /// Needed by the steps.
     package static let triggerFunctions = text(PackageResources.triggers_sql)
@@ -28,6 +32,7 @@ package enum SchemaSource {
         PackageResources.resolve_sql, PackageResources.resolve_batch_sql,
         PackageResources.audit_sql, PackageResources.queue_sql, PackageResources.decide_sql,
         PackageResources.inventory_sql, PackageResources.orders_sql, PackageResources.erase_sql,
+        PackageResources.seats_sql,
     ].map(text)
 
     /// Runs after an upgrade.

@@ -6,7 +6,7 @@
 -- firsts[m] to lasts[m], and members with equal carts share them. `outcomes` has NULL for each member that is not decided yet.
 
 -- The rule: why a cart cannot be held as the rows stand, in the order of the store's contract. The reasons are the holder's
--- limit, a stale fence, a version that has changed, and shortages. NULL when there is none. Reads only.
+-- limit, a stale fence, a version that has changed, shortages, and a window of sale. NULL when there is none. Reads only.
 CREATE OR REPLACE FUNCTION claim_refusal(
     p_id uuid, p_holder text, p_kinds text[], p_items text[], p_labels text[], p_nights text[], p_quantities bigint[],
     p_limit bigint, p_token bigint, p_versions bigint[],
@@ -53,6 +53,9 @@ BEGIN
         END IF;
     END IF;
     answer := shortages(p_holder, p_kinds, p_items, p_labels, p_nights, p_quantities, moment);
+    IF answer IS NULL AND any_outside_window(p_items, moment) THEN
+        answer := restriction(p_holder, (look_up_lines(p_kinds, p_items, p_labels, p_nights, p_quantities, NULL, NULL)).buckets, p_quantities, moment);
+    END IF;
     IF answer IS NOT NULL THEN
         outcome := 'short';
     END IF;
@@ -68,13 +71,14 @@ CREATE OR REPLACE FUNCTION look_up_lines(
 BEGIN
     SELECT array_agg(b.id),
         array_agg(b.id IS NOT NULL AND b.capacity - b.held - b.sold >= p_quantities[n]
-            AND (p_token IS NULL OR b.fence <= p_token) AND (p_versions IS NULL OR b.version IS NOT DISTINCT FROM p_versions[n])),
-        array_agg((SELECT CASE WHEN i.closed THEN 0 ELSE i.buyer_limit END FROM reservation_item i WHERE i.item = b.item))
+            AND (p_token IS NULL OR b.fence <= p_token) AND (p_versions IS NULL OR b.version IS NOT DISTINCT FROM p_versions[n])
+            AND (statement_timestamp() < i.opens_at OR statement_timestamp() >= i.closes_at) IS NOT TRUE),
+        array_agg(CASE WHEN i.closed THEN 0 ELSE i.buyer_limit END)
     INTO buckets, is_possible, allowances
     FROM generate_subscripts(p_kinds, 1) n LEFT JOIN LATERAL (
         SELECT * FROM bucket x
         WHERE x.item = p_items[n] AND x.label = p_labels[n] AND x.night = p_nights[n] AND x.kind = p_kinds[n] OFFSET 0
-    ) b ON true;
+    ) b ON true LEFT JOIN LATERAL (SELECT * FROM reservation_item x WHERE x.item = b.item OFFSET 0) i ON true;
 END
 $$;
 
@@ -180,6 +184,7 @@ DECLARE
     bucket int;
     a int;
     z int;
+    is_outside_window boolean;
     fits boolean;
     is_current boolean;
     must_write boolean;
@@ -193,6 +198,7 @@ BEGIN
     -- A hold begins when its rows are locked, so that the wait does not shorten it.
     moment := clock_timestamp();
     facts := member_facts(p_ids, p_holders, is_restricted, moment);
+    is_outside_window := any_outside_window(p_items, moment);
     holds := facts.holds;
     FOR m IN 1..cardinality(p_ids) LOOP
         CONTINUE WHEN outcomes[m] IS NOT NULL;
@@ -215,7 +221,7 @@ BEGIN
             units := units + p_quantities[line];
             allowance := least(allowance, p_allowances[line]);
         END LOOP;
-        fits := fits AND is_current;
+        fits := fits AND is_current AND NOT is_outside_window;
         -- Terms cannot refuse a buyer who has nothing, and wants no more than they allow.
         IF NOT fits OR allowance IS NOT NULL AND (units > allowance OR holds[holder] > 0 OR facts.has_bought[m]) THEN
             IF must_write THEN
@@ -243,7 +249,7 @@ BEGIN
             IF outcomes[m] IS NULL AND (NOT is_current OR array_position(p_buckets[a:z], NULL) IS NOT NULL) THEN
                 -- A bucket was made just now, and is not locked.
                 outcomes[m] := 'again';
-            ELSIF outcomes[m] IS NULL AND allowance IS NOT NULL THEN
+            ELSIF outcomes[m] IS NULL AND (allowance IS NOT NULL OR is_outside_window) THEN
                 answers[m] := restriction(p_holders[m], p_buckets[a:z], p_quantities[a:z], moment);
                 outcomes[m] := CASE WHEN answers[m] IS NOT NULL THEN 'short' END;
             END IF;

@@ -21,7 +21,7 @@ BEGIN
             'id', r.id, 'holder', r.holder, 'state', CASE WHEN o.is_over THEN 'expired' ELSE r.state END,
             'expiresAt', micros(r.expires_at), 'hardDeadline', micros(r.hard_deadline), 'createdAt', micros(r.created_at),
             'resolvedAt', micros(CASE WHEN o.is_over THEN r.expires_at ELSE r.resolved_at END),
-            'reference', r.reference, 'replaces', r.replaces, 'replacedBy', r.replaced_by,
+            'reference', r.reference, 'replaces', r.replaces, 'replacedBy', r.replaced_by, 'isExchange', r.is_exchange,
             'lines', (
                 SELECT json_agg(json_build_object(
                     'kind', b.kind, 'item', b.item, 'label', b.label, 'night', b.night, 'quantity', l.quantity))

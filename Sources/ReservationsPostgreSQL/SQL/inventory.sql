@@ -11,6 +11,26 @@ BEGIN
 END
 $$;
 
+-- Whether any of these items is outside its window of sale.
+CREATE OR REPLACE FUNCTION any_outside_window(p_items text[], p_moment timestamptz) RETURNS boolean LANGUAGE plpgsql STABLE
+    SET plan_cache_mode = force_generic_plan AS $$
+BEGIN
+    RETURN EXISTS (SELECT FROM reservation_item i WHERE i.item = ANY (p_items) AND (p_moment < i.opens_at OR p_moment >= i.closes_at));
+END
+$$;
+
+-- In the transaction of `set_stock`, and behind it. Times are in milliseconds.
+CREATE OR REPLACE FUNCTION set_windows(p_items text[], p_opens bigint[], p_closes bigint[]) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+    INSERT INTO reservation_item AS i (item, opens_at, closes_at, scheduled_at)
+    SELECT t.item, timestamptz 'epoch' + t.opens * interval '1 millisecond', timestamptz 'epoch' + t.closes * interval '1 millisecond',
+        clock_timestamp()
+    FROM unnest(p_items, p_opens, p_closes) AS t(item, opens, closes)
+    ON CONFLICT (item) DO UPDATE SET opens_at = excluded.opens_at, closes_at = excluded.closes_at, scheduled_at = excluded.scheduled_at
+    WHERE (i.opens_at, i.closes_at) IS DISTINCT FROM (excluded.opens_at, excluded.closes_at);
+END
+$$;
+
 -- The first line that its item's terms refuse, in the form of `shortages`; NULL when there is none. The caller has the holder's lock.
 -- A negative quantity is given up at the same time. p_granted is ignored: the parameters of a released function stay.
 CREATE OR REPLACE FUNCTION restriction(
@@ -22,23 +42,27 @@ DECLARE
 BEGIN
     FOR line IN
         SELECT DISTINCT ON (w.item) w.* FROM (
-            SELECT b.kind, b.item, b.label, b.night, t.quantity, i.closed, i.buyer_limit,
+            SELECT b.kind, b.item, b.label, b.night, t.quantity, i.buyer_limit,
+                i.closed OR coalesce(p_moment < i.opens_at OR p_moment >= i.closes_at, false) AS closed,
+                CASE WHEN NOT i.closed AND p_moment < i.opens_at THEN i.opens_at END AS opens_at,
                 sum(t.quantity) OVER (PARTITION BY b.item) AS more
             FROM unnest(p_buckets, p_quantities) AS t(id, quantity),
                 LATERAL (SELECT * FROM bucket x WHERE x.id = t.id OFFSET 0) b,
-                LATERAL (SELECT * FROM reservation_item x WHERE x.item = b.item AND x.is_restricted OFFSET 0) i
-        ) w WHERE w.quantity > 0 ORDER BY w.item, w.label, w.night
+                LATERAL (SELECT * FROM reservation_item x WHERE x.item = b.item OFFSET 0) i
+        ) w WHERE w.quantity > 0 AND (w.closed OR w.buyer_limit IS NOT NULL) ORDER BY w.item, w.label, w.night
     LOOP
         SELECT coalesce(sum(l.quantity), 0) INTO has
         FROM (
             SELECT unnest(live_holds(p_holder, p_moment)) AS id
             UNION ALL SELECT x.id FROM reservation x WHERE x.holder = p_holder AND x.state = 'confirmed'
         ) r, LATERAL (SELECT * FROM reservation_line x WHERE x.reservation_id = r.id OFFSET 0) l
-        WHERE (SELECT x.item FROM bucket x WHERE x.id = l.bucket_id) = line.item;
+        WHERE NOT line.closed AND (SELECT x.item FROM bucket x WHERE x.id = l.bucket_id) = line.item;
         CONTINUE WHEN NOT line.closed AND (line.more <= 0 OR has + line.more <= line.buyer_limit);
         RETURN json_build_array(json_build_object(
             'bucket', json_build_object('kind', line.kind, 'item', line.item, 'label', line.label, 'night', line.night),
             'requested', line.quantity, 'own', 0, 'others', 0, 'asOf', micros(p_moment),
+            -- A field of its own: older programs could not read another kind of restriction.
+            'opensAt', micros(line.opens_at),
             -- What the holder could still get: programs that know no terms say that.
             'counts', json_build_array(
                 CASE WHEN line.closed THEN 0 ELSE greatest(line.buyer_limit - has - line.more + line.quantity, 0) END, 0, 0, 0, 0),

@@ -3,8 +3,8 @@
 
 -- One transaction by itself: ends a reservation and makes p_new with these lines, or changes nothing.
 -- Order of locks: the request, the holder, the reservation, the buckets of both ascending.
-CREATE OR REPLACE FUNCTION replace_reservation(
-    p_id uuid, p_holder text, p_is_return boolean, p_new uuid, p_actor text,
+CREATE OR REPLACE FUNCTION supersede(
+    p_id uuid, p_holder text, p_is_return boolean, p_is_exchange boolean, p_new uuid, p_actor text,
     p_kinds text[], p_items text[], p_labels text[], p_nights text[], p_quantities bigint[],
     p_caller text, p_key text, p_operation text, p_fingerprint text,
     OUT outcome text, OUT answer text
@@ -37,7 +37,7 @@ BEGIN
     moment := clock_timestamp();
     IF prior.id IS NULL THEN
         outcome := 'notFound';
-    ELSIF p_is_return AND (prior.state <> 'confirmed' OR 0 < ANY (wanted.more))
+    ELSIF p_is_return AND (prior.state <> 'confirmed' OR NOT p_is_exchange AND 0 < ANY (wanted.more))
         OR NOT p_is_return AND (prior.state <> 'held' OR prior.expires_at <= moment)
     THEN
         outcome := 'conflict';
@@ -59,10 +59,10 @@ BEGIN
     UPDATE reservation
     SET state = CASE WHEN p_is_return THEN 'returned' ELSE 'cancelled' END, resolved_at = moment, replaced_by = p_new WHERE id = p_id;
     PERFORM settle(ARRAY[p_id], had.ids, had.quantities, CASE WHEN p_is_return THEN 'return' ELSE 'cancel' END, ARRAY[p_actor]);
-    -- By this the feed knows that the rest of a return was never held.
+    -- By this the feed knows that the rest of a return, or an exchange, was never held.
     deadline := least(prior.hard_deadline, CASE WHEN p_is_return THEN moment END);
-    INSERT INTO reservation (id, holder, state, created_at, expires_at, hard_deadline, reference, replaces)
-    VALUES (p_new, p_holder, 'held', moment, least(prior.expires_at, deadline), deadline, prior.reference, p_id);
+    INSERT INTO reservation (id, holder, state, created_at, expires_at, hard_deadline, reference, replaces, is_exchange)
+    VALUES (p_new, p_holder, 'held', moment, least(prior.expires_at, deadline), deadline, prior.reference, p_id, p_is_exchange);
     PERFORM take_units(
         array_fill(p_new, each_line), array_fill(p_actor, each_line), array_fill(least(prior.expires_at, deadline), each_line),
         wanted.ids, p_quantities, wanted.seats, NULL);
@@ -72,6 +72,29 @@ BEGIN
     END IF;
     answer := reservation_json(p_new);
 END
+$$;
+
+-- A change of a hold, or a partial return.
+CREATE OR REPLACE FUNCTION replace_reservation(
+    p_id uuid, p_holder text, p_is_return boolean, p_new uuid, p_actor text,
+    p_kinds text[], p_items text[], p_labels text[], p_nights text[], p_quantities bigint[],
+    p_caller text, p_key text, p_operation text, p_fingerprint text,
+    OUT outcome text, OUT answer text
+) LANGUAGE sql AS $$
+    SELECT * FROM supersede(
+        p_id, p_holder, p_is_return, false, p_new, p_actor, p_kinds, p_items, p_labels, p_nights, p_quantities,
+        p_caller, p_key, p_operation, p_fingerprint)
+$$;
+
+CREATE OR REPLACE FUNCTION exchange_reservation(
+    p_id uuid, p_holder text, p_is_return boolean, p_new uuid, p_actor text,
+    p_kinds text[], p_items text[], p_labels text[], p_nights text[], p_quantities bigint[],
+    p_caller text, p_key text, p_operation text, p_fingerprint text,
+    OUT outcome text, OUT answer text
+) LANGUAGE sql AS $$
+    SELECT * FROM supersede(
+        p_id, p_holder, p_is_return, true, p_new, p_actor, p_kinds, p_items, p_labels, p_nights, p_quantities,
+        p_caller, p_key, p_operation, p_fingerprint)
 $$;
 
 -- The transactions that may have drawn a number of the ledger: an INSERT locks its table first, and keeps that until it is visible.

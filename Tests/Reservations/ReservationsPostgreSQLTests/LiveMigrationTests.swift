@@ -8,9 +8,16 @@ import Testing
 @Suite("Migrations of a database that is in use", .serialized, .timeLimit(.minutes(5)))
 struct LiveMigrationTests {
     private static let backToSchema6 = [
-        "ALTER TABLE reservation DROP reference, DROP replaces, DROP replaced_by", "DROP TABLE reservation_item",
+        "ALTER TABLE reservation DROP reference, DROP replaces, DROP replaced_by, DROP is_exchange",
+        "DROP TABLE reservation_item, reservation_seat, reservation_layout",
         "DROP INDEX reservation_resolved_of, reservation_by_state, reservation_line_resolved",
-        "DELETE FROM schema_version WHERE version = 7", "DROP FUNCTION function_revision",
+        "DELETE FROM schema_version WHERE version >= 7", "DROP FUNCTION function_revision",
+    ]
+    private static let backToSchema7 = [
+        "ALTER TABLE reservation DROP is_exchange",
+        "ALTER TABLE reservation_item DROP opens_at, DROP closes_at, DROP scheduled_at",
+        "DROP TABLE reservation_seat, reservation_layout", "DELETE FROM schema_version WHERE version = 8",
+        "DROP FUNCTION function_revision",
     ]
     private static let validIndexes = """
         SELECT count(*) FROM pg_index
@@ -47,26 +54,27 @@ struct LiveMigrationTests {
                         "SELECT 1 FROM pg_stat_progress_vacuum WHERE relid = 'reservation'::regclass", in: store) != nil
                 }
                 try await store.migrate()
-                #expect(try await value("SELECT max(version) FROM schema_version", in: store) == "7")
+                #expect(try await value("SELECT max(version) FROM schema_version", in: store) == "8")
                 #expect(try await value(Self.validIndexes, in: store) == "2")
             }
         }
     }
 
-    @Test("it names a long reader, asks for no lock behind it, and goes on when the reader has ended")
-    func longReader() async throws {
+    @Test(
+        "it names a long reader, asks for no lock behind it, and goes on when the reader has ended", arguments: [6, 7])
+    func longReader(version: Int) async throws {
         let log = InMemoryLogHandler()
         try await withStore(
             settings: ["application_name": "nightly report"], { $0.logger = Logger(label: "test") { _ in log } }
         ) { store in
-            try await run(Self.backToSchema6, on: store)
+            try await run(version == 6 ? Self.backToSchema6 : Self.backToSchema7, on: store)
             let migration = try await Bystander(client: store.client).during(
                 ["SELECT FROM reservation"], commits: false
             ) {
                 let migration = Task { try await store.migrate() }
                 try await waitUntil("it names the reader") {
                     let queued =
-                        "SELECT count(*) FROM pg_locks WHERE NOT granted AND relation = 'reservation'::regclass"
+                        "SELECT count(*) FROM pg_locks WHERE mode = 'AccessExclusiveLock' AND relation IN ('reservation'::regclass, to_regclass('reservation_item'))"
                     let waiters = try await value(queued, in: store)
                     #expect(waiters == "0")
                     return log.entries.contains {
@@ -76,7 +84,7 @@ struct LiveMigrationTests {
                 return migration
             }
             try await migration.value
-            #expect(try await value("SELECT max(version) FROM schema_version", in: store) == "7")
+            #expect(try await value("SELECT max(version) FROM schema_version", in: store) == "8")
         }
     }
 

@@ -16,10 +16,13 @@ struct UpgradeTests {
                 digests.append(try await client.query("SELECT md5(replace($1, chr(13), ''))", [text])[0, 0])
             }
             #expect(
-                digests.dropLast() == ["836f061b826695c209637605f615540f", "86a3e8bd1ae140d1234f75cb2652ea02"],
+                digests.dropLast() == [
+                    "836f061b826695c209637605f615540f", "86a3e8bd1ae140d1234f75cb2652ea02",
+                    "0aa04bd29e2113f5c846380fddd5b7bb",
+                ],
                 "Add a step, and its digest.")
             #expect(
-                (SchemaSource.revision, digests.last) == (5, "ce1272c0c957fc4f7ed2c59e99d4fe33"),
+                (SchemaSource.revision, digests.last) == (6, "744244e3487a99fc1e7f252974d82a46"),
                 "Raise the revision, and write both here.")
         }
     }

@@ -48,6 +48,15 @@ struct ConformanceTests {
         }
     }
 
+    @Test(
+        "The best seats and windows of sale, for each strategy", arguments: StoreConformance.strategyChecks,
+        TestedStrategy.allCases)
+    func seating(check: ConformanceCheck, strategy: TestedStrategy) async {
+        await #expect(throws: Never.self) {
+            try await withRig(strategy) { try await check.run($0) }
+        }
+    }
+
     @Test("The failure catalogue of distributed locks", arguments: StoreConformance.lockChecks)
     func lockCatalogue(check: ConformanceCheck) async {
         await #expect(throws: Never.self) {

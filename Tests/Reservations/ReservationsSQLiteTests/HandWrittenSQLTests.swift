@@ -59,7 +59,7 @@ struct WrongStatement: CustomTestStringConvertible, Sendable {
         WrongStatement("no reservation", "DELETE FROM reservation WHERE holder = 'buyer'"),
         WrongStatement(
             "a reservation replaced",
-            "INSERT OR REPLACE INTO reservation VALUES (\(mine), 'thief', 'held', 1, 2, 0, NULL, NULL, NULL, NULL)"),
+            "INSERT OR REPLACE INTO reservation VALUES (\(mine), 'thief', 'held', 1, 2, 0, NULL, NULL, NULL, NULL, 0)"),
         WrongStatement("a ledger that changes", "UPDATE ledger SET held_delta = 0 WHERE sequence = 1"),
         WrongStatement("a ledger that forgets", "DELETE FROM ledger WHERE sequence = 1"),
         WrongStatement("a ledger emptied", "DELETE FROM ledger"),

@@ -8,7 +8,7 @@ import Testing
 /// Only triggers bind a process of 0.1.0. `Tests/Compatibility/mixed-fleet 0.1.0 --shop` runs a real one, which takes long to build.
 @Suite("The statements of the first release on today's schema", .timeLimit(.minutes(5)))
 struct ReleasedStatementTests {
-    @Test("They keep a buyer's limit, and take nothing of a closed item")
+    @Test("They keep a buyer's limit, and take nothing of a closed item or outside a window")
     func terms() async throws {
         try await withStore { harness in
             let shop = try ShopChecker(Rig(harness))
@@ -19,6 +19,11 @@ struct ReleasedStatementTests {
             #expect(try await refusal(of: "bob", harness) == nil)
             try await shop.outlive(hold)
             #expect(try await refusal(of: "ann", harness) == nil)
+            for (opens, closes, isOnSale) in [(1.0, 2.0, false), (-2, -1, false), (-1, 1, true)] {
+                try await shop.schedule("hall", opens: opens, closes: closes)
+                #expect(
+                    try await refusal(of: "bob", harness) == (isOnSale ? nil : "the item is not on sale at this time"))
+            }
             try await shop.service.inventory.close("hall", actor: "eve")
             #expect(try await refusal(of: "bob", harness)?.contains("closed") == true)
         }

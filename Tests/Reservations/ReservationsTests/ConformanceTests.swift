@@ -36,6 +36,12 @@ struct ConformanceTests {
             case .ignoredLimit:
                 try await ShopChecker(Rig(harness)).limit("a", to: 2)
                 try harness.memory.withBook { book, _ in book.items[.counted("a")]?.limitedAt = .distantPast }
+            case .falseExchange: try harness.memory.withBook { book, _ in book.reservations[new]?.isExchange = true }
+            case .ignoredWindow:
+                try await ShopChecker(Rig(harness)).schedule("hall", closes: -1)
+                try harness.memory.withBook { book, _ in book.items[.counted("hall")]?.scheduledAt = .distantPast }
+            case .doubledSeat:
+                try harness.memory.withBook { book, _ in book.locations[.seat("hall", "2")]?.position = 1 }
             }
         }
     }
@@ -56,6 +62,15 @@ struct ConformanceTests {
 
     @Test("Group commit, for each strategy", arguments: StoreConformance.groupCommitChecks, TestedStrategy.allCases)
     func groupCommit(check: ConformanceCheck, strategy: TestedStrategy) async {
+        await #expect(throws: Never.self) {
+            try await withRig(MemoryHarness(), strategy) { try await check.run($0) }
+        }
+    }
+
+    @Test(
+        "The best seats and windows of sale, for each strategy", arguments: StoreConformance.strategyChecks,
+        TestedStrategy.allCases)
+    func seating(check: ConformanceCheck, strategy: TestedStrategy) async {
         await #expect(throws: Never.self) {
             try await withRig(MemoryHarness(), strategy) { try await check.run($0) }
         }

@@ -23,7 +23,9 @@ struct MemoryHarness: StoreHarness {
                 expiresAt: old.expiresAt.addingTimeInterval(seconds),
                 hardDeadline: old.hardDeadline.addingTimeInterval(seconds),
                 createdAt: old.createdAt.addingTimeInterval(seconds), resolvedAt: old.resolvedAt
-            ).linked(reference: old.reference, replaces: old.replaces, replacedBy: old.replacedBy)
+            ).linked(
+                reference: old.reference, replaces: old.replaces, replacedBy: old.replacedBy, isExchange: old.isExchange
+            )
         }
     }
 

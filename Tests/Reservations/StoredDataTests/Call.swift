@@ -19,6 +19,9 @@ enum Call: Codable {
     case links
     case items
     case events
+    case best(item: String, count: Int, holder: String, key: String)
+    case exchange(id: ReservationID, lines: [Line], holder: String, key: String)
+    case seating(item: String)
 
     /// Field by field and not by `Codable` or reflection, so that types may gain fields.
     func answer(in shop: Shop) async throws -> [String] {
@@ -59,6 +62,16 @@ enum Call: Codable {
             text(try await service.orders.change(id, to: lines, for: holder, key: key))
         case .giveBackPart(let id, let lines, let holder, let key):
             text(try await service.orders.giveBack(lines, of: id, for: holder, key: key))
+        case .best(let item, let count, let holder, let key):
+            text(try await service.reserve(best: BestSeats(item, count: count), for: holder, key: key))
+        case .exchange(let id, let lines, let holder, let key):
+            text(try await service.orders.exchange(id, to: lines, for: holder, key: key))
+        case .seating(let item):
+            try await service.inventory.seats(of: item).map(text).sorted()
+                + service.inventory.items().map {
+                    "opens \(text($0.terms.window.opensAt)) closes \(text($0.terms.window.closesAt))"
+                }
+                + service.feed.page().events.filter(\.isExchange).map { "exchange \($0.reservation.id)" }
         case .links:
             try await service.orders.find().reservations.map {
                 "\($0.id) reference \($0.reference ?? "-") replaces \(text($0.replaces)) replaced by \(text($0.replacedBy))"
@@ -85,6 +98,12 @@ private func text(_ id: ReservationID?) -> String { id?.description ?? "-" }
 private func text(_ item: ItemState) -> [String] {
     ["\(item.terms.item) limit \(item.terms.limitPerBuyer ?? 0) closed \(item.isClosed)"]
         + item.terms.attributes.map { "\($0): \($1)" }.sorted()
+}
+
+private func text(_ seat: Seat) -> String {
+    guard let at = seat.location else { return seat.label }
+    return
+        "\(seat.label) \(at.section)/\(at.row)/\(at.number) at \(at.position) order \(at.rowOrder) rank \(at.rank ?? -1)"
 }
 
 private func text(_ ticket: Ticket) -> String { "waiting at \(ticket.standing.position)" }

@@ -122,7 +122,7 @@ struct PostgreSQLDatabase: Database {
         try await run("createdb", "--maintenance-db=\(cluster.url)", name)
         // The store has no hook for its clock. Each database has its own catalog, which is not dumped.
         _ = try await select("CREATE TABLE public.clock AS SELECT to_timestamp(\(beginning)) AS moment")
-        for function in ["now", "clock_timestamp"] {
+        for function in ["now", "clock_timestamp", "statement_timestamp"] {
             _ = try await select("ALTER FUNCTION pg_catalog.\(function)() RENAME TO true_\(function)")
             _ = try await select(
                 "CREATE FUNCTION pg_catalog.\(function)() RETURNS timestamptz LANGUAGE sql STABLE "

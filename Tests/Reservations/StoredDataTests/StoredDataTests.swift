@@ -49,6 +49,10 @@ struct StoredDataTests {
             let store = try PostgreSQLReservationStore(
                 url: url, configuration: configuration, settings: ["idle_in_transaction_session_timeout": "0"])
             await #expect(throws: Never.self) {
+                // A step would wait for the confirmation to end, so only the functions are left to the migration.
+                let steps = SchemaSource.steps.dropFirst(2).flatMap(SchemaSource.statements(of:))
+                let version = Statement("INSERT INTO schema_version VALUES (\(5 + SchemaSource.steps.count), 6)")
+                _ = try await store.client.run(steps + [version], mayCommit: true)
                 let service = try ReservationService(store: store)
                 let hold = try await service.reserve([Line(Writer.shirt)], for: "ann", key: "click")
                 let payment = Resolution(id: hold.id, holder: "ann", kind: .confirm, actor: "ann")

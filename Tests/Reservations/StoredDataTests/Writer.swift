@@ -1,3 +1,4 @@
+import Foundation
 import Reservations
 import TestSupport
 
@@ -55,6 +56,7 @@ struct Writer {
         try await stock()
         try await sell()
         try await order()
+        try await seat()
         try await queue()
         let ledger = try await shop.service.ledger()
         reads += ledger.filter { $0.kind == .hold }.reduce(into: [(ReservationID?, String)]()) { found, entry in
@@ -123,6 +125,30 @@ struct Writer {
             .reserve(lines: $0, holder: holder, milliseconds: nil, key: "더")
         }
         repeatable.append(.cancel(id: first, holder: holder, key: "취소"))
+    }
+
+    private mutating func seat() async throws {
+        let service = shop.service
+        let levels = (1...4).map { number in
+            let location = SeatLocation(
+                section: "1층", row: "가", position: number, number: "\(number)번", rank: number == 2 ? 1 : nil)
+            return StockLevel(.seat("opera", "가\(number)"), at: location)
+        }
+        let future = Date(timeIntervalSince1970: 4_000_000_000.25)
+        let terms = [
+            ItemTerms("opera", window: SaleWindow(opensAt: Date(timeIntervalSince1970: 1), closesAt: future)),
+            ItemTerms("preview", window: SaleWindow(opensAt: future)),
+        ]
+        try await service.inventory.set(
+            levels + [StockLevel(.counted("preview"), capacity: 1)], terms: terms, actor: "창고")
+        let party = try await service.reserve(best: BestSeats("opera", count: 2), for: "party", key: "명당").id
+        try await make(.best(item: "opera", count: 2, holder: "party", key: "명당"))
+        try await make(.confirm(id: party, holder: "party", key: "표"))
+        try await make(
+            .exchange(id: party, lines: levels.suffix(2).map { Line($0.bucket) }, holder: "party", key: "교환"))
+        // Refused because of what is stored: the window.
+        repeatable.append(.reserve(lines: [Line(.counted("preview"))], holder: "party", milliseconds: nil, key: "더"))
+        reads.append(.seating(item: "opera"))
     }
 
     /// Plays the line's owner, so that every request comes to the end that it is named for.

@@ -2,7 +2,7 @@ import Reservations
 
 /// What somebody may break by hand, and the audit must find.
 package enum Forgery: CaseIterable, Sendable {
-    case noSuccessor, noPredecessor, laterDeadline, greaterRest, ignoredLimit
+    case noSuccessor, noPredecessor, laterDeadline, greaterRest, ignoredLimit, falseExchange, ignoredWindow, doubledSeat
 
     /// For both databases.
     package var statements: [String] {
@@ -15,6 +15,10 @@ package enum Forgery: CaseIterable, Sendable {
                 "UPDATE reservation SET \($0) = (SELECT id FROM reservation WHERE state = '\($2)') WHERE state = '\($1)'"
             }
         case .ignoredLimit: ["INSERT INTO reservation_item (item, buyer_limit) VALUES ('a', 2)"]
+        case .falseExchange: ["UPDATE reservation SET is_exchange = true WHERE state = 'held'"]
+        case .ignoredWindow:
+            ["INSERT INTO reservation_item (item, closes_at) SELECT 'hall', min(created_at) FROM reservation"]
+        case .doubledSeat: ["UPDATE reservation_seat SET place = 1"]
         }
     }
 
@@ -25,6 +29,9 @@ package enum Forgery: CaseIterable, Sendable {
         let a = try await shop.stock("a", 9)
         let old = try await shop.hold(Line(a))
         let new = try await shop.change(old, to: Line(a, quantity: 3))
+        let seats = (1...2).map { StockLevel(.seat("hall", "\($0)"), at: SeatLocation(row: "A", position: $0)) }
+        try await shop.service.inventory.set(seats, actor: "stock")
+        let seated = self == .ignoredWindow || self == .doubledSeat ? try await shop.hold(Line(seats[0].bucket)) : new
         let sale = try await shop.buy(Line(a, quantity: 2), by: "bob")
         try await shop.outlive(sale)
         let returned = try await shop.service.giveBack(shop.buy(Line(a), by: "bob").id, for: "bob")
@@ -37,6 +44,9 @@ package enum Forgery: CaseIterable, Sendable {
             case .laterDeadline: OrderFinding(.deadline, new.id)
             case .greaterRest: OrderFinding(.partialReturn, sale.id)
             case .ignoredLimit: OrderFinding(.buyerLimit, new.id)
+            case .falseExchange: OrderFinding(.exchange, new.id)
+            case .ignoredWindow: OrderFinding(.saleWindow, seated.id)
+            case .doubledSeat: OrderFinding(.seatLocation, seated.id)
             }
         let report = try await shop.service.audit()
         try same(report.orderFindings, [expected], "Findings")

@@ -1,10 +1,17 @@
+import Foundation
 import Reservations
 
 extension StoreConformance {
-    /// The contracts of ``OrderStore`` and ``InventoryStore``, for stores that keep them.
+    /// The contracts of ``OrderStore``, ``InventoryStore`` and ``SeatingStore``, for stores that keep them.
     package static var shopChecks: [ConformanceCheck] {
         ChangeChecks.all + ReturnChecks.all + OrderRaceChecks.all + SearchChecks.all + BuyerLimitChecks.all
-            + InventoryChecks.all + FeedChecks.all + StocktakeChecks.all + ErasureChecks.all
+            + InventoryChecks.all + FeedChecks.all + StocktakeChecks.all + ErasureChecks.all + ExchangeChecks.all
+            + BestSeatChecks.all + SaleWindowChecks.all
+    }
+
+    /// What must hold for the best seats and for windows of sale under each strategy.
+    package static var strategyChecks: [ConformanceCheck] {
+        BestSeatChecks.forEachStrategy + SaleWindowChecks.forEachStrategy
     }
 }
 
@@ -63,6 +70,23 @@ package struct ShopChecker: Sendable {
     @discardableResult
     package func giveBack(_ lines: Line..., of sale: Reservation, key: String = "return") async throws -> Reservation {
         try await service.orders.giveBack(lines, of: sale.id, for: sale.holder, key: key)
+    }
+
+    @discardableResult
+    package func exchange(_ sale: Reservation, to lines: Line..., key: String = "exchange") async throws -> Reservation
+    {
+        try await service.orders.exchange(sale.id, to: lines, for: sale.holder, key: key)
+    }
+
+    /// The times are in hours from now.
+    @discardableResult
+    package func schedule(_ item: String, opens: Double? = nil, closes: Double? = nil) async throws -> SaleWindow {
+        let time = { (hours: Double) in
+            Date(timeIntervalSince1970: Date().timeIntervalSince1970.rounded() + hours * 3_600)
+        }
+        let window = SaleWindow(opensAt: opens.map(time), closesAt: closes.map(time))
+        try await service.inventory.set(terms: [ItemTerms(item, window: window)], actor: "stock")
+        return window
     }
 
     /// As the store has it now.

@@ -1,0 +1,101 @@
+import Synchronization
+
+/// Holds the best seats: it chooses a block, makes an ordinary claim of it, and chooses again if somebody else was faster.
+final class BestSeatReserver: Sendable {
+    private static let maximumTries: Int = 24
+    /// Buyers may make up names. Beyond this, halls are forgotten, and read again when they are needed.
+    private static let maximumHalls: Int = 256
+
+    private let caller: StoreCaller
+    private let reserver: Reserver
+    private let halls: Mutex<[Bucket: Hall]> = Mutex([:])
+    /// A caller never joins a read that is under way, so a refusal is true at a moment of its call.
+    private let batcher: Batcher<ObjectIdentifier, BestSeats, Result<Hall.Choice, StoreError>> = Batcher(width: 1)
+
+    init(caller: StoreCaller, reserver: Reserver) {
+        self.caller = caller
+        self.reserver = reserver
+    }
+
+    /// - Parameter probe: has the request's holder, times and key, and a seat that does not exist.
+    func reserve(_ request: BestSeats, as probe: Claim, by strategy: Strategy) async throws(ReservationError)
+        -> Reservation
+    {
+        let start = ContinuousClock.now
+        let hall = self.hall(of: request.item, in: try caller.store(as: (any SeatingStore).self))
+        var attempts = 0
+        for turn in 1...Self.maximumTries {
+            switch try await choose(request, in: hall) {
+            case .seats(let labels):
+                let decision = try await claim(labels, in: hall, as: probe, by: strategy)
+                attempts += decision.attempts
+                guard !decision.outcome.isLostRace else { continue }
+                return try await reserver.answer(
+                    decision.outcome, to: probe, by: strategy, attempts: attempts, since: start)
+            case .claimed:
+                guard await RetryDelay().wait(after: turn) else {
+                    throw ReservationError(.cancelledBeforeSending, attempts: attempts)
+                }
+            case .refused(let error):
+                // The key comes last: this very request may have taken the last block.
+                let decision = try await reserver.decide(probe, by: .atomic)
+                if case .short = decision.outcome { throw error }
+                return try await reserver.answer(
+                    decision.outcome, to: probe, by: strategy, attempts: attempts + 1, since: start)
+            }
+        }
+        throw .busy(attempts: max(attempts, 1), strategy: strategy.name)
+    }
+
+    @inline(never)
+    private func hall(of item: String, in store: any SeatingStore) -> Hall {
+        halls.withLock { halls in
+            if let known = halls[.counted(item)] { return known }
+            if halls.count >= Self.maximumHalls, let other = halls.keys.randomElement() { halls[other] = nil }
+            let hall = Hall(item, in: store)
+            halls[.counted(item)] = hall
+            return hall
+        }
+    }
+
+    private func choose(_ request: BestSeats, in hall: Hall) async throws(ReservationError) -> Hall.Choice {
+        try await caller.withRetry { () async throws(StoreError) in
+            let choice = await batcher.submit(request, key: ObjectIdentifier(hall)) { await hall.choose(for: $0) }
+            return try (choice ?? .failure(.cancelledBeforeSending)).get()
+        }
+    }
+
+    private func claim(_ labels: [String], in hall: Hall, as probe: Claim, by strategy: Strategy)
+        async throws(ReservationError)
+        -> Reserver.Decision
+    {
+        let item = probe.cart.lines[0].bucket.item
+        let claim = Claim(
+            id: probe.id, holder: probe.holder, cart: Cart(trusted: labels.map { Line(.seat(item, $0)) }),
+            ttl: probe.ttl,
+            totalHold: probe.totalHold, maximumLiveHolds: probe.maximumLiveHolds, request: probe.request)
+        var taken: [String] = []
+        var isConflict = false
+        var isOffSale = false
+        defer { hall.release(labels, taken: taken, isConflict: isConflict, isOffSale: isOffSale) }
+        let decision = try await reserver.decide(claim, by: strategy)
+        isConflict = decision.outcome.isLostRace
+        if case .held = decision.outcome { taken = labels }
+        if case .short(let shortages) = decision.outcome {
+            taken = isConflict ? shortages.map(\.bucket.label) : []
+            isOffSale = shortages.contains { $0.restriction == .closed }
+        }
+        return decision
+    }
+}
+
+extension ClaimOutcome {
+    /// Whether other seats may succeed.
+    fileprivate var isLostRace: Bool {
+        switch self {
+        case .short(let shortages): shortages.allSatisfy { $0.restriction == nil }
+        case .versionConflict, .staleFence: true
+        case .held, .replayed, .holdLimit, .key: false
+        }
+    }
+}

@@ -1,0 +1,69 @@
+/// The rows of a hall, and how good each seat is. Get it from ``Inventory/layout(of:)``.
+///
+/// If no seat of a hall has a stored location, they are read from labels such as `A12` or `Balcony C-7`.
+public struct SeatLayout: Sendable {
+    /// One row of one section.
+    public struct Row: Sendable {
+        /// Empty in a hall without sections.
+        public let section: String
+        /// The row's name within its section.
+        public let name: String
+        /// From the left.
+        public let seats: [Place]
+    }
+
+    /// One seat in its row.
+    public struct Place: Sendable {
+        /// The label of its bucket.
+        public let label: String
+        /// Where it is.
+        public let location: SeatLocation
+        /// Less is better.
+        let score: Int
+    }
+
+    /// In the order of ``SeatLocation/rowOrder``.
+    public let rows: [Row]
+    /// The labels of the seats that have no location, sorted. They are nobody's neighbours, and come last.
+    public let unplaced: [String]
+
+    /// Makes the layout of these seats.
+    public init(_ seats: [Seat]) {
+        let seats = seats.contains { $0.location != nil } ? seats : LabelReader.locate(seats)
+        let placed = seats.compactMap { seat in seat.location.map { (label: seat.label, location: $0) } }
+        let groups = Dictionary(grouping: placed) { [$0.location.section, $0.location.row] }
+            .map { (names: $0.key, order: $0.value.map(\.location.rowOrder).min() ?? 0, seats: $0.value) }
+            .sorted { $0.order != $1.order ? $0.order < $1.order : Self.precedes($0.names, $1.names) }
+        rows = groups.enumerated().map { ordinal, group in
+            let sorted = group.seats.sorted { ($0.location.position, $0.label) < ($1.location.position, $1.label) }
+            let ends = (sorted.first?.location.position ?? 0) + (sorted.last?.location.position ?? 0)
+            let places = sorted.map { label, location in
+                let unranked = Self.score(ofRow: ordinal) + abs(2 * location.position - ends)
+                return Place(label: label, location: location, score: location.rank ?? unranked)
+            }
+            return Row(section: group.names[0], name: group.names[1], seats: places)
+        }
+        unplaced = seats.filter { $0.location == nil }.map(\.label).sorted { ($0.count, $0) < ($1.count, $1) }
+    }
+
+    /// The names of the sections, that with the best seat first.
+    public var sections: [String] {
+        var seen: Set<String> = []
+        let best = rows.map { (section: $0.section, score: $0.seats.map(\.score).min() ?? .max) }
+        return best.sorted { $0.score < $1.score }.map(\.section).filter { seen.insert($0).inserted }
+    }
+
+    /// Worse than any rank, and than any seat of an earlier row.
+    static func score(ofRow ordinal: Int) -> Int {
+        SeatLocation.ranks.upperBound + 1 + ordinal * 2 * SeatLocation.positions.count
+    }
+
+    /// Sections go by the alphabet and their numbers. Of rows the shorter name comes first: `9` before `10`, `Z` before `AA`.
+    private static func precedes(_ left: [String], _ right: [String]) -> Bool {
+        let key = { (names: [String]) in
+            let section = SeatPlace(names[0])
+            return (section.row, section.number ?? 0, names[0], names[1].count, names[1])
+        }
+        return key(left) < key(right)
+    }
+}

@@ -16,6 +16,7 @@ package struct Catalogue: Sendable {
         package fileprivate(set) var isClosed = false
         /// How many units one buyer may have.
         package fileprivate(set) var limit: Int?
+        package fileprivate(set) var window: SaleWindow = SaleWindow()
         /// Whether another item has the same title, as the sizes of a shirt do.
         fileprivate var sharesTitle = false
 
@@ -75,6 +76,7 @@ package struct Catalogue: Sendable {
             guard let index = indices[state.terms.item] else { continue }
             items[index].isClosed = state.isClosed
             items[index].limit = state.terms.limitPerBuyer
+            items[index].window = state.terms.window
         }
         for (id, strategy) in strategies {
             if let index = indices[id] { items[index].strategy = strategy }
@@ -91,11 +93,12 @@ package struct Catalogue: Sendable {
         item(id)?.label(in: language)
     }
 
-    /// A concert hall, a counted item, a hotel, and one sale for each strategy, so that they can be compared.
+    /// A theatre, a small hall, a counted item, a hotel, and one sale for each strategy, so that they can be compared.
     package static let demo: Catalogue = {
         let seats = "ABCDEFGH".flatMap { row in (1...12).map { Bucket.seat("concert", "\(row)\($0)") } }
         let nights = (1...14).map { Bucket.night("harbour-room", "2027-05-\($0 < 10 ? "0" : "")\($0)") }
         let shown = [
+            Item(DemoTheatre.id, .seat, english: "The Magic Flute", korean: "마술피리", stock: []),
             Item(
                 "concert", .seat, english: "An evening of strings", korean: "현악의 밤",
                 stock: seats.map { ($0, 1) }),

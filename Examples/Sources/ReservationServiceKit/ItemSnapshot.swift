@@ -15,7 +15,7 @@ struct ItemSnapshot: Sendable {
 
     /// An import may change a name or a limit and leave the version as it is.
     func entityTag(in language: ReservationError.Language) -> String {
-        let isBuiltIn = item.isDemo && !item.isClosed && item.limit == nil
+        let isBuiltIn = item.isDemo && !item.isClosed && item.limit == nil && item.window == SaleWindow()
         let terms = isBuiltIn ? "" : "-" + shortDigest(of: JSON.members(members(in: language)).text)
         return "\(totals.version)-\(language.rawValue)\(terms)"
     }
@@ -36,6 +36,7 @@ extension Catalogue.Item {
         [
             ("id", .string(id)), ("kind", .string(kind.rawValue)), ("title", .string(title(in: language))),
             ("label", .string(label(in: language))), ("limit", limit.map { .int($0) }),
+            ("opensAt", window.opensAt.map(JSON.time)), ("closesAt", window.closesAt.map(JSON.time)),
         ]
     }
 }
@@ -58,6 +59,7 @@ extension Reservation {
             ("resolvedAt", resolvedAt.map(JSON.time)), ("serverTime", .time(now)),
             ("holder", showsHolder ? .string(holder) : nil), ("reference", reference.map(JSON.string)),
             ("replaces", replaces.map { .string("\($0)") }), ("replacedBy", replacedBy.map { .string("\($0)") }),
+            ("exchange", isExchange ? .bool(true) : nil),
         ])
     }
 }

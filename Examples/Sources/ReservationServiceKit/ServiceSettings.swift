@@ -30,6 +30,8 @@ package struct ServiceSettings: Sendable {
     }
     /// Whether buyers may confirm and return, or only the backend and the operator.
     package var buyersConfirm = true
+    /// Where the page sends a buyer to pay, with the ids of the cart in the query.
+    package var checkoutURL: String?
     package var lateConfirmation = ReservationService.Configuration.LateConfirmation.reject
     /// For a service behind a proxy with TLS: its cookie is sent over nothing else and set by no other host.
     package var isBehindTLS = false

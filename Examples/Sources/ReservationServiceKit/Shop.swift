@@ -11,6 +11,7 @@ package final class Shop: Sendable {
     let offer: Offer
     let catalogueWatch: CatalogueWatch
     let stock: StockReader
+    let layouts: LayoutReader
     package let locks: RedisLocks
     package let line: WaitingLine
     let queue: RedisStreamQueue
@@ -44,6 +45,7 @@ package final class Shop: Sendable {
         self.offer = offer
         catalogueWatch = CatalogueWatch(offer: offer)
         stock = StockReader(offer: offer)
+        layouts = LayoutReader(offer: offer)
         let room = ListenerRoom(size: settings.limits.streams)
         hub = ItemHub(stock: stock, limits: settings.limits, room: room)
         lineHub = LineHub(limits: settings.limits, room: room)
@@ -113,6 +115,11 @@ package final class Shop: Sendable {
         var plan = RushPlan(url: url, item: item)
         plan.connections = settings.limits.rushConnections(openFiles: OpenFiles.limit)
         return plan
+    }
+
+    /// The lines of a request for new units, checked against what is on offer.
+    func cart(_ lines: [ReservationRequest.Line]) async throws -> [Line] {
+        try lines.cart(of: await catalogueWatch.catalogue(for: lines.map(\.item)))
     }
 
     /// Whether such a cart may have to wait in a line.

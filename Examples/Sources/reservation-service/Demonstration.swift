@@ -21,9 +21,21 @@ struct Demonstration: Sendable {
         guard result.isClean else { throw ExitCode(1) }
         // Under the lock alone there is a holder who can be paused.
         if running.shop.strategyName(of: "poster") == .locked { try await pauseHolder(running) }
+        if running.shop.strategyName(of: DemoTheatre.id) != .queued { try await seatParties(running) }
         if isOver {
             Console.print("\noversell \(result.oversell), lost \(result.lost), duplicates \(result.duplicates)")
         }
+    }
+
+    private func seatParties(_ running: Server.Running) async throws {
+        Console.print("\nParties ask for the best seats of a theatre, all at once")
+        let theatre = DemoTheatre(service: running.shop.service)
+        try await theatre.stock()
+        let parties = try await theatre.sell(parties: 16)
+        for seats in parties.prefix(3) {
+            Console.print("  " + seats.sorted { ($0.count, $0) < ($1.count, $1) }.joined(separator: ", "))
+        }
+        Console.print("  \(parties.count) parties got \(Set(parties.joined()).count) seats")
     }
 
     private func pauseHolder(_ running: Server.Running) async throws {

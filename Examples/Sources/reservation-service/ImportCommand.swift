@@ -32,6 +32,9 @@ struct ImportCommand: AsyncParsableCommand {
             A row with a seat describes a seat, a row with a night describes a room's
             night, and any other row describes counted stock.
 
+            Seats may have a section, a row, a position and a rank, and seat_id names the
+            label of a stored seat. The columns opens and closes limit the time of a sale.
+
             A capacity includes the units that are sold, and on_hand does not. Both are set,
             not added. What the file does not list is kept. A file may have
             at most \(Inventory.maximumLevels) rows and \(StockFile.maximumBytes >> 20) MiB.
@@ -57,6 +60,12 @@ struct ImportCommand: AsyncParsableCommand {
     @Option(help: "Whether the day or the month comes first in 03/04/2031.")
     var dateOrder: DateOrder?
 
+    @Option(
+        help: ArgumentHelp(
+            "The time zone of times in opens and closes that have no offset, such as Europe/Berlin.", valueName: "zone"),
+        transform: Self.zone)
+    var timeZone: TimeZone?
+
     @Option(help: "The file's encoding, as iconv names it. UTF-8, UTF-16, CP949 and CP1252 are recognized without it.")
     var encoding: String?
 
@@ -79,6 +88,13 @@ struct ImportCommand: AsyncParsableCommand {
         Dictionary(columns.map { ($0.column, $0.title) }) { first, _ in first }
     }
 
+    @Sendable private static func zone(_ argument: String) throws -> TimeZone {
+        guard let zone = TimeZone(argument: argument) else {
+            throw ValidationError("Write a zone such as Europe/Berlin or UTC, or an offset such as +09:00.")
+        }
+        return zone
+    }
+
     func validate() throws {
         if let twice = columns.first(where: { titles[$0.column] != $0.title }) {
             throw ValidationError("--column names two titles for \(twice.column): keep one.")
@@ -88,7 +104,7 @@ struct ImportCommand: AsyncParsableCommand {
     func run() async throws {
         do {
             let stock = try StockFile(
-                bytes(), encoding: encoding, dateOrder: dateOrder, columns: titles, progress: tell)
+                bytes(), encoding: encoding, dateOrder: dateOrder, timeZone: timeZone, columns: titles, progress: tell)
             for note in stock.notes { tell(note) }
             Console.print(try await apply(stock).joined(separator: "\n"))
         } catch let refusal as ImportRefusal {

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Foundation
 import RedislockKit
 import ReservationServiceKit
 import Reservations
@@ -28,6 +29,12 @@ struct SaleOptions: ParsableArguments {
     @Flag(help: "Buyers cannot confirm or return: only the backend (RESERVATION_BACKEND_TOKEN) and the operator.")
     var backendConfirms = false
 
+    @Option(
+        help: ArgumentHelp(
+            "With --backend-confirms: the address at which buyers pay. The page adds reservation=ID to its query.",
+            valueName: "url"))
+    var checkoutUrl: String?
+
     private var longest: Duration { maximumHold ?? ReservationLimits().maximumHold }
 
     func validate() throws {
@@ -39,6 +46,16 @@ struct SaleOptions: ParsableArguments {
         }
         // One lock covers no more names.
         guard (1...128).contains(cartLines) else { throw ValidationError("--cart-lines is from 1 to 128") }
+        guard let checkoutUrl else { return }
+        guard backendConfirms else { throw ValidationError("--checkout-url needs --backend-confirms") }
+        let parts = URLComponents(string: checkoutUrl)
+        let isWeb = ["http", "https"].contains(parts?.scheme?.lowercased()) && parts?.host?.isEmpty == false
+        // Every visitor of the page can read it, so it must not have a login.
+        guard isWeb || parts?.scheme == nil && parts?.host == nil && checkoutUrl.hasPrefix("/"), parts?.user == nil
+        else {
+            throw ValidationError(
+                "--checkout-url is like https://shop.example/checkout or /checkout, without a user or a password")
+        }
     }
 
     /// The settings have the operator's token already.
@@ -48,6 +65,7 @@ struct SaleOptions: ParsableArguments {
         settings.limits.cartLines = cartLines
         settings.lateConfirmation = lateConfirmation == .rehold ? .rehold : .reject
         settings.buyersConfirm = !backendConfirms
+        settings.checkoutURL = checkoutUrl
         settings.backendToken = Console.environment("RESERVATION_BACKEND_TOKEN")
         if let token = settings.backendToken, token == settings.adminToken {
             throw Failure(.usage, "RESERVATION_BACKEND_TOKEN is the operator's token: give the backend one of its own")

@@ -1,5 +1,6 @@
 """What a person does with the page, in a real browser. Run by scripts/test.d/browser.sh."""
 
+import os
 import re
 import sys
 import unittest
@@ -18,11 +19,13 @@ from order_tests import OperatorOrders
 from service import ADMIN
 from stock_tests import ConfirmedByTheShop, OwnStock
 from tab_tests import SeveralTabs
+from theatre_tests import Theatre, TimedSale
 from wait_tests import WaitingForARelease
 
 __all__ = [
     "ActsOfOthers", "BadNetwork", "ConfirmedByTheShop", "Hotel", "LargeHall", "LateConfirmation", "ManyItems", "OneCart",
-    "Operating", "OperatorDesk", "OperatorOrders", "OwnStock", "SeveralTabs", "WaitingForARelease", "WaitingInLine",
+    "Operating", "OperatorDesk", "OperatorOrders", "OwnStock", "SeveralTabs", "Theatre", "TimedSale", "WaitingForARelease",
+    "WaitingInLine",
 ]
 
 
@@ -44,7 +47,9 @@ class Buying(BrowserCase):
         page.keyboard.press("Tab")
         expect(page.get_by_role("link", name="Go to what is on sale")).to_be_focused()
         page.keyboard.press("Enter")
-        page.keyboard.press("Tab")
+        # Past the size of the party, and the button for the best seats.
+        for _ in range(3):
+            page.keyboard.press("Tab")
         expect(self.seat(page, "A1")).to_be_focused()
         for key in ["ArrowDown", "ArrowDown", "ArrowRight", "End", "ArrowLeft"]:
             page.keyboard.press(key)
@@ -320,7 +325,7 @@ class Looking(BrowserCase):
         self.assertLessEqual(page.evaluate("document.documentElement.scrollWidth"), 360)
         box = self.seat(page, "A11").bounding_box()
         self.assertGreaterEqual(min(box["width"], box["height"]), 24)
-        for button in page.locator(".hold button").all():
+        for button in page.locator(".hold button:visible").all():
             self.assertGreaterEqual(button.bounding_box()["height"], 44)
         self.check_accessibility(page, "360 px")
 
@@ -354,6 +359,13 @@ class Looking(BrowserCase):
             operator = self.open(f"/operator#{ADMIN}", color_scheme=scheme)
             expect(operator.locator("#items tr").first).to_be_visible()
             self.check_accessibility(operator, f"{scheme}, operator")
+
+
+def load_tests(_loader, classes, _pattern):
+    """Every second test, if BROWSER_HALF is 0 or 1."""
+    tests = [test for suite in classes for test in suite]
+    half = os.environ.get("BROWSER_HALF")
+    return unittest.TestSuite(tests if half is None else tests[int(half)::2])
 
 
 if __name__ == "__main__":

@@ -21,14 +21,14 @@ class LargeHall(BrowserCase):
         page.reload()
         expect(self.card(page, "concert").locator(".left")).to_contain_text("50000", timeout=60_000)
         expect(page.locator(".map .seat")).to_have_count(600)
-        page.get_by_label("Find a seat or row").fill("r249 1")
+        page.get_by_role("searchbox", name="Find a seat or row").fill("r249 1")
         page.keyboard.press("Enter")
         page.keyboard.press("End")
         expect(self.seat(page, "R249-200")).to_be_focused()
         # Into the part before.
         page.keyboard.press("ArrowUp")
         expect(self.seat(page, "R248-200")).to_be_focused()
-        page.get_by_label("Part of the hall").select_option(label="600 free: R003-1 – R005-200")
+        page.get_by_role("button", name="R003-1 – R005-200 600 free").click()
         self.expect_seat(page, "R004-7", "free")
 
     def test_new_seat_appears(self):

@@ -85,6 +85,23 @@ class OperatorOrders(OperatorCase):
         expect(orders.locator(".badge")).to_have_text(["Returned"])
         expect(orders.locator("strong")).to_contain_text("A1, A2, Signed poster × 3")
 
+    def test_operator_exchanges_a_seat(self):
+        self.sell("pay-1", posters(1), seat("A1"))
+        self.hold("bob", seat("B1"))
+        page = self.open_desk()
+        order = self.orders(page).filter(has_text="pay-1")
+        order.get_by_role("button", name="Exchange").click()
+        page.locator("#dialog-fields input").fill("B1")
+        self.give_reason(page, "view")
+        expect(page.locator("#dialog-error")).to_contain_text("B1")
+        page.locator("#dialog-fields input").fill("B2")
+        self.shot(page, "dialog")
+        page.locator("#dialog-do").click()
+        expect(order.locator(".badge")).to_have_text("Exchanged")
+        expect(order.locator("strong")).to_contain_text("B2, Signed poster × 1")
+        order.locator("summary").click()
+        expect(order.locator("ol li")).to_contain_text(["Reserved: ", "Exchanged for: "])
+
     def begin_confirmation(self, page, holder, reference):
         self.orders(page).filter(has_text=holder).get_by_role("button", name="Confirm").click()
         page.get_by_label("Payment reference").fill(reference)

@@ -3,6 +3,7 @@ import Hummingbird
 import NIOHTTP1
 import ReservationPage
 import ReservationServiceKit
+import Reservations
 import TestSupport
 import Testing
 
@@ -47,6 +48,7 @@ struct OpenAPITests {
             try await walk.look()
             try await walk.operate()
             try await walk.order()
+            try await walk.seat()
             // A walk that leaves something out proves less than it seems to.
             let left = walk.unseen.filter { !$0.hasSuffix("/events") }
             #expect(left == [])
@@ -232,6 +234,35 @@ private final class Walk {
         try await ask(.POST, "/v1/admin/items/{id}/close", ["id": "poster"], token: token, body: reason, expect: 200)
         try await ask(.POST, "/v1/reservations", as: buyer, key: "4", body: one, expect: 409)
         try await ask(.POST, "/v1/admin/items/{id}/reopen", ["id": "poster"], token: token, body: reason, expect: 200)
+    }
+
+    func seat() async throws {
+        let backend = TestService.backendToken
+        let user = [("On-Behalf-Of", "ann")]
+        let best = { (count: Int) in #"{"best":{"item":"concert","count":\#(count)}}"# }
+        let lines = { (seat: String) in #""lines":[{"item":"concert","seat":"\#(seat)"}]"# }
+        try await ask(.GET, "/v1/items/{id}/layout", ["id": "concert"], expect: 200)
+        try await ask(.GET, "/v1/items/{id}/layout", ["id": "poster"], expect: 404)
+        try await ask(.POST, "/v1/reservations", token: backend, key: "1", body: best(13), headers: user, expect: 409)
+        let held = try await ask(
+            .POST, "/v1/reservations", token: backend, key: "1", body: best(2), headers: user, expect: 201)
+        var id = ["id": try #require(held.id)]
+        try await ask(
+            .POST, "/v1/reservations/{id}/confirm", id, token: backend, key: "pay", headers: user, expect: 200)
+        id["id"] = try await ask(
+            .POST, "/v1/reservations/{id}/exchange", id, token: backend, key: "2", body: "{\(lines("H1"))}",
+            headers: user, expect: 200
+        ).id
+        try await ask(
+            .POST, "/v1/admin/reservations/{id}/exchange", id, token: TestService.adminToken, key: "3",
+            body: "{\"reason\":\"view\",\(lines("H2"))}", expect: 200)
+        let window = SaleWindow(opensAt: Date() + 3_600, closesAt: Date() + 7_200)
+        try await service.shop.service.inventory.set(terms: [ItemTerms("concert", window: window)], actor: "test")
+        try await ask(.POST, "/v1/reservations", token: backend, key: "4", body: best(2), headers: user, expect: 409)
+        try await waitUntil("the shop tells the window") {
+            try await service.send(.GET, "/v1/shop").text.contains("opensAt")
+        }
+        for path in ["/v1/shop", "/v1/items"] { try await ask(.GET, path, expect: 200) }
     }
 
     func operate() async throws {

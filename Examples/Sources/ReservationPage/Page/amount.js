@@ -1,5 +1,6 @@
 // How many of an item somebody wants, and the button that asks for them.
 import { button, enable, make } from './dom.js';
+import { isOnSale } from './opening.js';
 import { asked } from './reserve.js';
 import { t } from './words.js';
 
@@ -30,7 +31,7 @@ export class Amount {
 
   /**
    * Whoever sees no answer clicks again, and does not mean twice as many.
-   * @param {boolean} isOnSale
+   * @param {boolean} isInStock
    */
-  paint(isOnSale) { enable(this.button, isOnSale && asked(this.item.id).length === 0); }
+  paint(isInStock) { enable(this.button, isInStock && isOnSale(this.item) && asked(this.item.id).length === 0); }
 }

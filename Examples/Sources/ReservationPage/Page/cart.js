@@ -20,17 +20,25 @@ const list = make('ul', { class: 'entries' });
 const time = make('span', { class: 'clock', role: 'timer' });
 const progress = make('progress', { 'aria-label': t.timeLeft });
 const confirm = button(t.confirm, () => act('confirm'), { class: 'primary' });
-const actions = [confirm, button(t.extend, () => act('extend')), button(t.release, () => act('release'))];
+const actions = [button(t.extend, () => act('extend')), button(t.release, () => act('release'))];
 const checkout = make('p', { class: 'muted checkout' });
+const pay = button(t.checkout, () => location.assign(checkoutAddress()), { class: 'primary' });
 const box = make(
   'div', { class: 'hold' }, make('div', { class: 'hold-head' }, make('span', { class: 'muted' }, t.timeLeft), time), progress,
-  list, checkout, make('div', { class: 'row' }, ...actions));
+  list, checkout, make('div', { class: 'row' }, confirm, pay, ...actions));
 let isInSight = true;
 /** The end of which the buyer was warned. */
 let warned = '';
 
 /** @param {Reservation[]} cart */
 function linesOf(cart) { return cart.flatMap(({ lines }) => lines); }
+
+/** The shop's own page, which learns from the query what is to be paid. */
+function checkoutAddress() {
+  const address = new URL(shop.checkoutUrl ?? '', location.href);
+  for (const { id } of holds()) address.searchParams.append('reservation', id);
+  return address;
+}
 
 /**
  * Acts on the reservations that the buyer saw. What another tab has made of them since is never confirmed unseen.
@@ -111,8 +119,9 @@ function paint() {
   });
   byId('cart-empty').hidden = cart.length > 0;
   confirm.hidden = !shop.buyersConfirm;
-  setText(checkout, shop.buyersConfirm ? '' : t.shopConfirms(cart.map(({ id }) => id).join(', ')));
-  for (const action of actions) enable(action, !isBusy());
+  pay.hidden = !shop.checkoutUrl;
+  setText(checkout, shop.buyersConfirm || shop.checkoutUrl ? '' : t.shopConfirms(cart.map(({ id }) => id).join(', ')));
+  for (const action of [confirm, pay, ...actions]) enable(action, !isBusy());
   paintTime();
 }
 

@@ -5,7 +5,7 @@ import { language, t } from './words.js';
 
 /** @typedef {import('./goods.js').Line} Line */
 
-/** @type {{demo: boolean, buyersConfirm: boolean, cartLines: number, items: import('./goods.js').Item[], tag?: string}} */
+/** @type {{demo: boolean, buyersConfirm: boolean, checkoutUrl?: string, cartLines: number, items: import('./goods.js').Item[], tag?: string}} */
 export let shop = { demo: false, buyersConfirm: false, cartLines: 0, items: [] };
 /** @type {Map<string, string>} By item. Only the demonstration speaks of them. */
 export const strategies = new Map();

@@ -28,6 +28,17 @@ export function explain(refusal, lines, again) {
   notice(refusal.message, { id: `refused ${JSON.stringify(lines)}`, ...offer(refusal.problem, lines, again) });
 }
 
+/**
+ * @param {Refused} refusal
+ * @param {import('./goods.js').Best} best what was wished for
+ * @param {(best: import('./goods.js').Best) => void} again
+ */
+export function explainBest({ message, problem }, best, again) {
+  const apart = { label: t.takeApart, action: () => again({ ...best, allowApart: true }) };
+  const isEnough = problem.code === 'no-seats-together' && (problem.available ?? 0) >= best.count;
+  notice(message, { id: 'best', ...isEnough ? apart : offer(problem, [], () => again(best)) });
+}
+
 /** @type {(problem: Problem, lines: Line[], again: Again) => Offer} */
 function offer(problem, lines, again) {
   switch (problem.code) {

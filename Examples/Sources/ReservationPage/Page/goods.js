@@ -1,11 +1,12 @@
 // What the service speaks of, and sums of lines.
 import { naturally } from './labels.js';
 
-/** @typedef {{id: string, kind: 'seat' | 'night' | 'counted', label: string, queued: boolean, limit?: number}} Item */
+/** @typedef {{id: string, kind: 'seat' | 'night' | 'counted', label: string, queued: boolean, limit?: number, opensAt?: string, closesAt?: string}} Item */
+/** @typedef {{item: string, count: number, section?: string, allowApart?: boolean}} Best A request for the best seats. */
 /** @typedef {{item: string, seat?: string, night?: string}} Bucket */
 /** @typedef {Bucket & {quantity: number}} Line */
 /** @typedef {{seat?: string, night?: string, capacity: number, held: number, sold: number}} Level */
-/** @typedef {{item: string, capacity: number, held: number, sold: number, available: number, buckets: Level[]}} Stock */
+/** @typedef {{item: string, capacity: number, held: number, sold: number, available: number, buckets: Level[], serverTime?: string}} Stock */
 /**
  * @typedef {object} Reservation
  * @property {string} id
@@ -17,6 +18,7 @@ import { naturally } from './labels.js';
  * @property {string} [reference]
  * @property {string} [replaces]
  * @property {string} [replacedBy]
+ * @property {boolean} [exchange]
  */
 
 const DAY = 86_400_000;

@@ -1,10 +1,17 @@
 // An item with seats: what state each is in, and what a click on it means.
+import { askIfChanged } from './api.js';
+import { BestSeats } from './best.js';
 import { button, enable, make } from './dom.js';
 import { freeOf } from './goods.js';
 import { owned } from './holds.js';
+import { partsOf } from './layout.js';
 import { SeatMap } from './map.js';
+import { isOnSale } from './opening.js';
 import { asked, hold, remove } from './reserve.js';
 import { t } from './words.js';
+
+/** Milliseconds until a layout that could not be read is asked for again. */
+const RETRY = 3000;
 
 export class Hall {
   /** @param {import('./goods.js').Item} item */
@@ -17,6 +24,11 @@ export class Hall {
     this.mine = new Map();
     /** @type {Set<string>} Behind a waiting line a party picks its seats first, so that it waits only once. */
     this.picked = new Set();
+    /** @type {import('./layout.js').Layout & {tag?: string}} */
+    this.layout = { sections: [] };
+    /** Settles when the seats are drawn. */
+    this.drawing = Promise.resolve();
+    this.best = new BestSeats(item);
     this.left = make('p', { class: 'muted left' });
     this.map = new SeatMap(item.label, label => this.choose(label), () => this.paint());
     this.lineUp = button('', () => {
@@ -27,7 +39,7 @@ export class Hall {
     const legend = ['free', 'held', 'yours', 'sold'].map(
       state => make('li', {}, make('span', { class: `seat sample ${state}` }), t.seatStates[state]));
     this.element = make(
-      'div', {}, this.left, this.map.element, make('ul', { class: 'legend', 'aria-hidden': 'true' }, ...legend),
+      'div', {}, this.left, this.best.element, this.map.element, make('ul', { class: 'legend', 'aria-hidden': 'true' }, ...legend),
       item.queued ? make('div', { class: 'row' }, this.lineUp) : '');
   }
 
@@ -50,8 +62,28 @@ export class Hall {
       else this.levels.delete(label);
       if (!freeOf(level)) this.picked.delete(label);
     }
-    if (hasNew || this.levels.size !== count) this.map.setSeats(this.levels.keys());
-    this.map.countFree(label => freeOf(this.levels.get(label)) > 0);
+    const hasOtherSeats = hasNew || this.levels.size !== count;
+    if (hasOtherSeats || isWhole && count) this.redraw(hasOtherSeats);
+    this.countFree();
+  }
+
+  countFree() { this.map.countFree(label => freeOf(this.levels.get(label)) > 0); }
+
+  /**
+   * Asks for the layout. Without an answer, the seats are drawn by their labels until there is one.
+   * @param {boolean} hasOtherSeats
+   */
+  redraw(hasOtherSeats) {
+    this.drawing = this.drawing.then(async () => {
+      const layout = await askIfChanged(`/v1/items/${encodeURIComponent(this.item.id)}/layout`, this.layout.tag).catch(() => {
+        setTimeout(() => this.element.isConnected && this.redraw(false), RETRY);
+      });
+      if (!layout && !hasOtherSeats) return;
+      this.layout = layout ?? this.layout;
+      this.best.setLayout(this.layout);
+      this.map.setParts(partsOf(this.layout, this.levels.keys()));
+      this.countFree();
+    });
   }
 
   /** @param {string} label */
@@ -65,6 +97,7 @@ export class Hall {
     const state = this.stateOf(label);
     if (state === 'yours') remove(this.lines(label));
     else if (state === 'picked') this.picked.delete(label);
+    else if (!isOnSale(this.item)) return;
     else if (state === 'free' && this.item.queued) this.picked.add(label);
     else if (state === 'free') hold(this.lines(label));
     this.paint();
@@ -77,17 +110,19 @@ export class Hall {
     for (const [state, lines] of Object.entries({ yours, booked: owned(id, 'confirmed'), pending: asked(id) })) {
       for (const line of lines) this.mine.set(line.seat, state);
     }
+    const isOpen = isOnSale(this.item);
     for (const [label, seat] of this.map.buttons) {
       const state = this.stateOf(label);
-      const classes = state === 'booked' ? 'seat yours booked' : `seat ${state}`;
+      const classes = state === 'booked' ? 'seat yours booked' : `seat ${state}${state === 'free' && !isOpen ? ' waiting' : ''}`;
       if (seat.className === classes) continue;
       seat.className = classes;
       seat.title = `${label}: ${t.seatStates[state]}`;
       seat.setAttribute('aria-label', `${t.seat(label)}, ${t.seatStates[state]}`);
-      enable(seat, ['free', 'picked', 'yours'].includes(state));
+      enable(seat, ['picked', 'yours'].includes(state) || state === 'free' && isOpen);
     }
     this.left.textContent = t.seatsLeft(this.stock.available, this.stock.capacity, Math.max(0, this.stock.held - yours.length));
     this.lineUp.textContent = t.lineUpFor(this.picked.size);
-    enable(this.lineUp, this.picked.size > 0);
+    enable(this.lineUp, this.picked.size > 0 && isOpen);
+    this.best.paint();
   }
 }

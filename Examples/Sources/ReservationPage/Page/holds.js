@@ -16,7 +16,10 @@ const replaced = new Set();
 const otherTabs = new BroadcastChannel('reservations');
 otherTabs.addEventListener('message', (/** @type {MessageEvent} */ event) => merge(event.data));
 
-/** Tells of every `change`; and, with the reservation as the detail, of one that has `expired` or was `confirmed-late`. */
+/**
+ * Tells of every `change`; with the reservation as the detail, of one that has `expired` or was `confirmed-late`; and with its
+ * first line, of a party that was `seated`.
+ */
 export const news = new EventTarget();
 
 /** @param {string[]} states */

@@ -1,19 +1,17 @@
-// The drawing of a hall, one part at a time, and the way through it by keys and by search.
-import { field, make, setText } from './dom.js';
-import { layOut } from './labels.js';
+// The drawing of a hall, one section at a time, and the way through it by the overview, by keys and by search.
+import { button, field, make, setText } from './dom.js';
+import { widthOf } from './layout.js';
 import { t } from './words.js';
 
-/** @typedef {import('./labels.js').Row} Row */
+/** @typedef {import('./layout.js').Part} Part */
 
 /** @type {Record<string, number[]>} By rows, and by seats. */
 const STEPS = { ArrowLeft: [0, -1], ArrowRight: [0, 1], ArrowUp: [-1, 0], ArrowDown: [1, 0], Home: [0, -Infinity], End: [0, Infinity] };
-/** More seats than this are a numbering rather than a row, and are wrapped like text. */
-const LONGEST_ROW = 60;
+/** In half seats. A hall with a wider section gets more of the window. */
+const NARROW = 44;
 
 /** @type {<Value>(values: Value[], place: number) => Value} */
 const nearest = (values, place) => values[Math.max(0, Math.min(values.length - 1, place))];
-/** @type {(rows: Row[]) => string[]} */
-const labelsOf = rows => rows.flatMap(row => row.seats.map(seat => seat.label));
 /** @type {(label: string) => string} Without case and punctuation, but `1-12` stays apart from `11-2`. */
 const plain = label => label.toLowerCase().match(/\d+|\p{L}+/gu)?.join(' ') ?? label;
 
@@ -25,26 +23,28 @@ export class SeatMap {
    */
   constructor(title, onChoice, onDrawn) {
     this.onDrawn = onDrawn;
-    /** @type {Row[][]} */
+    /** @type {Part[]} */
     this.parts = [];
-    /** @type {string[][]} Of each part. */
-    this.labels = [];
+    this.drawn = 0;
     /** @type {Map<string, HTMLElement>} Of the part that is drawn. */
     this.buttons = new Map();
     /** The seat that the Tab key reaches; from there, arrow keys go on. */
     this.roving = '';
     this.map = make('div', { class: 'map', role: 'group', 'aria-label': title, 'aria-describedby': 'map-help' });
-    this.chooser = make('select');
+    this.overview = make('div', { class: 'sections', role: 'group', 'aria-label': t.sections, hidden: '' });
     this.search = make('input', { type: 'search', enterkeyhint: 'search' });
-    this.tools = make('form', { class: 'row', hidden: '' }, field(t.part, this.chooser), field(t.findSeat, this.search));
+    this.tools = make('form', { class: 'row', hidden: '' }, field(t.findSeat, this.search));
     const frame = make('div', { class: 'map-frame' }, this.map);
     // A phone shows no scroll bar.
     const hint = make('p', { class: 'muted', hidden: '' }, t.scrollSeats);
     new ResizeObserver(() => {
       hint.hidden = this.map.offsetWidth <= frame.clientWidth && this.map.offsetHeight <= frame.clientHeight;
+      // The best seats are in the middle.
+      if (this.parts[this.drawn]?.hasStage && !this.map.contains(document.activeElement)) {
+        frame.scrollLeft = (frame.scrollWidth - frame.clientWidth) / 2;
+      }
     }).observe(this.map);
-    this.element = make('div', {}, this.tools, frame, hint);
-    this.chooser.addEventListener('change', () => this.draw(this.chooser.selectedIndex));
+    this.element = make('div', {}, this.overview, frame, hint, this.tools);
     this.search.addEventListener('input', () => this.search.setCustomValidity(''));
     this.tools.addEventListener('submit', event => { event.preventDefault(); this.find(); });
     this.map.addEventListener('keydown', event => this.move(event));
@@ -57,46 +57,50 @@ export class SeatMap {
     });
   }
 
-  /** @param {Iterable<string>} labels all seats of the hall */
-  setSeats(labels) {
+  /** @param {Part[]} parts */
+  setParts(parts) {
     const hadFocus = this.map.contains(document.activeElement);
-    const before = this.chooser.selectedIndex;
-    this.parts = layOut(labels);
-    this.labels = this.parts.map(labelsOf);
-    this.chooser.replaceChildren(...this.parts.map(() => make('option')));
-    this.tools.hidden = this.parts.length < 2;
+    this.parts = parts;
+    this.overview.replaceChildren(...parts.map(({ name }, part) => {
+      const choice = button('', () => this.draw(part));
+      choice.append(make('strong', {}, name), ' ', make('span', { class: 'muted' }));
+      return choice;
+    }));
+    this.overview.hidden = parts.length < 2;
+    this.tools.hidden = parts.length < 2;
+    this.map.classList.toggle('wide', parts.some(part => widthOf(part) > NARROW));
     const part = this.partOf(this.roving);
-    this.draw(part >= 0 ? part : Math.max(0, Math.min(before, this.parts.length - 1)));
+    this.draw(part >= 0 ? part : Math.max(0, Math.min(this.drawn, parts.length - 1)));
     if (hadFocus) this.buttons.get(this.roving)?.focus({ preventScroll: true });
   }
 
   /** @param {(label: string) => boolean} isFree */
   countFree(isFree) {
-    for (const [part, labels] of this.labels.entries()) {
-      setText(this.chooser.options[part], t.partOf(labels[0], labels[labels.length - 1], labels.filter(isFree).length));
+    for (const [part, count] of this.overview.querySelectorAll('span').entries()) {
+      setText(count, t.freeSeats(this.parts[part].labels.filter(isFree).length));
     }
   }
 
   /** @param {string} label */
-  partOf(label) { return this.labels.findIndex(labels => labels.includes(label)); }
+  partOf(label) { return this.parts.findIndex(({ labels }) => labels.includes(label)); }
 
-  /** @param {number} part */
-  draw(part) {
-    const rows = this.parts[part] ?? [];
-    const isWrapped = (/** @type {Row} */ row) => !row.name || rows.length === 1 || row.seats.length > LONGEST_ROW;
-    const straight = rows.filter(row => !isWrapped(row));
-    this.chooser.selectedIndex = part;
+  /** @param {number} index */
+  draw(index) {
+    const part = this.parts[index] ?? { name: '', rows: [], labels: [], hasStage: false };
+    this.drawn = index;
+    for (const [other, choice] of [...this.overview.children].entries()) choice.setAttribute('aria-pressed', String(other === index));
     this.buttons.clear();
-    this.map.style.setProperty('--seats', String(Math.max(1, ...straight.map(row => row.seats.length))));
-    this.map.replaceChildren(...rows.flatMap(row => [
+    this.map.style.setProperty('--halves', String(widthOf(part)));
+    this.map.replaceChildren(part.hasStage ? make('p', { class: 'stage' }, t.stage) : '', ...part.rows.flatMap(row => [
       make('span', { class: 'row-name', 'aria-hidden': 'true' }, row.name),
-      make('div', { class: isWrapped(row) ? 'map-row wrapped' : 'map-row' }, ...row.seats.map(({ label, short }) => {
+      make('div', { class: row.isWrapped ? 'map-row wrapped' : 'map-row' }, ...row.seats.map(({ label, short, column }) => {
         const seat = make('button', { type: 'button', tabindex: '-1', 'data-seat': label }, short);
+        seat.style.gridColumn = `${column + 1} / span 2`;
         this.buttons.set(label, seat);
         return seat;
       })),
     ]));
-    this.rove(this.buttons.has(this.roving) ? this.roving : rows[0]?.seats[0].label ?? '');
+    this.rove(this.buttons.has(this.roving) ? this.roving : part.labels[0] ?? '');
     this.onDrawn();
   }
 
@@ -109,14 +113,14 @@ export class SeatMap {
 
   /** @param {string} label */
   focus(label) {
-    if (!this.buttons.has(label)) this.draw(this.partOf(label));
+    if (!this.buttons.has(label) && this.partOf(label) >= 0) this.draw(this.partOf(label));
     this.rove(label);
     this.buttons.get(label)?.focus();
   }
 
   find() {
     const wanted = plain(this.search.value);
-    const labels = this.labels.flat();
+    const labels = this.parts.flatMap(part => part.labels);
     const found = labels.find(label => plain(label) === wanted) ?? labels.find(label => plain(label).includes(wanted));
     if (found) return this.focus(found);
     this.search.setCustomValidity(t.noSuchSeat(labels[0]));
@@ -129,9 +133,11 @@ export class SeatMap {
     const label = /** @type {HTMLElement} */ (event.target).dataset.seat;
     if (!step || !label) return;
     event.preventDefault();
-    const rows = this.parts.flat();
-    const placeIn = (/** @type {Row} */ row) => row.seats.findIndex(seat => seat.label === label);
-    const row = rows.findIndex(row => placeIn(row) >= 0);
-    this.focus(nearest(nearest(rows, row + step[0]).seats, placeIn(rows[row]) + step[1]).label);
+    const rows = this.parts.flatMap(part => part.rows);
+    const row = rows.findIndex(({ seats }) => seats.some(seat => seat.label === label));
+    const place = rows[row].seats.findIndex(seat => seat.label === label);
+    const distance = (/** @type {{column: number}} */ seat) => Math.abs(seat.column - rows[row].seats[place].column);
+    const { seats } = nearest(rows, row + step[0]);
+    this.focus((step[0] ? [...seats].sort((a, b) => distance(a) - distance(b))[0] : nearest(seats, place + step[1])).label);
   }
 }

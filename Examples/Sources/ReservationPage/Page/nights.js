@@ -40,13 +40,13 @@ export class Room {
   onStock(stock, isWhole) {
     if (isWhole) this.levels.clear();
     for (const level of stock.buckets) {
-      if (level.capacity) this.levels.set(level.night ?? '', level);
+      if (level.capacity && (level.night ?? '') >= today()) this.levels.set(level.night ?? '', level);
       else this.levels.delete(level.night ?? '');
     }
     const nights = [...this.levels.keys()].sort();
     if (!nights.length) return;
     if (!this.arrival.min) {
-      this.arrival.value = nights.find(night => night >= today() && freeOf(this.levels.get(night))) ?? nights[0];
+      this.arrival.value = nights.find(night => freeOf(this.levels.get(night))) ?? nights[0];
       this.departure.value = later(this.arrival.value, 1);
     }
     const [min, max] = [nights[0], nights[nights.length - 1]];
@@ -58,8 +58,10 @@ export class Room {
 
   /** @returns {string | undefined} why this stay cannot be asked for */
   obstacle() {
-    if (!this.levels.size) return t.allSold;
-    if (!this.arrival.validity.valid) return t.season(day(this.arrival.min), day(this.arrival.max));
+    if (!this.levels.size) return t.noNights;
+    // The page may have been open past midnight.
+    const first = this.arrival.min < today() ? today() : this.arrival.min;
+    if (!this.arrival.validity.valid || this.arrival.value < first) return t.season(day(first), day(this.arrival.max));
     if (!(this.length > 0)) return t.chooseDates;
     if (this.length > shop.cartLines) return t.longestStay(shop.cartLines);
     const gone = this.nights().find(night => {

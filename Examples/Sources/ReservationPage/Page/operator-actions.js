@@ -1,5 +1,6 @@
 // What the operator does with an order. Each action asks first, and ends with its news, or with `null` if nothing was done.
 import { make } from './dom.js';
+import { entries, later } from './goods.js';
 import { admin } from './operator-common.js';
 import { withReason } from './operator-dialog.js';
 import { name } from './operator-lines.js';
@@ -45,5 +46,29 @@ export function giveBack({ id, lines }) {
     // With the lines even for all of it: only then does the service refuse what somebody else has returned already.
     const rest = await admin('POST', `reservations/${id}/return`, { body: { reason, lines: chosen() }, key });
     return rest.id === id ? phrase.returned(id) : phrase.partlyReturned(rest.id);
+  });
+}
+
+/**
+ * Each seat can become another of its hall, and each stay can begin on another day.
+ * @param {Reservation} sale
+ */
+export function exchange({ id, lines }) {
+  const parts = entries(lines).map(entry => {
+    const [{ seat, night }] = entry;
+    const kind = { type: night ? 'date' : 'text', autocomplete: 'off', spellcheck: 'false' };
+    return { entry, input: seat || night ? make('input', { ...kind, value: seat ?? night ?? '', required: '' }) : null };
+  });
+  const chosen = () => parts.flatMap(({ entry, input }) => entry.map((line, days) => !input ? line
+    : line.seat ? { ...line, seat: input.value.trim() } : { ...line, night: later(input.value, days) }));
+  const key = crypto.getRandomValues(new Uint32Array(4)).join('-');
+  const question = {
+    title: t.exchangeUnits, subject: id, help: t.exchangeHelp,
+    fields: parts.flatMap(({ entry, input }) => input ? [make('label', { class: 'text' }, name(entry), input)] : []),
+    check: () => parts.some(({ input }) => input && input.value.trim() !== input.defaultValue) ? '' : t.nothingExchanged,
+  };
+  return withReason(question, async reason => {
+    const order = await admin('POST', `reservations/${id}/exchange`, { body: { reason, lines: chosen() }, key });
+    return phrase.exchanged(order.id);
   });
 }

@@ -1,5 +1,5 @@
-// Reads orders. A change, a partial return or a late confirmation replaces a reservation by another: an order is such a
-// chain, and stands as its last reservation does.
+// Reads orders. A change, a partial return, an exchange or a late confirmation replaces a reservation by another: an order is
+// such a chain, and stands as its last reservation does.
 import { admin } from './operator-common.js';
 
 /** @typedef {import('./goods.js').Reservation & {holder: string, hardDeadline: string, resolvedAt?: string}} Reservation */
@@ -41,7 +41,7 @@ async function list(query) {
  */
 async function orderOf(last) {
   const order = [last];
-  // The rest of a partial return was never held. What only replaces a cart needs no request.
+  // An exchange or the rest of a partial return was never held. What only replaces a cart needs no request.
   while (order[0].replaces && order[0].hardDeadline <= order[0].createdAt) order.unshift(await read(order[0].replaces));
   return order;
 }

@@ -1,7 +1,7 @@
 // One order in the operator's list: how it stands, what came back, and how it came to be.
 import { button, make } from './dom.js';
 import { total } from './goods.js';
-import { cancel, confirm, giveBack } from './operator-actions.js';
+import { cancel, confirm, exchange, giveBack } from './operator-actions.js';
 import { explain } from './operator-common.js';
 import { name } from './operator-lines.js';
 import { wholeOrder } from './operator-orders.js';
@@ -15,11 +15,11 @@ const when = (/** @type {string} */ time) => times.format(new Date(time));
 
 /** @param {Order} order */
 function steps(order) {
-  return order.map(({ id, lines, createdAt }, place) => {
+  return order.map(({ id, lines, createdAt, exchange: isExchange }, place) => {
     const before = order[place - 1];
-    const [step, what] = before?.state === 'returned'
+    const [step, what] = before?.state === 'returned' && !isExchange
       ? [states.returned, total(before.lines, lines)]
-      : [!before ? t.reserved : before.state === 'expired' ? t.confirmedLate : t.changed, lines];
+      : [!before ? t.reserved : isExchange ? t.exchangedFor : before.state === 'expired' ? t.confirmedLate : t.changed, lines];
     return make('li', {}, `${step}: ${name(what)}`, make('p', { class: 'muted' }, `${when(createdAt)} · `, make('code', {}, id)));
   });
 }
@@ -50,12 +50,15 @@ function history(order) {
 export function entry(order, onAction) {
   const last = order[order.length - 1];
   const { id, state, holder, reference, replaces, lines, expiresAt } = last;
-  const sale = order.find(reservation => reservation.state === 'returned') ?? last;
+  // What was given up in an exchange was not returned.
+  const lastExchange = order.map(({ exchange }) => exchange).lastIndexOf(true);
+  const sale = order.slice(Math.max(0, lastExchange)).find(reservation => reservation.state === 'returned') ?? last;
   const isPartlyReturned = state === 'confirmed' && sale !== last;
+  const badge = isPartlyReturned ? t.partlyReturned : state === 'confirmed' && last.exchange ? t.exchanged : states[state];
   const summary = make(
     'div', {}, make('strong', {}, name(state === 'returned' ? sale.lines : lines)),
     make(
-      'p', { class: 'muted' }, make('span', { class: `badge is-${state}` }, isPartlyReturned ? t.partlyReturned : states[state]), ' ',
+      'p', { class: 'muted' }, make('span', { class: `badge is-${state}` }, badge), ' ',
       state === 'held' ? phrase.until(when(expiresAt)) : when(sale.createdAt)),
     isPartlyReturned ? make('p', { class: 'came-back' }, `${states.returned}: ${name(total(sale.lines, lines))}`) : '');
   const facts = Object.entries({ [t.number]: id, [t.holder]: holder, [t.reference]: reference })
@@ -64,5 +67,6 @@ export function entry(order, onAction) {
   const action = (label, act) => button(label, () => act(last).then(onAction));
   const actions = state === 'held' ? [action(t.confirm, confirm), action(t.cancel, cancel)]
     : state === 'confirmed' ? [action(t.giveBack, giveBack)] : [];
+  if (state === 'confirmed' && lines.some(line => line.seat || line.night)) actions.push(action(t.exchange, exchange));
   return make('li', {}, summary, make('dl', {}, ...facts), make('div', { class: 'actions' }, ...actions), replaces ? history(order) : '');
 }

@@ -2,11 +2,11 @@
 import { pending, Refusal, waitingLines } from './api.js';
 import { isQueued, name, shop } from './catalogue.js';
 import { byId } from './dom.js';
-import { explain } from './explain.js';
+import { explain, explainBest } from './explain.js';
 import { total, units } from './goods.js';
 import { holds, isIn, lookAgain, news, settle } from './holds.js';
 import { wait } from './line.js';
-import { announce, notice } from './say.js';
+import { announce, notice, unsay } from './say.js';
 import { newKey, send } from './send.js';
 import { noticeWhile } from './status.js';
 import { clock, t } from './words.js';
@@ -17,6 +17,7 @@ import { clock, t } from './words.js';
  * @typedef {object} Wish
  * @property {'add' | 'remove' | 'return'} kind
  * @property {Line[]} lines
+ * @property {import('./goods.js').Best} [best] instead of lines to add
  * @property {string} [order] the reservation of which something is returned
  * @property {Request} [request] what was sent for it, and not answered
  */
@@ -52,6 +53,15 @@ export function inTurn(work) {
 
 /** @param {Line[]} lines */
 export function hold(lines) { begin({ kind: 'add', lines }); }
+
+/** @param {import('./goods.js').Best} best */
+export function holdBest(best) { begin({ kind: 'add', lines: [], best }); }
+
+/**
+ * Whether a request for the best seats of an item is not answered yet.
+ * @param {string} item
+ */
+export function isSeeking(item) { return [...wishes].some(({ best }) => best?.item === item); }
 
 /** @param {Line[]} lines */
 export function remove(lines) {
@@ -93,7 +103,8 @@ function begin(wish, id = newKey()) {
     } catch (/** @type {any} */ error) {
       if (!(error instanceof Refusal)) throw error;
       // Only the buyer may send it again, who may have chosen something else by then.
-      explain(error, wish.lines, lines => begin({ ...wish, lines, request: undefined }));
+      if (wish.best) explainBest(error, wish.best, holdBest);
+      else explain(error, wish.lines, lines => begin({ ...wish, lines, request: undefined }));
     } finally {
       wishes.delete(wish);
       pending.remove(id);
@@ -111,7 +122,7 @@ async function fulfil(wish, id, attempt = 1) {
   if (!request) return;
   pending.add(id, { ...wish, request });
   try {
-    const answer = await send(request, name(wish.lines), Boolean(wish.request));
+    const answer = await send(request, wish.best ? t.bestSeats(wish.best.count) : name(wish.lines), Boolean(wish.request));
     if (answer.state !== 'waiting') return await granted(wish, answer);
     lineUp(request.key, wish.lines);
     byId('line').scrollIntoView({ block: 'nearest' });
@@ -137,7 +148,8 @@ function post(path, lines) { return { method: 'POST', path: `/v1/reservations${p
  * @param {Wish} wish
  * @returns {Request | null}
  */
-function plan({ kind, lines, order }) {
+function plan({ kind, lines, order, best }) {
+  if (best) return { ...post('', []), body: { best } };
   if (kind === 'return') return post(`/${order}/partial-return`, lines);
   if (kind === 'remove') {
     const missing = (/** @type {{lines: Line[]}} */ cart) => units(total(lines, cart.lines));
@@ -160,8 +172,13 @@ function plan({ kind, lines, order }) {
  * @param {Wish} wish
  * @param {import('./goods.js').Reservation} answer
  */
-async function granted({ kind, lines }, answer) {
+async function granted({ kind, lines, best }, answer) {
   await settle(answer);
+  if (best) {
+    lines = answer.lines;
+    unsay('best');
+    news.dispatchEvent(new CustomEvent('seated', { detail: lines[0] }));
+  }
   if (kind === 'remove') announce(t.released(name(lines)));
   else if (kind === 'return') {
     const text = t.gaveBack(name(lines), answer.state === 'confirmed');

@@ -6,6 +6,7 @@ import { Hall } from './hall.js';
 import { compareWith, news } from './holds.js';
 import { naturally } from './labels.js';
 import { Room } from './nights.js';
+import { isOnSale, saleNote, setClock } from './opening.js';
 import { Counter } from './poster.js';
 import { t } from './words.js';
 
@@ -18,7 +19,7 @@ export class Shelf {
   /** @param {(isConnected: boolean) => void} onConnection */
   constructor(onConnection) {
     this.onConnection = onConnection;
-    /** @type {Map<string, {card: HTMLElement, view: Hall | Room | Counter}>} */
+    /** @type {Map<string, {item: Item, card: HTMLElement, note: HTMLElement, view: Hall | Room | Counter}>} */
     this.cards = new Map();
     this.page = 0;
     this.followed = '';
@@ -30,6 +31,22 @@ export class Shelf {
     byId('finder').append(make('div', { class: 'pager' }, this.previous, this.range, this.next));
     this.search.addEventListener('input', () => this.show(0));
     news.addEventListener('change', () => this.cards.forEach(({ view }) => view.paint()));
+    news.addEventListener('seated', event => {
+      const { item, seat } = /** @type {CustomEvent} */ (event).detail;
+      const view = this.cards.get(item)?.view;
+      if (view instanceof Hall) view.map.focus(seat);
+    });
+    setInterval(() => this.tick(), 200);
+  }
+
+  /** Counts down, and paints an item anew when its sale opens or closes. */
+  tick() {
+    for (const { item, card, note, view } of this.cards.values()) {
+      setText(note, saleNote(item));
+      if (card.classList.contains('off-sale') !== isOnSale(item)) continue;
+      card.classList.toggle('off-sale');
+      view.paint();
+    }
   }
 
   show(page = this.page) {
@@ -64,14 +81,15 @@ export class Shelf {
   card(item) {
     const view = new VIEWS[item.kind](item);
     const tags = [shop.demo && `${t.strategy}: ${strategies.get(item.id)}`, item.limit && t.limit(item.limit, item.kind)];
+    const note = make('p', { class: 'sale-note' });
     const card = make(
       'section', { class: `card item of-${item.kind}`, 'data-item': item.id, 'aria-label': item.label },
       make('div', { class: 'card-head' }, make('h2', {}, item.label), ...tags.filter(Boolean).map(tag => make('p', { class: 'tag' }, tag))),
-      view.element, make('a', { class: 'shortcut', href: '#cart-title' }, t.toCart));
+      note, view.element, make('a', { class: 'shortcut', href: '#cart-title' }, t.toCart));
     // Until its stock is known.
     view.element.hidden = true;
     card.hidden = shop.demo;
-    this.cards.set(item.id, { card, view });
+    this.cards.set(item.id, { item, card, note, view });
     return card;
   }
 
@@ -82,10 +100,12 @@ export class Shelf {
   onStock(stock, isWhole) {
     const shown = this.cards.get(stock.item);
     if (!shown) return;
+    setClock(stock.serverTime);
+    this.tick();
     shown.view.onStock(stock, isWhole);
     shown.view.paint();
-    shown.view.element.hidden = false;
-    // The demonstration's drops have no stock before a load test.
+    (shown.view instanceof Hall ? shown.view.drawing : Promise.resolve()).then(() => { shown.view.element.hidden = false; });
+    // The demonstration's drops have no stock before a load test, and its theatre may have none.
     shown.card.hidden = shop.demo && stock.capacity === 0;
     if (!isWhole) compareWith(stock);
   }

@@ -11,13 +11,14 @@ struct ImportPlan {
 
     init(_ updates: [ItemUpdate]) {
         self.updates = updates
+        let locations = Dictionary(updates.flatMap { Array($0.layout.locations) }) { first, _ in first }
         for row in updates.flatMap(\.item.rows) {
             switch row.units {
             case .onHand(let count):
                 counts.append(StockCount(row.bucket.item, onHand: count))
                 rows["counts", default: []].append(row)
             case .capacity(let capacity):
-                levels.append(StockLevel(row.bucket, capacity: capacity))
+                levels.append(StockLevel(row.bucket, capacity: capacity, at: locations[row.bucket]))
                 rows["levels", default: []].append(row)
             case nil: break
             }
@@ -48,7 +49,7 @@ struct ImportPlan {
                 "Skipped on_hand: the same counts were imported before. If they are right today, as after a new count or a correction, pass --count-again."
             )
         }
-        let isIdle = changes.isEmpty && terms.isEmpty && !isCounted
+        let isIdle = changes.isEmpty && terms.isEmpty && !isCounted && levels.allSatisfy { $0.location == nil }
         let outcome = isDryRun ? "Dry run, nothing written" : isIdle ? "Nothing to change" : "Imported"
         let added = changes.count { $0.before == nil }
         let unchanged = counts.count + levels.count - changes.count

@@ -1,3 +1,4 @@
+import Foundation
 import Reservations
 
 /// An item of a file beside what the store has of it.
@@ -10,16 +11,22 @@ struct ItemUpdate {
     private let isClosed: Bool
     private let oldTerms: ItemTerms
     let terms: ItemTerms
+    let layout: LayoutUpdate
     /// The terms whose cells are empty, and which stay because the file lists only a part of the item.
     private let keptTerms: [StockColumn]
 
-    init(_ item: ListedItem, header: StockHeader, state: ItemState?, buckets: [BucketState]) {
+    init(
+        _ item: ListedItem, header: StockHeader, state: ItemState?, buckets: [BucketState], seats: [Seat],
+        onSale: Set<String>
+    ) {
         self.item = item
         stored = Dictionary(buckets.map { ($0.bucket, $0) }) { first, _ in first }
         isClosed = state?.isClosed ?? false
         oldTerms = state?.terms ?? ItemTerms(item.id)
         let listed = Set(item.rows.map(\.bucket))
         let isWhole = buckets.allSatisfy { $0.bucket.kind != item.kind || listed.contains($0.bucket) }
+        layout = LayoutUpdate(
+            item.rows, header: header, stored: seats, listsAllSeats: onSale.isSubset(of: listed.map(\.label)))
         var terms = oldTerms
         terms.kind = item.kind
         // A column that is empty in all rows of the item removes a term. A missing one says nothing about it.
@@ -29,7 +36,9 @@ struct ItemUpdate {
         keptTerms = columns.filter { item.terms[$0] == nil && terms[$0] != nil }
     }
 
-    var changesTerms: Bool { terms.limitPerBuyer != oldTerms.limitPerBuyer || terms.attributes != oldTerms.attributes }
+    var changesTerms: Bool {
+        terms.attributes != oldTerms.attributes || StockRow.termColumns.contains { terms[$0] != oldTerms[$0] }
+    }
 
     /// Takes off sale what the demonstration has stocked under the same id, and the file does not list.
     var withdrawals: [StockLevel] {
@@ -60,6 +69,12 @@ struct ItemUpdate {
             return refusal.add(
                 row: item.firstRow, .item,
                 "\"\(item.id)\" has \(item.kind.stockName) here and \(other.kind.stockName) in the store: use another item"
+            )
+        }
+        if let opens = terms.window.opensAt, let closes = terms.window.closesAt, closes <= opens {
+            refusal.add(
+                row: (item.terms[.closes] ?? item.terms[.opens])?.row ?? item.firstRow, .closes,
+                "the sale would close at \(TimeReader.text(closes)), but open at \(TimeReader.text(opens)): let it open first"
             )
         }
         for row in item.rows {
@@ -120,7 +135,7 @@ struct ItemUpdate {
             let before = stored.isEmpty ? "" : "\(oldTerms[column] ?? "(none)") -> "
             lines.append("\(column): \(before)\(terms[column] ?? "(none)")")
         }
-        lines += remarks
+        lines += layout.report + remarks
         return lines.isEmpty ? [] : [item.id + (stored.isEmpty ? " (new)" : "")] + lines.map { "  \($0)" }
     }
 
@@ -135,6 +150,9 @@ struct ItemUpdate {
             lines.append(
                 "keeps its \(keptTerms.map(\.rawValue).joined(separator: ", ")): only a file with all its \(item.kind.stockName) removes terms"
             )
+        }
+        if terms[.closes] != oldTerms[.closes], let closes = terms.window.closesAt, closes <= Date() {
+            lines.append("is not on sale: the time at which it closes has passed")
         }
         if isClosed { lines.append("stays closed: reopen it on the operator's page") }
         return lines

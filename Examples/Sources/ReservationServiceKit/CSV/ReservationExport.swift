@@ -6,7 +6,7 @@ package struct ReservationExport: Sendable {
     private static let titles = [
         "reservation", "state", "holder", "reference", "item", "seat", "night", "quantity", "created", "expires",
         "resolved",
-        "replaces", "replaced_by", "outcome", "returned_quantity",
+        "replaces", "replaced_by", "outcome", "returned_quantity", "exchanged_quantity",
     ]
 
     private let orders: Orders
@@ -43,22 +43,23 @@ package struct ReservationExport: Sendable {
         let times: [Date?] = [reservation.createdAt, reservation.expiresAt, reservation.resolvedAt]
         let links: [ReservationID?] = [reservation.replaces, reservation.replacedBy]
         let history: [String] = times.map { $0?.ISO8601Format() ?? "" } + links.map { $0?.description ?? "" }
-        let outcome = reservation.replacedBy == nil ? reservation.state.rawValue : "changed"
-        let returned = try await returnedUnits(of: reservation)
+        let successor = try await successor(of: reservation)
+        let isExchanged = successor?.isExchange ?? false
+        let outcome = isExchanged ? "exchanged" : reservation.replacedBy == nil ? reservation.state.rawValue : "changed"
+        // A partial return or an exchange ends the whole reservation, but what its successor has did not come back.
+        let kept = Dictionary((successor?.lines ?? []).map { ($0.bucket, $0.quantity) }, uniquingKeysWith: +)
         return reservation.lines.map { line in
             let bucket = line.bucket
             let units = [writer.cell(bucket.item), writer.cell(bucket.label), bucket.night, String(line.quantity)]
-            return writer.row(order + units + history + [outcome, String(returned[bucket] ?? 0)])
+            let back = reservation.state == .returned ? max(0, line.quantity - (kept[bucket] ?? 0)) : 0
+            return writer.row(
+                order + units + history + [outcome] + (isExchanged ? ["0", "\(back)"] : ["\(back)", "0"]))
         }.joined()
     }
 
-    /// A partial return ends the whole reservation, but what its successor has did not come back.
-    private func returnedUnits(of reservation: Reservation) async throws -> [Bucket: Int] {
-        guard reservation.state == .returned else { return [:] }
-        var units = Dictionary(reservation.lines.map { ($0.bucket, $0.quantity) }, uniquingKeysWith: +)
-        if let rest = reservation.replacedBy {
-            for line in try await orders.reservation(rest).lines { units[line.bucket]? -= line.quantity }
-        }
-        return units
+    /// What took the place of a sale.
+    private func successor(of reservation: Reservation) async throws -> Reservation? {
+        guard reservation.state == .returned, let id = reservation.replacedBy else { return nil }
+        return try await orders.reservation(id)
     }
 }

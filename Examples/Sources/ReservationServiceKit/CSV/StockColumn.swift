@@ -2,7 +2,12 @@
 package enum StockColumn: String, CaseIterable, Sendable, CustomStringConvertible {
     case item, name, seat, night, capacity
     case onHand = "on_hand"
-    case limit, strategy
+    case limit, strategy, opens, closes
+    case section, row, position, rank
+    case seatID = "seat_id"
+
+    /// They count only in a file that has seats, and rows or sections. Other programs use these titles for other things.
+    static let layoutColumns: [StockColumn] = [.section, .row, .position, .rank, .seatID]
 
     package var description: String { rawValue }
 
@@ -17,6 +22,13 @@ package enum StockColumn: String, CaseIterable, Sendable, CustomStringConvertibl
         case .onHand: "counts the units that are not sold yet"
         case .limit: "says how many units one buyer may have"
         case .strategy: "names a strategy"
+        case .opens: "says when the sale opens"
+        case .closes: "says when the sale closes"
+        case .section: "names a part of the hall"
+        case .row: "names the row of a seat"
+        case .position: "says where a seat is in its row"
+        case .rank: "says how good a seat is"
+        case .seatID: "holds the label under which a seat is stored"
         }
     }
 
@@ -40,7 +52,9 @@ package enum StockColumn: String, CaseIterable, Sendable, CustomStringConvertibl
     private static func words(of title: String) -> [Substring] { CellText.folded(title).split { !$0.isLetter } }
 
     private func isKeyword(_ word: Substring) -> Bool {
-        synonyms.contains(word)
+        // A column "open" or "closed" is more likely a flag than a time.
+        if self == .opens || self == .closes { return word == rawValue }
+        return synonyms.contains(word)
             || (word.first == rawValue.first && word.count < 12 && word.difference(from: rawValue).count <= 2)
     }
 
@@ -53,6 +67,7 @@ package enum StockColumn: String, CaseIterable, Sendable, CustomStringConvertibl
         case .capacity, .onHand: ["quantity", "qty", "stock", "수량", "재고"]
         case .limit: ["max", "maximum", "한도"]
         case .strategy: ["strategies", "전략"]
+        default: []
         }
     }
 
@@ -71,7 +86,7 @@ package enum StockColumn: String, CaseIterable, Sendable, CustomStringConvertibl
         case .name: ["product", "item", "article"]
         case .capacity, .onHand: ["variant", "total", "on", "level", "current", "number", "of"]
         case .limit: ["per", "buyer", "customer", "person", "user", "order", "purchase", "qty", "quantity"]
-        case .night, .strategy: []
+        default: []
         }
     }
 }

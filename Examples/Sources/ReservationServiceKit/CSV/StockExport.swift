@@ -2,6 +2,7 @@ import Reservations
 
 /// Capacities and terms as a stock file, whose import changes nothing.
 package struct StockExport {
+    /// Those of windows and layouts follow if an item has one.
     private static let columns: [StockColumn] = [.item, .name, .seat, .night, .capacity, .limit, .strategy]
 
     private let store: any ReservationStore
@@ -22,9 +23,18 @@ package struct StockExport {
     ) {
         let stored = try await StoredItems(store, service)
         let hasImports = stored.states.values.contains { $0.terms.kind != nil }
-        var text = writer.header(Self.columns.map(\.rawValue))
+        let ids = stored.ids.filter { wanted == nil || $0 == wanted }
+        var layouts: [String: SeatLayout] = [:]
+        for id in ids where stored.states[id]?.terms.kind ?? .seat == .seat {
+            let seats = try await service.inventory.seats(of: id).filter { $0.location != nil }
+            if !seats.isEmpty { layouts[id] = SeatLayout(seats) }
+        }
+        let hasWindows = ids.contains { stored.states[$0]?.terms.window ?? SaleWindow() != SaleWindow() }
+        let columns =
+            Self.columns + (hasWindows ? [.opens, .closes] : []) + (layouts.isEmpty ? [] : StockColumn.layoutColumns)
+        var text = writer.header(columns.map(\.rawValue))
         var result = (written: 0, omitted: 0)
-        for id in stored.ids where wanted == nil || id == wanted {
+        for id in ids {
             let terms = stored.states[id]?.terms ?? ItemTerms(id)
             let isWanted = terms.kind != nil || !hasImports
             let buckets =
@@ -36,7 +46,7 @@ package struct StockExport {
                 continue
             }
             result.written += 1
-            text += rows(of: buckets, terms: Self.completed(terms))
+            text += rows(of: buckets, terms: Self.completed(terms), layout: layouts[id], columns: columns)
             guard text.utf8.count > 65_536 else { continue }
             try await output(text)
             text = ""
@@ -54,16 +64,33 @@ package struct StockExport {
         return terms
     }
 
-    /// The terms stand in the first row only, so that there is one cell to edit.
-    private func rows(of buckets: [BucketState], terms: ItemTerms) -> String {
-        buckets.enumerated().map { index, state in
-            let term = { (column: StockColumn) in index == 0 ? writer.cell(terms[column] ?? "") : "" }
-            let bucket = state.bucket
-            return writer.row([
-                writer.cell(bucket.item), term(.name), writer.cell(bucket.label), bucket.night, String(state.capacity),
-                term(.limit),
-                term(.strategy),
-            ])
+    /// The terms stand in the first row only, so that there is one cell to edit. Seats are in the order of their rows, which counts.
+    private func rows(of buckets: [BucketState], terms: ItemTerms, layout: SeatLayout?, columns: [StockColumn])
+        -> String
+    {
+        let places = layout?.rows.flatMap(\.seats) ?? []
+        let indices = Dictionary(zip(places.map(\.label), places.indices)) { first, _ in first }
+        let sorted = buckets.map { (state: $0, place: indices[$0.bucket.label]) }.sorted {
+            $0.place ?? .max < $1.place ?? .max
+        }
+        return sorted.enumerated().map { index, entry in
+            let bucket = entry.state.bucket
+            let location = entry.place.map { places[$0].location }
+            let cells = columns.map { column -> String in
+                switch column {
+                case .item: writer.cell(bucket.item)
+                case .seat: writer.cell(location?.number ?? bucket.label)
+                case .night: bucket.night
+                case .capacity: String(entry.state.capacity)
+                case .section: writer.cell(location?.section ?? "")
+                case .row: writer.cell(location?.row ?? "")
+                case .position: location.map { String($0.position) } ?? ""
+                case .rank: location?.rank.map { String($0) } ?? ""
+                case .seatID: location == nil ? "" : writer.cell(bucket.label)
+                default: index == 0 ? writer.cell(terms[column] ?? "") : ""
+                }
+            }
+            return writer.row(cells)
         }.joined()
     }
 }

@@ -1,3 +1,5 @@
+import Foundation
+
 /// A shop's stock as its spreadsheet has it, with each row checked by itself.
 package struct StockFile {
     package static let maximumBytes = 64 << 20
@@ -15,7 +17,8 @@ package struct StockFile {
     ///
     /// - Parameter columns: for each column, the title under which the file has it; an empty title if it has no such column.
     package init(
-        _ bytes: [UInt8], encoding: String? = nil, dateOrder: DateOrder? = nil, columns: [StockColumn: String] = [:],
+        _ bytes: [UInt8], encoding: String? = nil, dateOrder: DateOrder? = nil, timeZone: TimeZone? = nil,
+        columns: [StockColumn: String] = [:],
         progress: (String) -> Void = { _ in }
     ) throws(ImportRefusal) {
         guard bytes.count <= Self.maximumBytes else {
@@ -23,7 +26,7 @@ package struct StockFile {
         }
         let saved = try SavedText(bytes, encoding: encoding)
         let table = try StockTable(saved.text, mapping: columns, progress: progress)
-        let reader = StockRowReader(table, dateOrder: dateOrder)
+        let reader = StockRowReader(table, dateOrder: dateOrder, timeZone: timeZone)
         header = table.header
         refusal = table.refusal
         let ignored = table.header.ignored.map(CellText.quoted)

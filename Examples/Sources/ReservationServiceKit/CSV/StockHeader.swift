@@ -21,6 +21,9 @@ struct StockHeader {
             positions[column] = found.first
             if found.count > 1 { repeated.append(column) }
         }
+        guard !has(.seat) || !(has(.row) || has(.section)) else { return }
+        for column in StockColumn.layoutColumns { positions[column] = nil }
+        repeated.removeAll(where: StockColumn.layoutColumns.contains)
     }
 
     func has(_ column: StockColumn) -> Bool { positions[column] != nil }
@@ -43,8 +46,12 @@ struct StockHeader {
 
     func check(row: Int, refusal: inout ImportRefusal) {
         for column in repeated { refusal.add(row: row, column, "there are two such columns: keep one") }
-        var causes = unmatched.map {
-            "no column has the title \(CellText.quoted(mapping[$0] ?? "")), which --column \($0) names"
+        var causes = unmatched.map { column in
+            let title = mapping[column] ?? ""
+            return StockColumn.layoutColumns.contains(column)
+                && titles.map(CellText.folded).contains(CellText.folded(title))
+                ? "--column \(column) needs the column seat, and row or section"
+                : "no column has the title \(CellText.quoted(title)), which --column \(column) names"
         }
         if !has(.item), !unmatched.contains(.item) { causes.append(missing(.item, or: nil)) }
         if !hasUnits, !has(.seat), !unmatched.contains(.capacity), !unmatched.contains(.onHand) {
@@ -75,13 +82,13 @@ struct StockHeader {
         guard !has(column), mapping[column] == nil else { return nil }
         let isForeign = mapping.values.contains { !$0.isEmpty } || !isUsable
         switch column {
-        case .item, .onHand: return nil
+        case .item, .onHand, .section, .row, .position, .rank, .seatID: return nil
         // A seat whose quantity is 0 must not go on sale.
         case .capacity: guard has(.seat), !hasUnits else { return nil }
         // A date beside seats is that of the show.
         case .night: guard !has(.seat) || hasUnits else { return nil }
         case .name: guard !isForeign else { return nil }
-        case .seat, .limit, .strategy: break
+        case .seat, .limit, .strategy, .opens, .closes: break
         }
         // Among the dozens of columns of another program's export, some mention ours by chance.
         let isWide = isForeign && ignored.count > 20

@@ -59,9 +59,17 @@ package struct StockImport {
                 refusal.add(row: rows[0].number, .item, flaw)
             }
             let buckets = isStored ? try await service.allBuckets(of: id) : []
+            let seats = buckets.contains { $0.bucket.kind == .seat } ? try await service.inventory.seats(of: id) : []
+            // The demonstration's own seats are withdrawn by the first import.
+            let withdrawn =
+                stored.states[id]?.terms.kind == nil ? Catalogue.demo.item(id)?.stock.map(\.bucket.label) : nil
+            let onSale = Set(buckets.filter { $0.capacity > 0 }.map(\.bucket.label)).subtracting(withdrawn ?? [])
+            let matcher = SeatMatcher(stored: seats, onSale: onSale, allowsSimilar: options.allowsSimilarIDs)
+            let labelled = matcher.label(rows, refusal: &refusal)
             let item = ListedItem(
-                id, listed: rows, stored: buckets, allowsSimilarIDs: options.allowsSimilarIDs, refusal: &refusal)
-            let update = ItemUpdate(item, header: file.header, state: stored.states[id], buckets: buckets)
+                id, listed: labelled, stored: buckets, allowsSimilarIDs: options.allowsSimilarIDs, refusal: &refusal)
+            let update = ItemUpdate(
+                item, header: file.header, state: stored.states[id], buckets: buckets, seats: seats, onSale: onSale)
             update.check(refusal: &refusal)
             updates.append(update)
         }

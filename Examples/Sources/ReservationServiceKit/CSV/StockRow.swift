@@ -1,3 +1,4 @@
+import Foundation
 import Reservations
 
 /// What one row of a stock file says.
@@ -5,6 +6,15 @@ struct StockRow {
     enum Units {
         case capacity(Int)
         case onHand(Int)
+    }
+
+    /// Where a seat is, as far as its cells say.
+    struct Seating {
+        let address: SeatAddress
+        let position: Int?
+        let rank: Int?
+        /// Its label, if the file names that.
+        let id: String?
     }
 
     let number: Int
@@ -16,9 +26,11 @@ struct StockRow {
     let terms: [StockColumn: String]
     /// Why its item or seat is probably none. That does not count if the store has it.
     let doubts: [StockColumn: String]
+    /// `nil` unless it is a seat with a section or a row.
+    let seating: Seating?
 
     /// They are about the whole item.
-    static let termColumns: [StockColumn] = [.name, .limit, .strategy]
+    static let termColumns: [StockColumn] = [.name, .limit, .strategy, .opens, .closes]
 }
 
 extension Bucket.Kind {
@@ -45,20 +57,40 @@ struct StockRowReader {
     private static let largest = Bucket.counted("any").maximumCapacity
 
     private let table: StockTable
+    /// Those that the file has, and the one that says that units are missing.
+    private let columns: [StockColumn]
+    /// With words such as `window` or `VIP`, these columns mean something else.
+    private let wordyColumns: [StockColumn]
     private let capacities: NumberReader
     private let counts: NumberReader
     private let limits: NumberReader
+    private let positions: NumberReader
+    private let ranks: NumberReader
     private let nights: DateReader
+    private let times: TimeReader
 
-    init(_ table: StockTable, dateOrder: DateOrder?) {
+    init(_ table: StockTable, dateOrder: DateOrder?, timeZone: TimeZone?) {
         self.table = table
+        let wordy = [StockColumn.position, .rank].filter { column in
+            let cells = table.values(of: column).subtracting([""])
+            return !cells.isEmpty && cells.allSatisfy { $0.first?.isLetter == true }
+        }
+        wordyColumns = wordy
+        columns = StockColumn.allCases.filter { (table.header.has($0) || $0 == .capacity) && !wordy.contains($0) }
         capacities = NumberReader(column: table.values(of: .capacity), separator: table.separator)
         counts = NumberReader(column: table.values(of: .onHand), separator: table.separator)
         limits = NumberReader(column: table.values(of: .limit), separator: table.separator)
         nights = DateReader(column: table.values(of: .night), order: dateOrder)
+        positions = NumberReader(column: table.values(of: .position), separator: table.separator)
+        ranks = NumberReader(column: table.values(of: .rank), separator: table.separator)
+        times = TimeReader(
+            cells: table.values(of: .opens).union(table.values(of: .closes)), order: dateOrder, zone: timeZone)
     }
 
-    var notes: [String] { [capacities.note, counts.note, limits.note, nights.note].compactMap(\.self) }
+    var notes: [String] {
+        [capacities.note, counts.note, limits.note, ranks.note, nights.note, times.note].compactMap(\.self)
+            + wordyColumns.map { "Ignored the column \($0), which has no numbers." }
+    }
 
     /// Adds all flaws of the row to `refusal`. Returns `nil` if it cannot tell which bucket is meant.
     func read(_ row: StockTable.Row, refusal: inout ImportRefusal) -> StockRow? {
@@ -71,7 +103,7 @@ struct StockRowReader {
         }
         var values: [StockColumn: String] = [:]
         var flawed: Set<StockColumn> = []
-        for column in StockColumn.allCases {
+        for column in columns {
             do {
                 values[column] = try value(of: column, in: row)
             } catch {
@@ -79,7 +111,9 @@ struct StockRowReader {
                 flawed.insert(column)
             }
         }
-        guard flawed.isDisjoint(with: [.seat, .night]), let item = values[.item] else { return nil }
+        guard flawed.isDisjoint(with: [.seat, .night, .section, .row, .seatID]), let item = values[.item] else {
+            return nil
+        }
         // Without units, it may be a seat whose label was forgotten.
         guard values[.seat] != nil || !table[row, .capacity].isEmpty || !table[row, .onHand].isEmpty else { return nil }
         let bucket = values[.seat].map { Bucket.seat(item, $0) } ?? values[.night].map { Bucket.night(item, $0) }
@@ -89,7 +123,17 @@ struct StockRowReader {
         return StockRow(
             number: row.number, bucket: bucket ?? .counted(item),
             units: flawed.isDisjoint(with: [.capacity, .onHand]) ? units : nil,
-            terms: values.filter { StockRow.termColumns.contains($0.key) }, doubts: doubts(about: row))
+            terms: values.filter { StockRow.termColumns.contains($0.key) }, doubts: doubts(about: row),
+            seating: Self.seating(values))
+    }
+
+    private static func seating(_ values: [StockColumn: String]) -> StockRow.Seating? {
+        guard let seat = values[.seat], values[.section] ?? values[.row] ?? values[.seatID] != nil else { return nil }
+        return StockRow.Seating(
+            address: SeatAddress(
+                section: values[.section] ?? "", row: values[.row] ?? "", seat: SpreadsheetText.unprotecting(seat)),
+            position: values[.position].flatMap { Int($0) }, rank: values[.rank].flatMap { Int($0) },
+            id: values[.seatID])
     }
 
     private func doubts(about row: StockTable.Row) -> [StockColumn: String] {
@@ -113,6 +157,7 @@ struct StockRowReader {
             try checkEmpty(column, in: row)
             return nil
         }
+        if StockColumn.layoutColumns.contains(column), !isSeat { return nil }
         if Self.errorValues.contains(cell) { throw CellFlaw(cell, "is a spreadsheet's error: mend its formula") }
         switch column {
         case .item: return try identifier(cell) { .counted($0) }
@@ -142,6 +187,11 @@ struct StockRowReader {
             }
             return String(try counts.read(cell, in: 0...Self.largest))
         case .limit: return String(try limits.read(cell, in: 1...Self.largest))
+        case .opens, .closes: return try times.read(cell, allowsDay: column == .opens)
+        case .section, .row: return SpreadsheetText.unprotecting(try identifier(cell) { .seat("any", $0) })
+        case .seatID: return try identifier(cell) { .seat("any", $0) }
+        case .position: return String(try positions.read(cell, in: 0...100_000))
+        case .rank: return String(try ranks.read(cell, in: 0...1_000_000_000))
         case .name:
             let name = SpreadsheetText.unprotecting(cell)
             if name.utf8.count > Self.nameLength { throw CellFlaw(cell, "has more than \(Self.nameLength) bytes") }
@@ -157,6 +207,9 @@ struct StockRowReader {
 
     private func checkEmpty(_ column: StockColumn, in row: StockTable.Row) throws(CellFlaw) {
         if column == .item { throw CellFlaw("it is empty: name the item in every row, or remove the row") }
+        if column == .seat, table[row, .night].isEmpty, !table[row, .row].isEmpty, table[row, .capacity].isEmpty {
+            throw CellFlaw("it is empty, but the row of a seat is given: write the seat's number")
+        }
         let unitsColumn: StockColumn = table.header.has(.onHand) && !table.header.has(.capacity) ? .onHand : .capacity
         guard column == unitsColumn, [.seat, .capacity, .onHand].allSatisfy({ table[row, $0].isEmpty }) else { return }
         guard column == .onHand else {

@@ -22,12 +22,20 @@ extension ItemTerms {
 
     /// One of ``StockRow/termColumns``.
     subscript(column: StockColumn) -> String? {
-        get { column == .limit ? limitPerBuyer.map { String($0) } : attributes[column.rawValue] }
+        get {
+            switch column {
+            case .limit: limitPerBuyer.map { String($0) }
+            case .opens: window.opensAt.map(TimeReader.text)
+            case .closes: window.closesAt.map(TimeReader.text)
+            default: attributes[column.rawValue]
+            }
+        }
         set {
-            if column == .limit {
-                limitPerBuyer = newValue.flatMap { Int($0) }
-            } else {
-                attributes[column.rawValue] = newValue
+            switch column {
+            case .limit: limitPerBuyer = newValue.flatMap { Int($0) }
+            case .opens: window.opensAt = newValue.flatMap(TimeReader.date)
+            case .closes: window.closesAt = newValue.flatMap(TimeReader.date)
+            default: attributes[column.rawValue] = newValue
             }
         }
     }

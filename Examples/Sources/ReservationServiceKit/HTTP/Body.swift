@@ -23,17 +23,41 @@ struct ReservationRequest: Decodable {
         }
     }
 
+    struct Best: Decodable {
+        let seats: BestSeats
+
+        private enum Member: String, CodingKey, CaseIterable {
+            case item, count, section, allowApart
+        }
+
+        init(from decoder: any Decoder) throws {
+            let members = try decoder.members(Member.self, of: "A request for the best seats")
+            seats = try BestSeats(
+                members.decode(String.self, forKey: .item), count: members.wholeNumber(.count),
+                section: members.decodeIfPresent(String.self, forKey: .section),
+                allowsApart: members.decodeIfPresent(Bool.self, forKey: .allowApart) ?? false)
+        }
+    }
+
+    /// Empty beside ``best``.
     let lines: [Line]
+    let best: BestSeats?
     /// Seconds.
     let ttl: Int?
 
     private enum Member: String, CodingKey, CaseIterable {
-        case lines, ttl
+        case lines, best, ttl
     }
 
     init(from decoder: any Decoder) throws {
         let members = try decoder.members(Member.self, of: "A reservation")
-        lines = try members.decode([Line].self, forKey: .lines)
+        best = try members.decodeIfPresent(Best.self, forKey: .best)?.seats
+        if best != nil, members.contains(.lines) {
+            throw DecodingError.dataCorruptedError(
+                forKey: .best, in: members,
+                debugDescription: "A reservation has lines or best, not both: send two requests.")
+        }
+        lines = best == nil ? try members.decode([Line].self, forKey: .lines) : []
         ttl = try members.wholeNumberIfPresent(.ttl)
     }
 }
@@ -232,6 +256,7 @@ extension Request {
     private static func name(of type: Any.Type) -> String {
         if type == String.self { return "a string" }
         if type == Double.self { return "a number" }
+        if type == Bool.self { return "true or false" }
         return "\(type)".hasPrefix("Array") ? "an array" : "an object"
     }
 

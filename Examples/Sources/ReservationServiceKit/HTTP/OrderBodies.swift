@@ -1,4 +1,4 @@
-/// What a change and a partial return take.
+/// What a change, a partial return and an exchange take.
 struct LinesRequest: Decodable {
     let lines: [ReservationRequest.Line]
 
@@ -74,6 +74,21 @@ struct OperatorReturn: Decodable {
         let members = try decoder.members(Member.self, of: "A return")
         reason = try members.decode(Reason.self, forKey: .reason)
         lines = try members.decodeIfPresent([ReservationRequest.Line].self, forKey: .lines)
+    }
+}
+
+struct OperatorExchange: Decodable {
+    let reason: Reason
+    let lines: [ReservationRequest.Line]
+
+    private enum Member: String, CodingKey, CaseIterable {
+        case reason, lines
+    }
+
+    init(from decoder: any Decoder) throws {
+        let members = try decoder.members(Member.self, of: "An exchange")
+        reason = try members.decode(Reason.self, forKey: .reason)
+        lines = try members.decode([ReservationRequest.Line].self, forKey: .lines)
     }
 }
 

@@ -35,6 +35,12 @@ extension Problem {
         case .alreadyChanged(let id): [("replacedBy", .string("\(id)"))]
         case .holderActive(let holds, let waiting): [("holds", .int(holds)), ("waiting", .int(waiting))]
         case .itemClosed(let item): [("item", .string(item))]
+        case .itemNotOpen(let item, let opensAt): [("item", .string(item)), ("opensAt", .time(opensAt))]
+        case .noSeatsTogether(let item, let requested, let largestBlock, let available):
+            [
+                ("item", .string(item)), ("requested", .int(requested)), ("largestBlock", .int(largestBlock)),
+                ("available", .int(available)),
+            ]
         case .buyerLimit(let item, let limit, let current):
             [("item", .string(item)), ("limit", .int(limit)), ("current", .int(current))]
         case .extensionLimit(let deadline): [("hardDeadline", .time(deadline))]
@@ -81,6 +87,13 @@ extension Problem {
     static var leftToBackend: Problem {
         Problem(code: Own.forbidden.rawValue, status: .forbidden, isRetryable: false) { language in
             language == .korean ? "예약 확정과 반품은 판매처에서 처리합니다." : "Only the shop can confirm or return a reservation."
+        }
+    }
+
+    /// For a buyer who exchanges. Only the shop knows whether the new units cost the same.
+    static var exchangeLeftToBackend: Problem {
+        Problem(code: Own.forbidden.rawValue, status: .forbidden, isRetryable: false) { language in
+            language == .korean ? "교환은 판매처에서 처리합니다." : "Only the shop can exchange a reservation."
         }
     }
 

@@ -26,6 +26,12 @@ struct AdminOrderRoutes {
             guard let lines = body.lines else { return answer(try await actions.giveBack(id)) }
             return answer(try await actions.giveBack(lines.cart(), of: id, key: request.requiredKey.text))
         }
+        router.post("/v1/admin/reservations/{id}/exchange") { request, context in
+            let key = try request.requiredKey.text
+            let body = try await request.decoded(OperatorExchange.self, upTo: bytes)
+            return answer(
+                try await acting(body.reason).exchange(context.reservationID, to: shop.cart(body.lines), key: key))
+        }
         router.post("/v1/admin/holders/erase") { request, _ in
             try await erase(request.decoded(ErasureRequest.self, upTo: bytes).holder)
         }

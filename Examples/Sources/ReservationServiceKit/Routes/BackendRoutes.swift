@@ -47,7 +47,8 @@ struct BackendRoutes {
             JSON.object([
                 ("cursor", .int(event.cursor)), ("bookmark", .string(event.bookmark)),
                 ("kind", .string(event.kind.rawValue)),
-                ("partialReturn", .bool(event.isPartialReturn)), ("actor", .string(event.actor)),
+                ("partialReturn", .bool(event.isPartialReturn)), ("exchange", .bool(event.isExchange)),
+                ("actor", .string(event.actor)),
                 ("at", .time(event.at)),
                 ("reservation", shop.json(event.reservation, for: nil)),
             ])

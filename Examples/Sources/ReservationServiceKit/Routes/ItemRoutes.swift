@@ -17,6 +17,11 @@ struct ItemRoutes {
         router.get("/v1/items/{id}/seats") { request, context in
             try await item(request, context, of: .seat) { [("seats", ItemSnapshot.json($0))] }
         }
+        router.get("/v1/items/{id}/layout") { request, context -> Response in
+            let item = try await shop.item(context.text("id"))
+            guard item.kind == .seat else { throw Problem(.noSuchResource) }
+            return .tagged(try await shop.layouts.document(of: item.id), for: request)
+        }
         router.get("/v1/items/{id}/nights") { request, context in try await nights(request, context) }
         router.get("/v1/items/{id}/events") { request, context in
             let ids = try context.parameters.require("id").split(separator: ",")

@@ -42,6 +42,7 @@ struct ReservationRoutes {
         router.post("/v1/reservations/{id}/partial-return") { request, context in
             try await returnPart(request, context)
         }
+        router.post("/v1/reservations/{id}/exchange") { request, context in try await exchange(request, context) }
         router.post("/v1/reservations/{id}/extend") { request, context in
             let body = try await request.decoded(
                 ExtensionRequest.self, upTo: shop.settings.limits.bodyBytes, orEmpty: true)
@@ -65,14 +66,19 @@ struct ReservationRoutes {
         let caller = try context.requireCaller()
         let sent = try request.requiredKey
         let body = try await request.decoded(ReservationRequest.self, upTo: shop.settings.limits.bodyBytes)
-        let lines = try await cart(body.lines)
+        let lines = try await shop.cart(body.lines)
         let ttl = body.ttl.map { Duration.seconds($0) }
+        if let best = body.best { try await checkHall(best.item) }
         guard shop.line.isRunning || !shop.isQueued(lines) else {
             throw Problem(.lineClosed, retryAfter: .seconds(1))
         }
         let key = try await sent.text(for: .reserve(holder: caller.holder), in: shop)
-        let submission = try await shop.backlog.admit(lines.first?.bucket.item ?? "") {
-            try await shop.service.submit(lines, for: caller.holder, ttl: ttl, key: key)
+        let submission = try await shop.backlog.admit(body.best?.item ?? lines.first?.bucket.item ?? "") {
+            guard let best = body.best else {
+                return try await shop.service.submit(lines, for: caller.holder, ttl: ttl, key: key)
+            }
+            return Submission.reserved(
+                try await shop.service.reserve(best: best, for: caller.holder, ttl: ttl, key: key))
         }
         switch submission {
         case .queued(let ticket): return RequestRoutes(shop: shop).accepted(ticket)
@@ -87,7 +93,7 @@ struct ReservationRoutes {
         try await one(request, context) { id, holder, _ in
             let key = try request.requiredKey.text
             let body = try await request.decoded(LinesRequest.self, upTo: shop.settings.limits.bodyBytes)
-            let lines = try await cart(body.lines)
+            let lines = try await shop.cart(body.lines)
             return try await shop.service.orders.change(id, to: lines, for: holder, key: key)
         }
     }
@@ -101,8 +107,23 @@ struct ReservationRoutes {
         }
     }
 
-    private func cart(_ lines: [ReservationRequest.Line]) async throws -> [Line] {
-        try lines.cart(of: await shop.catalogueWatch.catalogue(for: lines.map(\.item)))
+    private func exchange(_ request: Request, _ context: ShopContext) async throws -> Response {
+        guard try context.requireCaller().isBackend else { throw Problem.exchangeLeftToBackend }
+        return try await one(request, context) { id, holder, _ in
+            let key = try request.requiredKey.text
+            let body = try await request.decoded(LinesRequest.self, upTo: shop.settings.limits.bodyBytes)
+            return try await shop.service.orders.exchange(id, to: shop.cart(body.lines), for: holder, key: key)
+        }
+    }
+
+    private func checkHall(_ id: String) async throws {
+        let kind = await shop.catalogueWatch.catalogue(for: [id]).item(id)?.kind
+        if kind == nil, Catalogue.demo.item(id) != nil {
+            throw ReservationError(.unknownBucket(.counted(id)), "\(id) is not on offer.")
+        }
+        guard kind ?? .seat == .seat else {
+            throw Problem.invalid("/best/item", "\"\(id)\" has no seats: send \"lines\".")
+        }
     }
 
     private func requireRightToConfirm(_ context: ShopContext) throws {

@@ -93,7 +93,7 @@ package enum ProblemCodes {
             "already-confirmed", "already-cancelled", "already-returned", "not-confirmed", "extension-limit",
             "not-found", "idempotency-key-reused", "idempotency-in-progress", "hold-limit",
             "queue-full", "queue-limit", "withdrawn", "turn-missed", "buyer-limit", "item-closed", "already-changed",
-            "holder-active",
+            "holder-active", "item-not-open", "no-seats-together",
             "capacity-below-commitments", "invalid-request", "cancelled", "closed", "misconfigured", "failed",
         ])
 }

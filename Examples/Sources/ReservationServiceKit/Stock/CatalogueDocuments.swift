@@ -44,8 +44,9 @@ final class CatalogueDocuments: Sendable {
             JSON.members(
                 item.members(in: language) + [("queued", .bool(item.strategy ?? settings.strategy == .queued))])
         }
-        return .object([
+        return .members([
             ("demo", .bool(catalogue.isDemo)), ("buyersConfirm", .bool(settings.buyersConfirm)),
+            ("checkoutUrl", settings.checkoutURL.map(JSON.string)),
             ("cartLines", .int(settings.limits.cartLines)), ("items", .array(items)),
         ])
     }

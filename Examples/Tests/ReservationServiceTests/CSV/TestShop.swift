@@ -1,3 +1,4 @@
+import Foundation
 import ReservationServiceKit
 import Reservations
 import Testing
@@ -6,6 +7,7 @@ import Testing
 struct TestShop {
     let store = InMemoryReservationStore()
     let service: ReservationService
+    var timeZone: TimeZone?
 
     init(_ stock: String? = nil) async throws {
         service = try ReservationService(store: store)
@@ -17,7 +19,9 @@ struct TestShop {
         _ text: String, columns: [StockColumn: String] = [:], options: StockImport.Options = .init(),
         dryRun: Bool = false
     ) async throws -> [String] {
-        try await StockImport(StockFile(Array(text.utf8), columns: columns), into: store, options: options).run(
+        try await StockImport(
+            StockFile(Array(text.utf8), timeZone: timeZone, columns: columns), into: store, options: options
+        ).run(
             dryRun: dryRun)
     }
 

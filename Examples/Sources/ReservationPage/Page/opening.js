@@ -1,0 +1,30 @@
+// When an item is on sale. It goes by the service's clock, because a buyer's own may be minutes off.
+import { clock, language, t } from './words.js';
+
+/** @typedef {import('./goods.js').Item} Item */
+
+const DAY = 86_400_000;
+const times = new Intl.DateTimeFormat(language, { dateStyle: 'medium', timeStyle: 'short' });
+/** Milliseconds. It errs by the time that an event was on its way, so the page opens a moment late, and never early. */
+let lead = 0;
+
+/** @param {string | undefined} serverTime */
+export function setClock(serverTime) { if (serverTime) lead = Date.parse(serverTime) - Date.now(); }
+
+/** @param {string} time */
+function until(time) { return Date.parse(time) - Date.now() - lead; }
+
+/** @param {Item} item */
+export function isOnSale({ opensAt, closesAt }) { return !(opensAt && until(opensAt) > 0) && !(closesAt && until(closesAt) <= 0); }
+
+/**
+ * What a buyer should know about the time of a sale; empty if there is nothing.
+ * @param {Item} item
+ */
+export function saleNote({ opensAt, closesAt }) {
+  if (opensAt && until(opensAt) > 0) {
+    return until(opensAt) < DAY ? t.opensIn(clock(until(opensAt) / 1000)) : t.opensAt(times.format(new Date(opensAt)));
+  }
+  if (!closesAt) return '';
+  return until(closesAt) > 0 ? t.closesAt(times.format(new Date(closesAt))) : t.saleEnded;
+}

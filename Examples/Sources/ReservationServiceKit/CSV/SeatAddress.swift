@@ -1,0 +1,68 @@
+import Reservations
+
+/// A seat as people name it: by its section, its row, and its number in that row.
+struct SeatAddress {
+    /// The words and numbers of a name, without what differs between its spellings. `Row A, Seat 07` has those of `a-7`.
+    typealias Words = [String]
+
+    private static let fillers: Set<String> = ["section", "row", "seat", "구역", "열", "번", "석", "좌석"]
+
+    let section: String
+    let row: String
+    let number: String
+    /// Whether the cell of the seat repeats its row, as `A12` does.
+    private(set) var isWrittenInFull: Bool = false
+
+    init(_ location: SeatLocation) {
+        section = location.section
+        row = location.row
+        number = location.number
+    }
+
+    init(section: String, row: String, seat: String) {
+        self.section = section
+        var words = Self.words(of: seat)
+        // Without a row, `A12` has its own.
+        let hasOwnRow = row.isEmpty && words.count == 2 && !CellText.isDigits(words[0]) && CellText.isDigits(words[1])
+        self.row = hasOwnRow ? words[0].uppercased() : row
+        let last = words.popLast()
+        let rowWords = Self.words(of: self.row)
+        isWrittenInFull = !words.isEmpty && (words == rowWords || words == Self.words(of: section) + rowWords)
+        number =
+            last.flatMap {
+                words.isEmpty || [rowWords, Self.words(of: section) + rowWords].contains(words) ? $0.uppercased() : nil
+            } ?? seat
+    }
+
+    /// `Stalls A12`, `12A` or `Box 3-1`.
+    var label: String {
+        let isClear = row.isEmpty || (row.last?.isNumber != number.first?.isNumber)
+        return [section, row + (isClear ? "" : "-") + number].filter { !$0.isEmpty }.joined(separator: " ")
+    }
+
+    /// The place that its number tells: 12 for `12`, and 3 for `C`.
+    var position: Int? {
+        if CellText.isDigits(number) { return Int(number).flatMap { $0 <= 100_000 ? $0 : nil } }
+        guard number.utf8.count == 1, let letter = number.utf8.first, (65...90).contains(letter) else { return nil }
+        return Int(letter) - 64
+    }
+
+    /// Equal for all spellings of one address.
+    var identity: [Words] { [section, row, number].map(Self.words) }
+    /// What a label of this seat may consist of, from the most telling to the least.
+    var spellings: [Words] { (0...2).map { Array(identity.dropFirst($0).joined()) } }
+
+    static func words(of text: String) -> Words {
+        var words: Words = []
+        var previous: Character = " "
+        for character in CellText.folded(text) {
+            defer { previous = character }
+            guard character.isLetter || character.isNumber || character.isSymbol else { continue }
+            let continues = previous.isNumber ? character.isNumber : previous.isLetter && character.isLetter
+            if !continues { words.append("") }
+            if words.last == "0" { words[words.count - 1] = "" }
+            words[words.count - 1].append(character)
+        }
+        return words.filter { !fillers.contains($0) }
+    }
+}

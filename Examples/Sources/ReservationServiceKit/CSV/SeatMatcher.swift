@@ -1,0 +1,133 @@
+import Reservations
+
+/// Finds the labels of an item's seats. A stored seat keeps its label, however a file names it, and is never added a second time.
+struct SeatMatcher {
+    private typealias Words = SeatAddress.Words
+
+    private static let advice: String =
+        "put the stored label into a column seat_id, beside section, row and seat. Only if it is another seat, pass --allow-similar-ids"
+
+    private let stored: [String: Seat]
+    /// Without those that were withdrawn.
+    private let onSale: Set<String>
+    private let allowsSimilar: Bool
+    private var byAddress: [[Words]: [String]] = [:]
+    /// The seats that have no location, by the words of their labels.
+    private var byLabel: [Words: [String]] = [:]
+
+    init(stored seats: [Seat], onSale: Set<String>, allowsSimilar: Bool) {
+        stored = Dictionary(seats.map { ($0.label, $0) }) { first, _ in first }
+        self.onSale = onSale
+        self.allowsSimilar = allowsSimilar
+        for seat in seats.sorted(by: { $0.label < $1.label }) {
+            guard let identity = seat.location.map({ SeatAddress($0).identity }) else {
+                byLabel[SeatAddress.words(of: seat.label), default: []].append(seat.label)
+                continue
+            }
+            byAddress[identity, default: []].append(seat.label)
+        }
+    }
+
+    /// Returns the rows with the labels of their seats.
+    func label(_ rows: [StockRow], refusal: inout ImportRefusal) -> [StockRow] {
+        guard !byAddress.isEmpty || rows.contains(where: { $0.seating != nil }) else { return rows }
+        var labelled = label(rows, isWholeHall: true)
+        if !unlisted(by: labelled).isEmpty { labelled = label(rows, isWholeHall: false) }
+        if !allowsSimilar {
+            checkNewSeats(
+                in: labelled, areCellsUnique: Set(rows.map(Self.label).map(SeatAddress.words)).count == rows.count,
+                refusal: &refusal)
+        }
+        return labelled
+    }
+
+    private static func label(of row: StockRow) -> String { SpreadsheetText.unprotecting(row.bucket.label) }
+
+    private func unlisted(by rows: [StockRow]) -> [Seat] {
+        onSale.subtracting(rows.map(Self.label)).sorted().compactMap { stored[$0] }
+    }
+
+    /// - Parameter isWholeHall: whether a stored seat may be recognized without its section. In a part of a hall, `Balcony A1` may
+    ///   as well be a new seat as the stored `A1`.
+    private func label(_ rows: [StockRow], isWholeHall: Bool) -> [StockRow] {
+        let spellings = rows.compactMap(\.seating).flatMap { Set($0.address.spellings.prefix(isWholeHall ? 3 : 1)) }
+        let uses = Dictionary(spellings.map { ($0, 1) }, uniquingKeysWith: +)
+        let cells = Dictionary(rows.map { (SeatAddress.words(of: Self.label(of: $0)), 1) }, uniquingKeysWith: +)
+        let known = rows.map { row in
+            let cell = Self.label(of: row)
+            return row.seating.flatMap {
+                $0.id
+                    ?? storedLabel(
+                        of: $0.address, cell: cells[SeatAddress.words(of: cell)] == 1 ? cell : nil, uses: uses)
+            }
+        }
+        // A hall that needs no rows to tell its seats apart has its cells as labels.
+        let areCellsLabels =
+            cells.count == rows.count && stored.values.allSatisfy { $0.label == $0.location?.number ?? $0.label }
+            && zip(rows, known).allSatisfy { $1 != nil || stored[Self.label(of: $0)] == nil }
+        return zip(rows, known).map { row, known in
+            guard let address = row.seating?.address else { return row }
+            let cell = Self.label(of: row)
+            let isLabel =
+                areCellsLabels
+                || (cells[SeatAddress.words(of: cell)] == 1 && address.isWrittenInFull && stored[cell] == nil)
+            var row = row
+            row.bucket = .seat(row.bucket.item, known ?? (isLabel ? cell : address.label))
+            return row
+        }
+    }
+
+    /// - Parameter uses: how many seats of the file each spelling may mean.
+    private func storedLabel(of address: SeatAddress, cell: String?, uses: [Words: Int]) -> String? {
+        if let label = byAddress[address.identity]?.first { return label }
+        if let cell, let seat = stored[cell], seat.location == nil { return cell }
+        // The hall gets its sections only now.
+        if uses[address.spellings[1]] == 1, let label = byAddress[[[]] + address.identity.dropFirst()]?.first {
+            return label
+        }
+        for spelling in address.spellings where uses[spelling] == 1 {
+            if let labels = byLabel[spelling], labels.count == 1 { return labels[0] }
+        }
+        return nil
+    }
+
+    /// Refuses the first new seat that may be one of the stored seats that the file does not list.
+    private func checkNewSeats(in rows: [StockRow], areCellsUnique: Bool, refusal: inout ImportRefusal) {
+        let new = rows.filter { $0.bucket.kind == .seat && stored[Self.label(of: $0)] == nil }
+        let unlisted = unlisted(by: rows)
+        let listsStoredSeats = new.count < rows.count
+        // The new seats could be the missing ones, with another name for their section or their row.
+        let mayRename = listsStoredSeats ? new.count * 2 >= unlisted.count : new.count == unlisted.count
+        var anywhere: [Words: String] = [:]
+        var withoutSection: [Words: String] = [:]
+        var inOtherRow: [[Words]: String] = [:]
+        for seat in unlisted.reversed() {
+            let words = SeatAddress.words(of: seat.label)
+            let address = seat.location.map { SeatAddress($0) }
+            for spelling in (address?.spellings ?? []) + [words] { anywhere[spelling] = seat.label }
+            guard let address else {
+                for spelling in [Array(words.suffix(2)), words.suffix(2).reversed()] {
+                    withoutSection[spelling] = seat.label
+                }
+                continue
+            }
+            if address.section.isEmpty { withoutSection[address.spellings[1]] = seat.label }
+            if mayRename, listsStoredSeats { inOtherRow[[address.identity[0], address.identity[2]]] = seat.label }
+        }
+        // The first layout of a hall may name its seats in any other way than their labels do.
+        let anyOther = byAddress.isEmpty && !areCellsUnique ? unlisted.first?.label : nil
+        for row in new {
+            var others = [anywhere[SeatAddress.words(of: Self.label(of: row))]]
+            if let address = row.seating?.address {
+                let short = address.spellings[1]
+                others = [address.section.isEmpty || mayRename ? anywhere[short] : nil, withoutSection[short]]
+                others += [inOtherRow[[address.identity[0], address.identity[2]]], anyOther]
+            }
+            guard let other = others.compactMap(\.self).first else { continue }
+            return refusal.add(
+                row: row.number, .seat,
+                "\(CellText.quoted(Self.label(of: row))) is new, but may be a stored seat that the file lacks, such as "
+                    + "\(CellText.quoted(other)): \(Self.advice)")
+        }
+    }
+}

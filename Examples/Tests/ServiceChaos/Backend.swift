@@ -55,6 +55,8 @@ struct Backend: OrderDesk {
         case .change: ("\(path)/change", [lines])
         case .confirm: ("\(path)/confirm", [])
         case .returnPart: ("\(path)/partial-return", [lines])
+        case .exchange: ("\(path)/exchange", [lines])
+        case .operatorExchange: ("\(path)/exchange", [reason, lines])
         case .operatorConfirm: ("\(path)/confirm", [reason, ("reference", .string(order.key))])
         case .operatorCancel: ("\(path)/cancel", [reason])
         case .operatorReturn: ("\(path)/return", [reason])

@@ -65,6 +65,14 @@ struct MixedShop {
         try await service.inventory.close("shirt", actor: "test")
         for strategy in strategies { try expect("buy bob \(strategy)", refusals.closed) }
         try await service.inventory.reopen("shirt", actor: "test")
+        // On SQLite, only a trigger tells an older process of a window.
+        let outside = store is SQLiteReservationStore ? "failed" : refusals.closed
+        for window in [SaleWindow(opensAt: Date() + 3_600), SaleWindow(closesAt: Date() - 1)] {
+            try await service.inventory.set(terms: [ItemTerms("shirt", window: window)], actor: "test")
+            for strategy in strategies { try expect("buy bob \(strategy)", outside) }
+        }
+        let open = SaleWindow(opensAt: Date() - 3_600, closesAt: Date() + 3_600)
+        try await service.inventory.set(terms: [ItemTerms("shirt", limitPerBuyer: 2, window: open)], actor: "test")
         try expect("buy bob atomic", "confirmed")
 
         let heard = try await service.feed.page().events.map { "\($0.kind) \($0.reservation.reference ?? "")" }

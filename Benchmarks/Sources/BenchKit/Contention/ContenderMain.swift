@@ -5,6 +5,7 @@ import RedisLocks
 public enum ContenderMain {
     /// Plays the role that the command line asks for, to this process's end. Returns if it asks for none.
     public static func play() async {
+        await PartyProcess.playIfAsked()
         await Harness.serve { role in
             switch role {
             case .contest(let contest, let urls, let isPrivate): try await contest.serve(urls, isPrivate: isPrivate)

@@ -6,7 +6,9 @@ func patiently<Answer>(_ ask: () async throws -> Answer) async throws -> Answer 
         do {
             return try await ask()
         } catch let error as ReservationError {
-            guard error.isRetryable, error.code != .closed, error.code.name != "out-of-stock" else { throw error }
+            guard error.isRetryable, !["closed", "out-of-stock", "item-not-open"].contains(error.code.name) else {
+                throw error
+            }
             try await Task.sleep(for: .milliseconds(.random(in: 10...80)))  // sleep: the pace of asking again
         }
     }

@@ -29,8 +29,9 @@ struct Receipts: Sendable {
             }
             switch receipt.answer {
             case .refused(let code):
-                let isForWant = ["out-of-stock", "buyer-limit", "item-closed"].contains(code)
-                return isForWant && [.hold, .change].contains(request.step) ? nil : "\(name) was refused: \(code)"
+                let isForWant = ["out-of-stock", "buyer-limit", "item-closed", "item-not-open"].contains(code)
+                return isForWant && [.hold, .change, .exchange, .operatorExchange].contains(request.step)
+                    ? nil : "\(name) was refused: \(code)"
             case .done(let id):
                 let isThere = histories[id, default: []].contains { Self.matches($0, receipt) }
                 return isThere ? nil : "\(name) was acknowledged as \(id), and the feed has no such event"
@@ -42,7 +43,7 @@ struct Receipts: Sendable {
         let (request, reservation) = (receipt.request, event.reservation)
         let actor = request.step.isOperators ? "operator: \(OrderRequest.reason)" : request.holder
         return event.kind == request.step.event && event.actor == actor && reservation.holder == request.holder
-            && Set(reservation.lines) == Set(receipt.lines)
+            && event.isExchange == request.step.isExchange && Set(reservation.lines) == Set(receipt.lines)
             && (event.kind != .changed || reservation.replaces == request.id)
             && (event.kind != .confirmed || reservation.reference == request.key)
     }

@@ -6,15 +6,16 @@ import Reservations
 /// One request about an order.
 struct OrderRequest: Sendable, Codable {
     enum Step: String, CaseIterable, Codable {
-        case hold, change, confirm, returnPart
-        case operatorConfirm, operatorCancel, operatorReturn, operatorReturnPart
+        case hold, change, confirm, returnPart, exchange
+        case operatorConfirm, operatorCancel, operatorReturn, operatorReturnPart, operatorExchange
 
         var isOperators: Bool { rawValue.hasPrefix("operator") }
+        var isExchange: Bool { self == .exchange || self == .operatorExchange }
 
         var event: ReservationEvent.Kind {
             switch self {
             case .hold: .held
-            case .change, .returnPart, .operatorReturnPart: .changed
+            case .change, .returnPart, .operatorReturnPart, .exchange, .operatorExchange: .changed
             case .confirm, .operatorConfirm: .confirmed
             case .operatorCancel: .cancelled
             case .operatorReturn: .returned
@@ -52,12 +53,12 @@ struct Receipt: Sendable, Codable {
     let lines: [Line]
 }
 
-/// A buyer who changes carts and returns parts, and has the operator end what is left.
+/// A buyer who changes carts, exchanges nights and returns parts, and has the operator end what is left.
 struct Regular: Sendable {
     static let prefix = "regular-"
     private static let stories: [[OrderRequest.Step]] = [
-        [.hold, .change, .confirm, .returnPart, .operatorReturn],
-        [.hold, .operatorConfirm, .operatorReturnPart],
+        [.hold, .change, .confirm, .returnPart, .exchange, .operatorReturn],
+        [.hold, .operatorConfirm, .operatorExchange, .operatorReturnPart],
         [.hold, .change, .operatorCancel],
     ]
 
@@ -82,6 +83,7 @@ struct Regular: Sendable {
         var (id, night, rooms) = (ReservationID.make(), nights[0], 3)
         for step in story {
             if step == .change { (night, rooms) = mayAskForMore ? (nights[1], .random(in: 2...5)) : (night, 2) }
+            if step.isExchange { night = nights[2] }
             let isPart = step == .returnPart || step == .operatorReturnPart
             if isPart { rooms -= 1 }
             let lines = [Line(night, quantity: rooms), Line(extra)]

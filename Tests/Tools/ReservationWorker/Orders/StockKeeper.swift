@@ -1,6 +1,7 @@
+import Foundation
 import Reservations
 
-/// Sets the rooms' capacities close to what is taken, and closes and reopens their sale, while regulars buy them.
+/// Sets the rooms' capacities close to what is taken, and closes, reopens and reschedules their sale, while regulars buy them.
 struct StockKeeper: Sendable {
     static let item = "harbour-room"
     /// Several, for the lock of a single row would keep the limit by itself.
@@ -21,6 +22,7 @@ struct StockKeeper: Sendable {
         var flaws: [String] = []
         repeat {
             if try await sellsWhileClosed() { flaws.append("\(Self.item) was not refused as closed") }
+            if try await sellsOutsideWindow() { flaws.append("\(Self.item) was not refused outside its window") }
             let expected = try await setCapacities()
             try await Task.sleep(for: .milliseconds(500))  // sleep: how long the sale is open
             let found = try await states().map(\.capacity)
@@ -43,6 +45,23 @@ struct StockKeeper: Sendable {
         } catch let error as ReservationError where error.code.name == "capacity-below-commitments" {
             return before.map(\.capacity)
         }
+    }
+
+    /// Leaves a window that opens by itself in a moment.
+    private func sellsOutsideWindow() async throws -> Bool {
+        let isEarly = Bool.random()
+        try await schedule(isEarly ? SaleWindow(opensAt: Date() + 3_600) : SaleWindow(closesAt: Date() - 3_600))
+        let answer = try await OrderAnswer {
+            try await service.reserve([Line(Self.nights[0])], for: Self.actor, key: "outside the window")
+        }
+        try await schedule(SaleWindow(opensAt: Date() + 0.05))
+        return ![.refused(code: isEarly ? "item-not-open" : "item-closed"), .refused(code: "out-of-stock")].contains(
+            answer)
+    }
+
+    private func schedule(_ window: SaleWindow) async throws {
+        let terms = ItemTerms(Self.item, limitPerBuyer: Self.limit, window: window)
+        _ = try await patiently { try await service.inventory.set(terms: [terms], actor: Self.actor) }
     }
 
     private func sellsWhileClosed() async throws -> Bool {

@@ -83,7 +83,7 @@ struct Buyer {
         }
     }
 
-    /// Enough buyers at a time for batches, and one regular.
+    /// Enough buyers at a time for batches, one regular, and parties.
     func run() async throws {
         guard let line else { return await buy(lanes: 8) }
         try await line.running { await buy(lanes: 8) }
@@ -92,6 +92,7 @@ struct Buyer {
     private func buy(lanes: Int) async {
         await withTaskGroup(of: Void.self) { group in
             group.addTask { await order() }
+            if line == nil { group.addTask { await seatParties() } }
             for lane in 0..<lanes {
                 group.addTask {
                     if lane == 0, let again { await purchase(again) }
@@ -113,6 +114,37 @@ struct Buyer {
             try await regular.run { Parent.wantsAnEnd }
         } catch {
             say("broken \(error)")
+        }
+    }
+
+    /// Two at a time, and each asks twice. All cancel or let their hold end, so the hall stays in demand.
+    private func seatParties() async {
+        var number = 0
+        while !Parent.wantsAnEnd {
+            number += 1
+            let party = "\(TortureHall.partyPrefix)\(name).\(number)"
+            async let other: Void = seat(party + "a")
+            await seat(party + "b")
+            await other
+            try? await Task.sleep(for: .milliseconds(.random(in: 20...100)))  // sleep: leaves room for the other buyers
+        }
+    }
+
+    private func seat(_ party: String) async {
+        let best = BestSeats(TortureHall.item, count: .random(in: 1...6))
+        let isCancelled = Int.random(in: 0..<4) > 0
+        let ask = { @Sendable () async -> Reservation? in
+            await finish(party, "held") { () async throws(ReservationError) in
+                try await desk.service.reserve(
+                    best: best, for: party, ttl: .seconds(isCancelled ? 300 : 1), key: "best")
+            }
+        }
+        guard let hold = await ask() else { return }
+        if !TortureHall.isBlock(hold, of: best.count) { say("broken \(party) sits apart: \(hold.lines)") }
+        if await ask()?.lines != hold.lines { say("broken \(party) got other seats when it asked again") }
+        guard isCancelled else { return }
+        await finish(party, "cancelled") { () async throws(ReservationError) in
+            try await desk.service.cancel(hold.id, for: party)
         }
     }
 

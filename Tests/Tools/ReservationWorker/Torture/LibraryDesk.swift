@@ -3,15 +3,20 @@ import Reservations
 /// Takes a regular's requests to the library.
 struct LibraryDesk: OrderDesk {
     let service: ReservationService
+    /// Has no waiting line, which would refuse every exchange.
+    private let boxOffice: ReservationService
 
     init(store: any ReservationStore, strategy: Strategy) throws {
         var configuration = ReservationService.Configuration()
         configuration.strategy = strategy
+        configuration.limits.minimumHold = .seconds(1)
         // To count holds, a store lets one holder's claims take turns. The buyer's limit must hold without that.
         configuration.limits.liveHoldsPerHolder = nil
         // Connections break only with their server, so no lost attempt takes effect later: asking again is enough.
         configuration.settlingPatience = .zero
         service = try ReservationService(store: store, configuration: configuration)
+        configuration.strategy = .atomic
+        boxOffice = try ReservationService(store: store, configuration: configuration)
     }
 
     func send(_ request: OrderRequest) async throws -> OrderAnswer {
@@ -23,6 +28,10 @@ struct LibraryDesk: OrderDesk {
             case .change: try await service.orders.change(id, to: lines, for: holder, key: key)
             case .confirm: try await service.confirm(id, for: holder, key: key)
             case .returnPart: try await service.orders.giveBack(lines, of: id, for: holder, key: key)
+            case .exchange: try await boxOffice.orders.exchange(id, to: lines, for: holder, key: key)
+            case .operatorExchange:
+                try await boxOffice.acting(as: "operator", reason: OrderRequest.reason).exchange(
+                    id, to: lines, key: key)
             case .operatorConfirm: try await staff.confirm(id, reference: key)
             case .operatorCancel: try await staff.cancel(id)
             case .operatorReturn: try await staff.giveBack(id)

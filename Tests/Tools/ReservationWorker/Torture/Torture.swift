@@ -7,7 +7,8 @@ import TestSupport
 
 /// Several processes on one store and one Redis; processes are killed and stopped, servers restarted, Redis without its
 /// memory. Afterwards: nothing oversold, nothing lost, nothing twice, no deadlock, and stale holders refused by the rows.
-/// Regulars change and return meanwhile, under a limit and a changing stock, and the feed must tell all of it.
+/// Meanwhile parties take the best seats, and regulars change, exchange and return under a limit, a changing stock and changing
+/// windows of sale. The feed must tell all of it.
 struct Torture {
     enum StoreKind: String, CaseIterable {
         case postgresql, sqlite
@@ -109,6 +110,7 @@ struct Torture {
         let service = try LibraryDesk(store: store, strategy: .atomic).service
         let (keeper, follower) = (StockKeeper(service: service), FeedFollower())
         try await keeper.open()
+        try await service.inventory.set(TortureHall.levels, actor: "stock")
         async let _ = follower.follow { cursor in
             try await patiently { try await service.feed.page(after: cursor, limit: 1_000, wait: .seconds(1)) }
                 .events.map(FeedFollower.Mark.init)
@@ -186,7 +188,7 @@ struct Torture {
         guard elapsed > .seconds(seconds) else { return true }
         guard elapsed < .seconds(seconds + (mutant == nil ? 60 : 180)) else { return false }
         switch mutant {
-        case nil: return book.all.stale == 0 || lacksBatches || !book.all.receipts.missing.isEmpty
+        case nil: return book.all.stale == 0 || lacksBatches || lacksParties || !book.all.receipts.missing.isEmpty
         // One may be a report that is still on its way.
         case .fence where isLine: return book.all.linesBroken.count < 2
         case .fence: return try await TortureVerdict.of(store, TortureBook.Contents(), items: 0).fencesBroken.isEmpty
@@ -196,6 +198,8 @@ struct Torture {
     }
 
     private var lacksBatches: Bool { !isLine && book.all.groupCommits.count < 2 }
+
+    private var lacksParties: Bool { !book.all.held.contains { $0.holder.hasPrefix(TortureHall.partyPrefix) } }
 
     private static func onThread(_ body: @escaping @Sendable () throws -> Void) async throws {
         try await withCheckedThrowingContinuation { (continuation: CheckedContinuation<Void, any Error>) in
@@ -231,7 +235,7 @@ struct Torture {
                 + "writes past a greater token \(verdict.fencesBroken.count), stale fences refused \(book.stale)")
         let isWell =
             verdict.isClean && book.broken.isEmpty && book.linesBroken.isEmpty && book.deadlocks == 0 && book.stale > 0
-            && !book.held.isEmpty && orderFlaws.isEmpty && !lacksBatches
+            && !book.held.isEmpty && orderFlaws.isEmpty && !lacksBatches && !lacksParties
         return isWell
     }
 }

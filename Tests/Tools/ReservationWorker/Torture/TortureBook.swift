@@ -62,7 +62,7 @@ final class TortureBook: Sendable {
                 let code = String(words[2].prefix { $0 != " " })
                 contents.refused[code, default: 0] += 1
                 // Nobody wants too many, comes too late or ends what is not his: whatever else is refused is a bug.
-                if code != "out-of-stock" { contents.broken.append(line) }
+                if !["out-of-stock", "no-seats-together"].contains(code) { contents.broken.append(line) }
             case ("order", _):
                 let json = Data(line.utf8.dropFirst("order ".count))
                 guard let receipt = try? JSONDecoder().decode(Receipt.self, from: json) else {

@@ -21,6 +21,8 @@ struct SeatAddress {
 
     init(section: String, row: String, seat: String) {
         self.section = section
+        let row = Self.plain(row)
+        let seat = Self.plain(seat)
         var words = Self.words(of: seat)
         // Without a row, `A12` has its own.
         let hasOwnRow = row.isEmpty && words.count == 2 && !CellText.isDigits(words[0]) && CellText.isDigits(words[1])
@@ -51,6 +53,14 @@ struct SeatAddress {
     var identity: [Words] { [section, row, number].map(Self.words) }
     /// What a label of this seat may consist of, from the most telling to the least.
     var spellings: [Words] { (0...2).map { Array(identity.dropFirst($0).joined()) } }
+
+    /// `7` for the `7.0` or `7E+00` that a program has made of it.
+    private static func plain(_ cell: String) -> String {
+        guard cell.hasSuffix("0") || cell.contains("+"),
+            cell.wholeMatch(of: #/[0-9]+[.,]0+|[0-9]([.,][0-9]+)?[Ee]\+[0-9]+/#) != nil
+        else { return cell }
+        return Double(cell.replacing(",", with: ".")).flatMap { Int(exactly: $0) }.map { String($0) } ?? cell
+    }
 
     static func words(of text: String) -> Words {
         var words: Words = []

@@ -19,6 +19,7 @@ struct LayoutImportTests {
         arguments: [
             (hall, ["Stalls/A: Stalls A1@1, Stalls A2@2", "Stalls/B: Stalls B1@1", "Balcony/A: Balcony A1@1"]),
             ("item,row,seat\ng,1,1\ng,1,2\ng,2,01", ["/1: 1-1@1, 1-2@2", "/2: 2-1@1"]),
+            ("item,row,seat\ng,1.0,1.0\ng,1.0,1E+01\ng,2.0,1.0", ["/1: 1-1@1, 1-10@10", "/2: 2-1@1"]),
             ("item,row,seat\ng,7,a\ng,7,B\ng,8,A", ["/7: 7A@1, 7B@2", "/8: 8A@1"]),
             ("item,row,seat\ng,B,B-1\ng,A,A-1", ["/B: B-1@1", "/A: A-1@1"]),
             ("item,row,seat\ng,A,1\ng,B,2", ["/A: 1@1", "/B: 2@2"]),

@@ -26,19 +26,4 @@ environment=$(mktemp -d "${TMPDIR:-/tmp}/reservation-browser.XXXXXX")
 trap 'uninterrupted rm -rf "$environment"' EXIT
 python3 -m venv "$environment"
 "$environment/bin/pip" --quiet --disable-pip-version-check install 'playwright==1.65.2' 'axe-playwright-python==0.1.8' >&2
-tests=("$environment/bin/python" -B Examples/Tests/Browser/browser_tests.py)
-if [[ $# -gt 0 ]]; then
-    "${tests[@]}" "$@"
-    exit
-fi
-
-# Two processes, for much of the time is spent waiting.
-status=0
-BROWSER_HALF=0 "${tests[@]}" >"$environment/0.log" 2>&1 &
-other=$!
-trap 'kill "$other" 2>/dev/null || true; uninterrupted rm -rf "$environment"' EXIT
-BROWSER_HALF=1 "${tests[@]}" >"$environment/1.log" 2>&1 || status=$?
-wait "$other" || status=$?
-awk '/^[0-9]+ passed, [0-9]+ failed$/ { passed += $1; failed += $3; next } { print } END { print passed + 0 " passed, " failed + 0 " failed" }' \
-    "$environment"/[01].log
-exit "$status"
+"$environment/bin/python" -B Examples/Tests/Browser/browser_tests.py "$@"

@@ -67,7 +67,9 @@ first_phases() {
 
 ci_phases() {
     $phase reservations root 'the store behind a pooler' run_tests --filter "$pooler"
-    $phase service examples openapi.json limited 600 scripts/test.d/openapi.sh
+    local examples=10
+    ((tier < FULL)) || examples=40
+    $phase service examples openapi.json limited 600 env OPENAPI_EXAMPLES=$examples scripts/test.d/openapi.sh
     # The simulator is built with the mutants' patch, which therefore must apply.
     if ((tier < FULL)); then
         $phase locks simulator simulation limited 1200 scripts/simulate --check --no-mutants
@@ -100,7 +102,9 @@ first_phases_in_real_time() {
 }
 
 ci_phases_in_real_time() {
-    $phase service examples 'the page in a browser' limited 1200 scripts/test.d/browser.sh
+    local pages=buyers
+    ((tier < FULL)) || pages=all
+    $phase service examples 'the page in a browser' limited 1200 env BROWSER_PAGES=$pages scripts/test.d/browser.sh
     $phase locks fleet 'locks beside the latest release' limited 1200 Tests/Compatibility/mixed-fleet
     local short=(--runs 25 --kills 5 --redis-py-runs 25)
     ((tier < FULL)) || short=()

@@ -362,10 +362,11 @@ class Looking(BrowserCase):
 
 
 def load_tests(_loader, classes, _pattern):
-    """Every second test, if BROWSER_HALF is 0 or 1."""
+    """With BROWSER_PAGES=buyers, the tests of the operator's desk are left out."""
     tests = [test for suite in classes for test in suite]
-    half = os.environ.get("BROWSER_HALF")
-    return unittest.TestSuite(tests if half is None else tests[int(half)::2])
+    if os.environ.get("BROWSER_PAGES") == "buyers":
+        tests = [test for test in tests if not isinstance(test, (OperatorDesk, OperatorOrders))]
+    return unittest.TestSuite(tests)
 
 
 if __name__ == "__main__":

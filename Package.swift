@@ -85,6 +85,7 @@ let package = Package(
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "Metrics", package: "swift-metrics"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
+                .product(name: "Tracing", package: "swift-distributed-tracing"),
             ]
         ),
         .target(
@@ -119,7 +120,11 @@ let package = Package(
             dependencies: ["Hiredis", "HistoryChecking", "Reactor", "RedisLocks", "RedisLocksTesting"],
             path: "Tests/Support/Simulator"),
         .target(
-            name: "ReservationStoreConformance", dependencies: ["RedisLocks", "Reservations"],
+            name: "ReservationStoreConformance",
+            dependencies: [
+                "RedisLocks", "Reservations", .product(name: "Logging", package: "swift-log"),
+                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
+            ],
             path: "Tests/Support/ReservationStoreConformance"),
         tests("TestSupportTests", in: "Support", ["TestSupport"]),
 
@@ -176,6 +181,7 @@ let package = Package(
             [
                 "RedisLocks", "RedisLocksTesting", "ReservationStoreConformance", "Reservations", "TestSupport",
                 .product(name: "InMemoryLogging", package: "swift-log"),
+                .product(name: "InMemoryTracing", package: "swift-distributed-tracing"),
                 .product(name: "MetricsTestKit", package: "swift-metrics"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
             ]),

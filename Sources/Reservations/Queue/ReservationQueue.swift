@@ -1,10 +1,12 @@
+import ServiceLifecycle
+
 /// Where requests wait for their turn: an append-only log in partitions, which any number of processes write to and one owner
 /// at a time reads.
 ///
 /// ``RedisStreamQueue`` is one; RabbitMQ streams, Kafka or a table would do as well. The queue keeps the order, and nothing
 /// else: what was asked and what became of it is in the store, and so is the position up to which a partition was served. A
 /// queue that loses entries costs order and time, never a request; one that has an entry twice costs nothing at all.
-public protocol ReservationQueue: Sendable {
+public protocol ReservationQueue: Service, Sendable {
     /// Appends entries to a partition, in their order, and makes their requests' presence known.
     func append(_ requests: [WaitingRequest], to partition: Int) async throws(QueueError)
 
@@ -46,6 +48,25 @@ public protocol ReservationQueue: Sendable {
 
     /// Ends it: later calls throw ``QueueError/Code/closed``.
     func close() async
+}
+
+extension ReservationQueue {
+    /// Waits until the service group shuts down or the task is cancelled, and then calls ``close()``.
+    ///
+    /// A group stops its services in reverse order, so list the queue before the ``WaitingLine`` that uses it.
+    public func run() async throws {
+        try? await gracefulShutdown()
+        await close()
+    }
+}
+
+// Without this, a type that is both a store and a queue would have two default implementations, and would not compile.
+extension ReservationQueue where Self: ReservationStore {
+    /// Waits until the service group shuts down or the task is cancelled, and then closes the store and its queue.
+    public func run() async throws {
+        try? await gracefulShutdown()
+        await close()
+    }
 }
 
 /// Identifies a request: a caller and its idempotency key. Compared by bytes, as databases compare.

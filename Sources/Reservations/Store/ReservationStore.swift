@@ -1,3 +1,5 @@
+import ServiceLifecycle
+
 /// Where inventory and reservations live. The store's rules are what makes an oversell impossible; strategies, locks and
 /// queues only shape the traffic.
 ///
@@ -20,7 +22,7 @@
 ///   stands now. A key belongs to its caller: the same key of the same caller for another operation or with another
 ///   fingerprint is ``KeyProblem/reused``. What had no effect is not stored: its key may be used again.
 /// - Methods may be called from any number of tasks at once, and do not block the thread that calls them.
-public protocol ReservationStore: Sendable {
+public protocol ReservationStore: Service, Sendable {
     /// Brings the schema up to date. Any number of processes may do it at once.
     func migrate() async throws(StoreError)
 
@@ -106,6 +108,15 @@ public protocol ReservationStore: Sendable {
 }
 
 extension ReservationStore {
+    /// Waits until the service group shuts down or the task is cancelled, and then calls ``close()``.
+    ///
+    /// A group stops its services in reverse order, so list the store before the services that use it. This method does
+    /// not migrate the schema: call ``migrate()`` before you run the group.
+    public func run() async throws {
+        try? await gracefulShutdown()
+        await close()
+    }
+
     /// Asks once.
     public func attempt(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimAnswer {
         ClaimAnswer(try await self.claim(claim, by: rule), attempts: 1)

@@ -1,4 +1,6 @@
+import Logging
 import Reservations
+import ServiceLifecycle
 
 extension StoreConformance {
     static var housekeeping: [ConformanceCheck] {
@@ -11,6 +13,8 @@ extension StoreConformance {
             ConformanceCheck("A cancelled task leaves nothing or everything behind", cancelledTasks),
             ConformanceCheck("A hundred readers and writers are served", crowd),
             ConformanceCheck("A closed store says so", leavesStoreOpen: false, closing),
+            ConformanceCheck("In a service group it closes after its users", leavesStoreOpen: false, closingInGroup),
+            ConformanceCheck("It closes when its task is cancelled", leavesStoreOpen: false, closingWhenCancelled),
         ]
     }
 
@@ -19,8 +23,36 @@ extension StoreConformance {
         try await rig.expectCleanAudit()
         await rig.store.close()
         await rig.store.close()
+        try await expectClosed(rig.store, a)
+    }
+
+    private static func closingInGroup(_ rig: Rig) async throws {
+        let a = try await rig.stock(.counted("a"), 1)
+        let (started, start) = AsyncStream<Void>.makeStream()
+        let user = ClosureService {
+            start.finish()
+            try await gracefulShutdown()
+            try same(try await rig.store.states(of: [a]).count, 1, "The buckets during the shutdown")
+        }
+        let group = ServiceGroup(services: [rig.store, user], logger: Logger(label: "test"))
+        async let running: Void = group.run()
+        for await _ in started {}
+        await group.triggerGracefulShutdown()
+        try await running
+        try await expectClosed(rig.store, a)
+    }
+
+    private static func closingWhenCancelled(_ rig: Rig) async throws {
+        let a = try await rig.stock(.counted("a"), 1)
+        let running = Task { try await rig.store.run() }
+        running.cancel()
+        try await running.value
+        try await expectClosed(rig.store, a)
+    }
+
+    private static func expectClosed(_ store: any ReservationStore, _ bucket: Bucket) async throws {
         do throws(StoreError) {
-            _ = try await rig.store.states(of: [a])
+            _ = try await store.states(of: [bucket])
         } catch {
             try same(error.code, .closed, "The error")
             try same(error.effect, .none, "Its effect")

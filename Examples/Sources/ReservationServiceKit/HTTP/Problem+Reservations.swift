@@ -5,20 +5,10 @@ extension Problem {
     /// - Parameter catalogue: how buyers know the items.
     package init(_ error: ReservationError, _ catalogue: Catalogue) {
         self.init(
-            code: error.code.name, status: Self.status(of: error.code), isRetryable: error.isRetryable,
+            code: error.code.name, status: HTTPResponse.Status(code: error.code.httpStatus),
+            isRetryable: error.isRetryable,
             retryAfter: error.retryAfter, members: Self.members(of: error)
         ) { language in error.sentence(in: language) { catalogue.title(of: $0, in: language) } }
-    }
-
-    private static func status(of code: ReservationError.Code) -> HTTPResponse.Status {
-        switch code {
-        case .unknownBucket, .notFound: .notFound
-        case .busy, .queueFull, .lineClosed, .unavailable, .outcomeUnknown, .cancelled, .closed: .serviceUnavailable
-        case .holdExpired: .gone
-        case .idempotencyKeyReused, .invalidRequest: .unprocessableContent
-        case .misconfigured, .failed: .internalServerError
-        default: .conflict
-        }
     }
 
     private static func members(of error: ReservationError) -> [(String, JSON?)] {

@@ -3,6 +3,8 @@ import Synchronization
 /// One call in a batch.
 final class BatchMember<Request: Sendable>: Sendable {
     let request: Request
+    /// The caller's, since the batch may run in another task.
+    let span: CallSpan? = .current
     private let state = Mutex((isSent: false, isCancelled: false))
 
     init(_ request: Request) {
@@ -36,6 +38,7 @@ extension Array {
         one: (Request) async throws(StoreError) -> Answer, many: ([Request]) async throws(StoreError) -> [Answer?]
     ) async -> [Result<Answer, StoreError>] where Element == BatchMember<Request> {
         let sent = indices.filter { self[$0].markSent() }
+        for index in sent { self[index].span?.record(batchSize: sent.count) }
         var results = [Result<Answer, StoreError>](repeating: .failure(.cancelledBeforeSending), count: count)
         do throws(StoreError) {
             let requests = sent.map { self[$0].request }

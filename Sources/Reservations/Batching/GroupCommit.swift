@@ -51,7 +51,8 @@ final class GroupCommit<Request: Sendable, Answer: BatchAnswer & Sendable>: Send
         let buckets = bucketsOf(request)
         let run: Batcher<Bucket, Request, Reply>.Process = { [bucketsOf] members in
             let isMixed = zip(members, members.dropFirst()).contains { bucketsOf($0.request) != bucketsOf($1.request) }
-            return await process(members).map { Reply(answer: $0, isShared: members.count > 1, isMixed: isMixed) }
+            let answers: [Answer] = await CallSpan.share(among: members.compactMap(\.span)) { await process(members) }
+            return answers.map { Reply(answer: $0, isShared: members.count > 1, isMixed: isMixed) }
         }
         let isBlocked = blockedCarts.withLock { $0[buckets].map { .now - $0 < Self.quarantine } ?? false }
         var grouping: Grouping = isBlocked ? .byCart : .byItem

@@ -153,10 +153,12 @@ public struct Inventory: Sendable {
         try service.limits.check(item: item)
         try service.limits.check(actor: actor)
         let store = try caller.store(as: (any InventoryStore).self)
-        let exists = try await caller.query(isClosed ? "close" : "reopen") { () async throws(StoreError) in
-            try await store.setClosed(isClosed, item: item, actor: actor)
+        try await caller.withDeadline(isClosed ? "close" : "reopen") { () async throws(ReservationError) in
+            let exists: Bool = try await caller.withRetry { () async throws(StoreError) in
+                try await store.setClosed(isClosed, item: item, actor: actor)
+            }
+            guard exists else { throw .unknown(.counted(item), attempts: 1) }
         }
-        guard exists else { throw .unknown(.counted(item), attempts: 1) }
     }
 
     /// Returns the seats of an item with their stored locations, in no particular order. It needs a ``SeatingStore``.

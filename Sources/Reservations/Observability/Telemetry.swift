@@ -1,17 +1,28 @@
 import Logging
 import Metrics
 import Reactor
+import Tracing
 
-/// Logs, metrics and the application's observer. Messages are constant; what varies is metadata, and of that no holder and no
-/// idempotency key: they may identify a person.
+/// Logs, metrics, spans and the application's observer. Log messages are constant. Their metadata has no holder and no
+/// idempotency key, because those may identify a person.
 final class Telemetry: Sendable {
     private let logger: Logger
     private let observer: (any ReservationObserver)?
     private let metrics = ReservationMetrics()
+    /// Looked up once, so that a call without a tracer pays only for this flag.
+    private let isTracing: Bool = !(InstrumentationSystem.tracer is NoOpTracer)
 
     init(logger: Logger, observer: (any ReservationObserver)?) {
         self.logger = logger
         self.observer = observer
+    }
+
+    /// Runs a call of the public API in a span, if there is a tracer.
+    func trace<Value>(
+        _ operation: String, by strategy: Strategy? = nil, _ body: () async throws(ReservationError) -> Value
+    ) async throws(ReservationError) -> Value {
+        guard isTracing else { return try await body() }
+        return try await CallSpan.run(operation, strategy: strategy?.name, body)
     }
 
     // MARK: Reserving
@@ -37,6 +48,7 @@ final class Telemetry: Sendable {
     func reserved(
         _ reservation: Reservation, by strategy: Strategy, attempts: Int, since start: ContinuousClock.Instant
     ) {
+        CallSpan.current?.record(outcome: "held")
         metrics.outcome("reserve", "held", strategy: strategy.name).increment()
         recordTime("reserve", since: start)
         logger.debug(
@@ -49,6 +61,7 @@ final class Telemetry: Sendable {
 
     func replayed(_ operation: String, by strategy: Strategy? = nil, since start: ContinuousClock.Instant) {
         observer?.didReplay(operation: operation)
+        CallSpan.current?.record(outcome: "replayed")
         metrics.outcome(operation, "replayed", strategy: strategy?.name ?? "").increment()
         recordTime(operation, since: start)
         logger.debug("Answered a repeated request", metadata: ["operation": "\(operation)"])

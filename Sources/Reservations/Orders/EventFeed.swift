@@ -40,6 +40,12 @@ public struct EventFeed: Sendable {
     }
 
     private func page(from start: Bookmark, limit: Int, wait: Duration) async throws(ReservationError) -> EventPage {
+        try await service.caller.telemetry.trace("events") { () async throws(ReservationError) in
+            try await poll(from: start, limit: limit, wait: wait)
+        }
+    }
+
+    private func poll(from start: Bookmark, limit: Int, wait: Duration) async throws(ReservationError) -> EventPage {
         let deadline = ContinuousClock.now + min(max(wait, .zero), .seconds(86_400))
         var position = start
         while true {
@@ -64,7 +70,7 @@ public struct EventFeed: Sendable {
     /// `nil` if the store's history does not contain the position.
     private func read(after position: Bookmark, limit: Int) async throws(ReservationError) -> EventPage? {
         let store = try service.caller.store(as: (any OrderStore).self)
-        return try await service.caller.query("events") { () async throws(StoreError) -> EventPage? in
+        return try await service.caller.query("events", isTraced: false) { () async throws(StoreError) -> EventPage? in
             let page = try await store.events(after: position.sequence, limit: limit)
             guard page.cursor >= position.sequence else { return nil }
             if page.end == position { return page }

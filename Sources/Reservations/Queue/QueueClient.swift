@@ -14,18 +14,16 @@ struct QueueClient: Sendable {
     func ticket(_ key: String, for holder: String) async throws(ReservationError) -> TicketStatus {
         try caller.configuration.limits.check(holder: holder, key: key)
         let name = RequestName(caller: holder, key: key)
-        let status = try await caller.withDeadline("ticket") { () async throws(ReservationError) in
+        return try await caller.withDeadline("ticket") { () async throws(ReservationError) in
             try await self.status(of: name)
         }
-        guard let status else { throw .notFound(attempts: 1) }
-        return status
     }
 
-    private func status(of name: RequestName) async throws(ReservationError) -> TicketStatus? {
+    private func status(of name: RequestName) async throws(ReservationError) -> TicketStatus {
         let found = try await caller.withRetry { () async throws(StoreError) in
             try await queueingStore?.requests([name]).first.flatMap { $0 }
         }
-        guard let found else { return nil }
+        guard let found else { throw .notFound(attempts: 1) }
         guard found.state == .waiting else { return .decided(await result(of: found.state, seats: found.seats)) }
         guard let line = waitingLines.first(where: { $0.hasPartition(found.partition) }) else { throw .lineElsewhere }
         await line.touch([name], in: found.partition)
@@ -168,6 +166,7 @@ struct QueueClient: Sendable {
             var ticket = ticket(entered.partition, number, claim.name, line, seats: seats)
             ticket.wanted = TicketBoard.Wanted(claim)
             ticket.asker = entered.asker
+            CallSpan.current?.record(outcome: "queued")
             return (.queued(ticket), entered.news)
         case .decided(let outcome):
             let reservation = try await result(of: .decided(outcome), seats: seats).get()

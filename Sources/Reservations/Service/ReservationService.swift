@@ -195,11 +195,9 @@ public final class ReservationService: Service, Sendable {
     }
 
     func status(_ id: ReservationID, holder: String?) async throws(ReservationError) -> Reservation {
-        let found = try await caller.withDeadline("status") { () async throws(ReservationError) in
-            try await self.resolver.find(id, holder: holder)
+        try await caller.withDeadline("status") { () async throws(ReservationError) in
+            try await self.resolver.existing(id, holder: holder)
         }
-        guard let found else { throw .notFound(attempts: 1) }
-        return found
     }
 
     /// All buckets of an item, sorted. Empty for an item that was never stocked. Each 10,000 are read at a moment of their own.

@@ -33,6 +33,8 @@ final class Resolver: Sendable {
         let builder = RequestBuilder(configuration: caller.configuration)
         return try await run(kind.rawValue, on: id) { (id) async throws(StoreError) in
             let resolution = builder.resolution(kind, of: id, holder: holder, key: key, actor: actor)
+            // A batch overwrites this with its own size.
+            CallSpan.current?.record(batchSize: 1)
             guard let batcher else { return try await caller.store.resolve(resolution) }
             return try await batcher.resolve(resolution)
         }

@@ -13,21 +13,25 @@ final class StoreCaller: Sendable {
         reaper = Reaper(store: store, telemetry: telemetry)
     }
 
-    /// A call of the public API: it has one deadline, and its error is logged and counted.
+    /// A call of the public API: it has one deadline and one span, and its error is logged and counted.
     ///
     /// - Parameters:
     ///   - wait: how long it was told to wait for one thing; `nil` if that is not known.
     ///   - isLimited: `false` for work that grows with the store.
+    ///   - isTraced: `false` for polling, which would fill a tracer with spans.
     func withDeadline<Value: Sendable>(
         _ operation: String, by strategy: Strategy? = nil, wait: Duration? = .zero, isLimited: Bool = true,
-        _ body: @escaping @Sendable () async throws(ReservationError) -> Value
+        isTraced: Bool = true, _ body: @escaping @Sendable () async throws(ReservationError) -> Value
     ) async throws(ReservationError) -> Value {
         let start = ContinuousClock.now
         let usual = max(.seconds(20), configuration.settlingPatience, store.settlingTime)
         let limit = configuration.timeout ?? wait.map { max($0, usual) + .seconds(10) }
-        do throws(ReservationError) {
+        func run() async throws(ReservationError) -> Value {
             guard isLimited, let limit else { return try await body() }
             return try await Deadline.run(within: limit, on: timer, body)
+        }
+        do throws(ReservationError) {
+            return isTraced ? try await telemetry.trace(operation, by: strategy, run) : try await run()
         } catch {
             telemetry.refused(operation, error, by: strategy, since: start)
             throw error
@@ -49,9 +53,11 @@ final class StoreCaller: Sendable {
 
     /// A call of the public API that asks the store one thing.
     func query<Answer: Sendable>(
-        _ operation: String, isLimited: Bool = true, _ body: @escaping @Sendable () async throws(StoreError) -> Answer
+        _ operation: String, isLimited: Bool = true, isTraced: Bool = true,
+        _ body: @escaping @Sendable () async throws(StoreError) -> Answer
     ) async throws(ReservationError) -> Answer {
-        try await withDeadline(operation, isLimited: isLimited) { () async throws(ReservationError) in
+        try await withDeadline(operation, isLimited: isLimited, isTraced: isTraced) {
+            () async throws(ReservationError) in
             try await self.withRetry(body)
         }
     }

@@ -11,7 +11,7 @@ struct Sweeper: Sendable {
             var rounds = 0
             while !Task.isCancelled {
                 // The caller logs failures, and the next round tries again.
-                _ = try? await sweep()
+                _ = try? await sweep(isTraced: false)
                 if rounds % 60 == 0 { try? await forgetRequests() }
                 rounds += 1
                 try? await Task.sleep(for: caller.configuration.sweepInterval)
@@ -19,8 +19,8 @@ struct Sweeper: Sendable {
         }
     }
 
-    func sweep() async throws(ReservationError) -> Int {
-        try await caller.withDeadline("sweep", isLimited: false, sweepBatches)
+    func sweep(isTraced: Bool = true) async throws(ReservationError) -> Int {
+        try await caller.withDeadline("sweep", isLimited: false, isTraced: isTraced, sweepBatches)
     }
 
     private func sweepBatches() async throws(ReservationError) -> Int {
@@ -56,7 +56,7 @@ struct Sweeper: Sendable {
         let age = caller.configuration.requestRetention
         var forgotten: Int
         repeat {
-            forgotten = try await caller.query("forget") { () async throws(StoreError) in
+            forgotten = try await caller.query("forget", isTraced: false) { () async throws(StoreError) in
                 try await caller.store.forgetRequests(olderThan: age, limit: 1_000)
             }
         } while forgotten == 1_000 && !Task.isCancelled

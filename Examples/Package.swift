@@ -17,6 +17,7 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-nio", from: "2.80.0"),
         .package(url: "https://github.com/apple/swift-nio-extras", from: "1.24.0"),
         .package(url: "https://github.com/apple/swift-system", from: "1.5.0"),
+        .package(url: "https://github.com/groue/GRDB.swift", from: "7.10.0"),
         .package(url: "https://github.com/hummingbird-project/hummingbird", from: "2.28.0", traits: ["FullFoundation"]),
         .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.6.0"),
         .package(url: "https://github.com/swiftlang/swift-subprocess", from: "1.0.2"),
@@ -86,6 +87,29 @@ let package = Package(
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
             ]
         ),
+        // Starter/Package.swift declares these two again, for those who copy the folder. Here they share this build.
+        .executableTarget(
+            name: "Starter",
+            dependencies: [
+                .product(name: "GRDB", package: "GRDB.swift"),
+                .product(name: "Hummingbird", package: "hummingbird"),
+                .product(name: "Logging", package: "swift-log"),
+                .product(name: "RedisLocks", package: "swift-redis-locks"),
+                .product(name: "Reservations", package: "swift-redis-locks"),
+                .product(name: "ReservationsPostgreSQL", package: "swift-redis-locks"),
+                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
+            ],
+            path: "Starter/Sources/Starter"
+        ),
+        .testTarget(
+            name: "StarterTests",
+            dependencies: [
+                "Starter",
+                .product(name: "NIOEmbedded", package: "swift-nio"),
+                .product(name: "RedisLocksTesting", package: "swift-redis-locks"),
+            ],
+            path: "Starter/Tests/StarterTests"
+        ),
         // The root package's fixtures are no product of it: these are links to those that use none of its modules.
         .target(name: "TestSupport", path: "Tests/TestSupport"),
         // Kills and stops processes of the service. Not a product.
@@ -119,6 +143,7 @@ let package = Package(
                 "RedislockKit",
                 "ReservationPage",
                 "ReservationServiceKit",
+                "Starter",
                 "TestSupport",
                 "reservation-service",
                 .product(name: "Hummingbird", package: "hummingbird"),

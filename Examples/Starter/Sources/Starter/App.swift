@@ -1,0 +1,45 @@
+import Foundation
+import Hummingbird
+import Logging
+import RedisLocks
+import Reservations
+import ReservationsPostgreSQL
+import ServiceLifecycle
+
+@main
+struct App {
+    static func main() async {
+        let logger: Logger = Logger(label: "starter")
+        do {
+            try await serve(Environment(), logger: logger)
+        } catch {
+            logger.critical("The server has failed", metadata: ["error": "\(error)"])
+            exit(1)
+        }
+    }
+
+    static func serve(_ environment: Environment, logger: Logger) async throws {
+        let store: any ReservationStore = try PostgreSQLReservationStore(url: environment.require("DATABASE_URL"))
+        try await store.migrate()
+        let shop: Shop = try Shop(
+            locks: RedisLocks(.node(environment.require("REDIS_URL")), logger: logger),
+            reservations: ReservationService(store: store, logger: logger),
+            documents: Documents(path: environment.get("DOCUMENTS_PATH") ?? "starter.sqlite"),
+            logger: logger)
+        try await shop.stock()
+
+        let port: Int = try environment.get("PORT") == nil ? 8080 : environment.require("PORT", as: Int.self)
+        let server: some Service = Application(
+            router: makeRouter(shop), configuration: .init(address: .hostname("127.0.0.1", port: port)), logger: logger)
+        let reports: BackgroundTask = BackgroundTask(pause: .seconds(60), logger: logger, work: shop.reportHourly)
+        let receipts: BackgroundTask = BackgroundTask(pause: .seconds(1), logger: logger) {
+            try await shop.followSales { logger.info("Send a receipt", metadata: ["reservation": "\($0.id)"]) }
+        }
+
+        // The group stops its services from last to first, so each one comes after those that it needs.
+        try await ServiceGroup(
+            services: [store, shop.locks, shop.reservations, reports, receipts, server],
+            gracefulShutdownSignals: [.sigterm, .sigint], logger: logger
+        ).run()
+    }
+}

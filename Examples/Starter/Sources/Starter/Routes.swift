@@ -1,0 +1,57 @@
+import Hummingbird
+import RedisLocks
+import Reservations
+
+struct HoldRequest: Decodable {
+    let buyer: String
+    let quantity: Int
+    let key: String
+}
+
+struct Payment: Decodable {
+    let buyer: String
+    let payment: String
+}
+
+func makeRouter(_ shop: Shop) -> Router<BasicRequestContext> {
+    let router: Router<BasicRequestContext> = Router()
+    router.add(middleware: ErrorMiddleware())
+
+    // In your server, take the buyer from your authentication, and not from the body.
+    router.post("holds") { request, context in
+        let body: HoldRequest = try await request.decode(as: HoldRequest.self, context: context)
+        let cart: [Line] = [Line(Shop.ticket, quantity: body.quantity)]
+        let hold: Reservation = try await shop.reservations.reserve(cart, for: body.buyer, key: body.key)
+        return try context.responseEncoder.encode(hold, from: request, context: context)
+    }
+
+    // In your server, let only your payment provider call this route.
+    router.post("holds/:id/confirm") { request, context in
+        guard let id: ReservationID = ReservationID(try context.parameters.require("id")) else {
+            throw HTTPError(.notFound, message: "This is not the id of a reservation.")
+        }
+        let body: Payment = try await request.decode(as: Payment.self, context: context)
+        let sale: Reservation = try await shop.reservations.confirm(id, for: body.buyer, key: body.payment)
+        return try context.responseEncoder.encode(sale, from: request, context: context)
+    }
+
+    router.post("report") { _, _ in try await shop.updateReport() }
+    return router
+}
+
+/// Turns the errors of the library into HTTP statuses.
+struct ErrorMiddleware: RouterMiddleware {
+    func handle(
+        _ request: Request, context: BasicRequestContext, next: (Request, BasicRequestContext) async throws -> Response
+    ) async throws -> Response {
+        do {
+            return try await next(request, context)
+        } catch let error as ReservationError {
+            var response: HTTPError = HTTPError(.init(code: error.code.httpStatus), message: error.sentence(in: "en"))
+            response.headers[.retryAfter] = error.retryAfter.map { "\(Int(($0 / .seconds(1)).rounded(.up)))" }
+            throw response
+        } catch let error as LockError where error.code.isRetryable {
+            throw HTTPError(.serviceUnavailable, message: "The report cannot be updated now. Please try again.")
+        }
+    }
+}

@@ -1,0 +1,107 @@
+import Hummingbird
+import Logging
+import RedisLocks
+import RedisLocksTesting
+import Reservations
+import Testing
+
+@testable import Starter
+
+/// These tests need no server: Redis, the reservation store and the documents are all in memory.
+@Suite(.timeLimit(.minutes(1)))
+struct StarterTests {
+    private let store = InMemoryReservationStore()
+
+    @Test("A hold is confirmed once, and the last ticket is not sold twice")
+    func selling() async throws {
+        try await withShop { shop, _ in
+            let hold = try await post(shop, "/holds", #"{"buyer": "ann", "quantity": 10, "key": "1"}"#)
+            #expect(hold.status == .ok)
+            #expect(try await post(shop, "/holds", #"{"buyer": "ann", "quantity": 10, "key": "1"}"#).id == hold.id)
+            #expect(try await post(shop, "/holds", #"{"buyer": "bob", "quantity": 1, "key": "1"}"#).status == .conflict)
+
+            let confirm = "/holds/\(try #require(hold.id))/confirm"
+            #expect(try await post(shop, confirm, #"{"buyer": "bob", "payment": "p1"}"#).status == .notFound)
+            #expect(try await post(shop, confirm, #"{"buyer": "ann", "payment": "p1"}"#).status == .ok)
+            #expect(try await post(shop, confirm, #"{"buyer": "ann", "payment": "p2"}"#).status == .conflict)
+            #expect(try await post(shop, "/report").body == "Tickets sold: 10")
+        }
+    }
+
+    @Test("An invalid request gets 422, and an outage of the store gets 503")
+    func errors() async throws {
+        try await withShop { shop, _ in
+            let invalid = try await post(shop, "/holds", #"{"buyer": "ann", "quantity": 0, "key": "1"}"#)
+            #expect(invalid.status == .unprocessableContent)
+            store.inject(.outage)
+            let outage = try await post(shop, "/holds", #"{"buyer": "ann", "quantity": 1, "key": "1"}"#)
+            #expect(outage.status == .serviceUnavailable && outage.retryAfter != nil)
+        }
+    }
+
+    @Test("The report gets 503 while another process holds its lock")
+    func lockedReport() async throws {
+        try await withShop { shop, bed in
+            bed.hold("report")
+            let reply = try await bed.advanceUntilDone { try await post(shop, "/report") }
+            #expect(reply.status == .serviceUnavailable)
+        }
+    }
+
+    @Test("A process that has lost its lock cannot overwrite the report")
+    func fencing() async throws {
+        try await withShop { shop, bed in
+            let paused = try await bed.makeClient().acquire("report")
+            bed.nodes[0].expire("report")
+            let report = try await shop.updateReport()
+            await #expect(throws: StaleFence.self) {
+                try await shop.documents.save("stale", as: "report", token: paused.fencingToken)
+            }
+            #expect(try await shop.documents.load("report") == report)
+        }
+    }
+
+    @Test("The job runs once in an hour")
+    func hourlyJob() async throws {
+        try await withShop { shop, bed in
+            try await shop.reportHourly()
+            try await sell(shop, to: "ann")
+            try await shop.reportHourly()
+            #expect(try await shop.documents.load("report") == "Tickets sold: 0")
+
+            await bed.advance(by: .seconds(3600))
+            try await shop.reportHourly()
+            #expect(try await shop.documents.load("report") == "Tickets sold: 1")
+        }
+    }
+
+    @Test("The consumer continues after its bookmark")
+    func receipts() async throws {
+        try await withShop { shop, _ in
+            let (receipts, sent) = AsyncStream<ReservationID>.makeStream()
+            try await sell(shop, to: "ann")
+            let handled = try await shop.reservations.feed.page(after: "0")
+            try await shop.documents.save(handled.bookmark, as: "bookmark", token: 0)
+            let second = try await sell(shop, to: "bob")
+
+            async let _ = shop.followSales { sent.yield($0.id) }
+            #expect(await receipts.first { _ in true } == second)
+        }
+    }
+
+    private func withShop(_ test: @Sendable (Shop, LockTestBed) async throws -> Void) async throws {
+        try await LockTestBed.with { bed in
+            let shop = try Shop(
+                locks: bed.locks, reservations: ReservationService(store: store),
+                documents: Documents(path: ":memory:"), logger: Logger(label: "test"))
+            try await shop.stock()
+            try await test(shop, bed)
+        }
+    }
+
+    @discardableResult
+    private func sell(_ shop: Shop, to buyer: String) async throws -> ReservationID {
+        let hold = try await shop.reservations.reserve([Line(Shop.ticket)], for: buyer, key: "1")
+        return try await shop.reservations.confirm(hold.id, for: buyer, key: "payment of \(buyer)").id
+    }
+}

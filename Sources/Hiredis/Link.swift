@@ -86,7 +86,7 @@ final class Link: ReadinessHandler {
             }
         guard let created else {
             // A Unix socket connects at once, or not at all.
-            let reason = error == EAGAIN ? "too many wait for it already" : String(cString: strerror(error))
+            let reason = error == EAGAIN ? "its backlog of connections is full" : String(cString: strerror(error))
             throw RedisError(.connectFailed, "Could not connect to \(location): \(reason).")
         }
         redis_locks_tune_socket(created.pointee.fd, CInt(clamping: keepalive.components.seconds))

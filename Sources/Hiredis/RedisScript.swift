@@ -26,7 +26,7 @@ package final class RedisScript: Sendable, Hashable {
         let commands = lines[number - 1].matches(of: #/call\('(\w+)'/#).map { String($0.1) }
         guard !commands.isEmpty else { return error }
         return RedisServerError(
-            "NOPERM \(commands.joined(separator: " or ")) is refused inside a script, and cannot be done without")
+            "NOPERM \(commands.joined(separator: " or ")) is refused inside a script, but is required")
     }
 
     package static func == (left: RedisScript, right: RedisScript) -> Bool { left.sha1 == right.sha1 }

@@ -22,7 +22,7 @@ struct RedisURLParser {
         let scheme = text[..<separator.lowerBound].lowercased()
         let query = try query(parameters)
         guard scheme.hasSuffix("+sentinel") || (query.sentinelUser == nil && query.sentinelPassword == nil) else {
-            throw .invalidURL("has credentials for Sentinels, but names none; write redis+sentinel://")
+            throw .invalidURL("has Sentinel credentials, but is not a Sentinel URL; write redis+sentinel://")
         }
         let parts = scheme.split(separator: "+", maxSplits: 1, omittingEmptySubsequences: false)
         let isSecure = ["rediss", "valkeys"].contains(parts[0])
@@ -98,7 +98,7 @@ struct RedisURLParser {
         }
         let name = try decode(encoded, "service")
         guard !name.isEmpty, name.utf8.allSatisfy({ $0 > 0x20 && $0 != 0x7F }) else {
-            throw .invalidURL("names no service; write the name that Sentinel knows it by: redis+sentinel://host/NAME")
+            throw .invalidURL("names no service; add the master's name, as in redis+sentinel://host/NAME")
         }
         guard query.sentinelUser == nil || query.sentinelPassword != nil else {
             throw .invalidURL("has a sentinel_username but no sentinel_password")
@@ -111,7 +111,7 @@ struct RedisURLParser {
             throw .invalidURL("has both rediss:// and ssl=false; write redis:// for no encryption, or leave ssl out")
         }
         guard isSecure || query.isEncrypted == true else {
-            if query.needsTLS { throw .invalidURL("has settings of TLS, but would not encrypt; write rediss://") }
+            if query.needsTLS { throw .invalidURL("has TLS settings, but no TLS scheme; write rediss://") }
             return nil
         }
         guard (query.files.certificate == nil) == (query.files.key == nil) else {
@@ -165,7 +165,9 @@ struct RedisURLParser {
                 throw .invalidURL("has a host with no closing bracket")
             }
             host = try decode(address[..<bracket].dropFirst(), "host")
-            guard host.contains(":") else { throw .invalidURL("has brackets around a host that is no IPv6 address") }
+            guard host.contains(":") else {
+                throw .invalidURL("has brackets around a host that is not an IPv6 address")
+            }
             rest = address[bracket...].dropFirst()
         } else {
             let colon = address.firstIndex(of: ":") ?? address.endIndex
@@ -174,7 +176,7 @@ struct RedisURLParser {
         }
         guard !host.isEmpty else { throw .invalidURL("has no host") }
         guard host.utf8.allSatisfy({ $0 > 0x20 && $0 != 0x7F }) else {
-            throw .invalidURL("has a host with odd characters")
+            throw .invalidURL("has a host with invalid characters")
         }
         guard !rest.isEmpty else { return (host, defaultPort) }
         guard rest.hasPrefix(":") else { throw .invalidURL("has something between its host and its port") }
@@ -186,7 +188,7 @@ struct RedisURLParser {
     ) throws(RedisError) -> Int {
         guard let value = Int(digits), range.contains(value), digits.utf8.allSatisfy({ $0 >= 0x30 && $0 <= 0x39 })
         else {
-            throw .invalidURL("has a \(part) that is no number from \(range.lowerBound) to \(range.upperBound)")
+            throw .invalidURL("has a \(part) that is not a number from \(range.lowerBound) to \(range.upperBound)")
         }
         return value
     }
@@ -206,7 +208,7 @@ struct RedisURLParser {
             rest = rest.dropFirst(2)
         }
         guard let decoded = String(validating: bytes, as: UTF8.self), !decoded.utf8.contains(0) else {
-            throw .invalidURL("has a \(part) that is no UTF-8 text")
+            throw .invalidURL("has a \(part) that is not valid UTF-8")
         }
         return decoded
     }

@@ -44,8 +44,8 @@ struct RedisURLQuery {
     private mutating func verify(_ isWanted: Bool) throws(RedisError) {
         guard isWanted else {
             throw .invalidURL(
-                "asks not to check the server's certificate, which is always checked; leave that out, and name a private "
-                    + "authority, or the certificate itself, by cacert=FILE")
+                "turns off the check of the server's certificate, which is not supported; remove that "
+                    + "parameter, and use cacert=FILE to trust a private authority or the certificate itself")
         }
         asksForVerification = true
     }

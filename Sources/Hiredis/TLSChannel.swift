@@ -142,7 +142,8 @@ struct TLSPeer {
                     X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY, X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE,
                     X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN, X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT,
                 ]
-                let hint = strangers.contains(CInt(verdict)) ? "; name its authority in the URL by ?cacert=FILE" : ""
+                let hint =
+                    strangers.contains(CInt(verdict)) ? "; to trust its authority, add ?cacert=FILE to the URL" : ""
                 return TLSFailure(
                     reason: "its certificate is not accepted (\(String(cString: text)))\(hint)", isPermanent: true)
             }

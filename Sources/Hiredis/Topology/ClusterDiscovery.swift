@@ -69,7 +69,7 @@ package final class ClusterDiscovery {
             return .failure(.refusal(of: "CLUSTER SLOTS", by: server.location, error))
         }
         return .failure(
-            RedisError(.refused, "\(server.location) is no Redis Cluster; name it as one node, by redis://."))
+            RedisError(.refused, "\(server.location) is not a Redis Cluster; use a redis:// URL for it."))
     }
 
     /// A server has said `MOVED`. Slots seldom move alone.

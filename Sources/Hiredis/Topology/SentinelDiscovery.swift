@@ -132,7 +132,7 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
         let isPermanent = poll.failures.allSatisfy(\.isPermanent)
         return RedisError(
             isPermanent ? .refused : .connectFailed,
-            "No Sentinel told the master of \(service): \(reason?.message ?? "none answered.")")
+            "No Sentinel reported the master of \(service): \(reason?.message ?? "none answered.")")
     }
 
     /// The usual advice, to put a password before the host, would change the master's.
@@ -141,8 +141,8 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
         let trouble = error.serverError?.code == "NOAUTH" ? "\(sentinel) wants a password (NOAUTH)." : error.message
         return RedisError(
             .authenticationFailed,
-            "\(trouble) The password before the @ of the URL is only the master's. Give the Sentinels theirs by "
-                + "?sentinel_password=PASSWORD, and add &sentinel_username=USER if they have users.")
+            "\(trouble) The password before the @ of the URL is only the master's. For the Sentinels, add "
+                + "?sentinel_password=PASSWORD, and &sentinel_username=USER if they have users.")
     }
 
     private func read(_ replies: [RedisValue], from sentinel: String) -> Result<Master, RedisError> {
@@ -151,7 +151,7 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
                 return .failure(.refusal(of: "SENTINEL", by: sentinel, error))
             }
             return .failure(
-                RedisError(.refused, "\(sentinel) watches no such service; SENTINEL MASTERS lists its own."))
+                RedisError(.refused, "\(sentinel) watches no such service; SENTINEL MASTERS lists the valid names."))
         }
         let (fields, address) = ((replies[0].array ?? []).map(\.string), (replies[1].array ?? []).map(\.string))
         let place = stride(from: 0, to: fields.count - 1, by: 2).first { fields[$0] == "config-epoch" }

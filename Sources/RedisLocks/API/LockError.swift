@@ -250,7 +250,7 @@ public struct NodeReport: Sendable, Hashable, CustomStringConvertible {
         case .heldByOther(.some(let remaining)): "\(node): held by another for \(remaining.inSeconds)"
         case .heldByOther(.none): "\(node): held by another, without expiry"
         case .quarantined(let remaining):
-            "\(node): does not vote for another \(remaining.inSeconds), for it restarted, was emptied or is new"
+            "\(node): does not vote for another \(remaining.inSeconds), because it restarted, was emptied or is new"
         case .unreplicated(let confirmed, let needed): "\(node): confirmed by \(confirmed) of \(needed) needed replicas"
         case .clockSkewed(let skew): "\(node): its clock is off by \(skew.inSeconds)"
         case .refused(let reason): "\(node): \(reason)"

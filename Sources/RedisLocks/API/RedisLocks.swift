@@ -64,7 +64,8 @@ public final class RedisLocks: Service, Sendable {
         do {
             return try Reactor()
         } catch {
-            throw LockError(.misconfigured, "No lock client can be made: \(error); raise the limit of open files.")
+            throw LockError(
+                .misconfigured, "The lock client cannot be created: \(error); raise the limit of open files.")
         }
     }
 

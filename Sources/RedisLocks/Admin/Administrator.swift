@@ -185,7 +185,7 @@ extension NodeInitialization.Outcome {
         switch response {
         case .reply(.initialized): self = .initialized
         case .reply(.holdsTokens(let key)): self = .refused(key: key)
-        case .reply: self = .failed("answered something else than was asked")
+        case .reply: self = .failed("sent an unexpected reply")
         case .failure(let failure):
             switch failure.outcome {
             case .unreachable, .timedOut: self = .unreachable(failure.outcome.phrase)
@@ -206,7 +206,7 @@ extension LockStatus.Node {
                 fence: inspection.fence, quarantine: pauses.compactMap(\.self).filter { $0 > .zero }.max(),
                 replication: inspection.guardStatus?.replication)
         case .reply:
-            self.init(node: label, state: .unknown("answered something else than was asked"), fence: nil)
+            self.init(node: label, state: .unknown("sent an unexpected reply"), fence: nil)
         case .failure(let failure):
             self.init(node: label, state: .unknown(failure.outcome.phrase), fence: nil)
         }

@@ -153,7 +153,7 @@ struct RedisNodeAdmin {
             }
             guard runID == facts.runID else {
                 return completion(
-                    .failure(NodeFailure(.notApplied, .unreachable("restarted while it was looked at; try again"))))
+                    .failure(NodeFailure(.notApplied, .unreachable("restarted during the request; try again"))))
             }
             guard next == "0" else { return scanForTokens(from: next, of: runID, onNone: onNone) }
             onNone()

@@ -31,9 +31,10 @@ extension GuardStatus {
     private func shortage(_ confirmed: Int) -> String {
         let needed = replication.neededConfirmations
         return
-            "the failover guard needs \(needed) \(needed == 1 ? "replica" : "replicas") of \(master) to confirm, and "
-            + "\(confirmed) did; bring replicas up (two let any one server fail), or for a master that never has one set "
-            + "`failoverGuard` to `.on(replicas: 0)`, which grants nothing for \(fullPause.inSeconds) after each restart."
+            "the failover guard needs \(needed) \(needed == 1 ? "replica" : "replicas") of \(master) to "
+            + "confirm, and \(confirmed) did; bring replicas up (with two, any one server may fail). If this "
+            + "master never has a replica, set `failoverGuard` to `.on(replicas: 0)`; it then grants nothing for "
+            + "\(fullPause.inSeconds) after each restart."
     }
 
     private func pausing(_ remaining: Duration) -> String {

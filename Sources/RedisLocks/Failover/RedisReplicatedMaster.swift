@@ -110,15 +110,17 @@ final class RedisReplicatedMaster: ReplicatedMaster {
 
     private func withoutWait(_ failure: NodeFailure) -> NodeFailure {
         let reason =
-            "\(node.connection.location) refuses WAIT, which the failover guard needs (\(failure.outcome.phrase)); allow it, "
-            + "or set `failoverGuard` to `.unsafePauseOnly`, which lets a master that is cut off grant beside its successor."
+            "\(node.connection.location) refuses WAIT, which the failover guard needs "
+            + "(\(failure.outcome.phrase)); allow it, or set `failoverGuard` to `.unsafePauseOnly` and accept "
+            + "that a master that is cut off may grant the same lock as its successor."
         return NodeFailure(.permanent, .refused(reason))
     }
 
     private func reading(in replies: [RedisValue]) -> Result<MasterReading, NodeFailure> {
         let (info, address) = (ServerInfo(replies[..<3]), node.connection.location)
         guard let term = info["master_replid"], let now = ScriptReply.time(replies[5]) else {
-            let reason = "\(address) does not report master_replid in INFO, by which the failover guard knows a master."
+            let reason =
+                "\(address) does not report master_replid in INFO, which the failover guard needs to identify a master."
             return .failure(NodeFailure(.permanent, .refused(reason)))
         }
         var reading = MasterReading(address: address, term: term, now: now / 1000)

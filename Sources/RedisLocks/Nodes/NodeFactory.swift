@@ -29,8 +29,8 @@ struct NodeFactory: Sendable {
         if identities.count > 1, rules != nil || identities.contains(where: { $0.url.topology != .server }) {
             throw LockError(
                 .misconfigured,
-                "Redlock's nodes are single servers without replicas; name Sentinels or a Cluster as the only node, and set "
-                    + "`failoverGuard` only for one node.")
+                "Several nodes mean Redlock, which needs single servers without replicas. To use Sentinels or "
+                    + "a Cluster, give their URL as the only node. Set `failoverGuard` only for one node.")
         }
         if identities.first?.url.topology == .cluster, configuration.restartGuard == .on {
             throw LockError(.misconfigured, ClusterNode.noRestartGuard)

@@ -132,7 +132,7 @@ package struct NodeFailure: Sendable, Equatable, Error {
     /// Whether an acquire that may have been applied can be sent again under the same owner value.
     package var mayRepeat = true
 
-    static let nonsense = NodeFailure(.ambiguous, .refused("answered something else than was asked"))
+    static let nonsense = NodeFailure(.ambiguous, .refused("sent an unexpected reply"))
 
     package init(_ effect: Effect, _ outcome: NodeReport.Outcome) {
         self.effect = effect

@@ -55,6 +55,6 @@ struct NodeSetUp: Sendable {
             return "is the same server as node \(other + 1) of the list; a quorum needs independent ones"
         }
         // Names share fencing tokens there, which a cluster would want to have in one slot with each of them.
-        return facts.isCluster ? "is a Redis Cluster; one of several nodes must be a server by itself" : nil
+        return facts.isCluster ? "is a Redis Cluster; each Redlock node must be a standalone server" : nil
     }
 }

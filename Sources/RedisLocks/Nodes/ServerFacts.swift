@@ -59,8 +59,8 @@ struct ServerFacts: Equatable {
         }
         if needsRunID && runID.isEmpty {
             return
-                "does not report its run_id, by which Redlock and the restart guard know a server; allow INFO, or use one "
-                + "node without the restart guard"
+                "does not report its run_id, which Redlock and the restart guard need to identify a server; "
+                + "allow INFO, or use one node without the restart guard"
         }
         if let major = version.split(separator: ".").first.flatMap({ Int($0) }), major < 5 {
             return "is Redis \(version); 5.0 or later is needed, 6.2 or later recommended"
@@ -68,11 +68,12 @@ struct ServerFacts: Equatable {
         if let role = info.role, role != "master" { return "is a \(role), not a master; connect to the master" }
         if case .possible(let settings) = info.eviction, !allowsEviction {
             return
-                "may evict keys (\(settings)), locks and fencing tokens among them; set `maxmemory-policy noeviction`, "
-                + "or accept two holders by `unsafeAllowEviction`"
+                "may evict keys (\(settings)), including locks and fencing tokens; set "
+                + "`maxmemory-policy noeviction`, or set `unsafeAllowEviction` and accept that a lock may have "
+                + "two holders"
         }
         if isDurable && hasAppendOnlyFile == false {
-            return "is said to be durable, but has no append-only file; set `appendonly yes` and `appendfsync always`"
+            return "is declared durable, but has no append-only file; set `appendonly yes` and `appendfsync always`"
         }
         return nil
     }

@@ -18,7 +18,8 @@ extension LockError {
     static func fullQueue(_ names: [String]) -> LockError {
         LockError(
             .overloaded,
-            "\(LockTicket.mostWaiting) wait for the lock \(names.quoted) already, which is the limit; try again later.",
+            "The queue of the lock \(names.quoted) already has \(LockTicket.mostWaiting) waiters, which is the "
+                + "limit; try again later.",
             names: names)
     }
 
@@ -60,7 +61,7 @@ extension LockError {
         let (names, times) = (terms.nameStrings, terms.times)
         return LockError(
             .quorumUnreachable,
-            "The lock \(names.quoted) was not asked for: answers take \(roundTrip.inSeconds), and with its ttl of "
+            "The lock \(names.quoted) was not requested: responses take \(roundTrip.inSeconds), and with its ttl of "
                 + "\(times.ttl.inSeconds) they must come within \(times.longestNodeTimeout.inSeconds); "
                 + (times.isNodeTimeoutFixed ? "raise `nodeTimeout`, or leave it unset." : "use a longer ttl."),
             names: names, nodes: reports)
@@ -136,7 +137,8 @@ extension LockError {
     static func noFencing(_ names: [String], _ reports: [NodeReport]) -> LockError {
         LockError(
             .fencingUnavailable,
-            "A majority granted the lock \(names.quoted), but had given its fencing tokens to others each time; try again.",
+            "A majority granted the lock \(names.quoted), but in each attempt its fencing token had already "
+                + "been given to another client; try again.",
             names: names, nodes: reports)
     }
 
@@ -145,20 +147,21 @@ extension LockError {
         let reason = refusal?.reasonWithAddress ?? "no reason given"
         let sentence =
             if reason.contains("WRONGTYPE") {
-                "Something else than a lock is stored under \(names.quoted), or something else than fencing tokens under "
-                    + "\"\(Keyspace.sequenceKey)\", \"\(Keyspace.lanesKey)\" or \"\(Keyspace.bootKey)\"; "
-                    + "choose another name, or delete that. \(reason)"
+                "The key \(names.quoted) holds a value that is not a lock, or one of "
+                    + "\"\(Keyspace.sequenceKey)\", \"\(Keyspace.lanesKey)\" and \"\(Keyspace.bootKey)\" holds a "
+                    + "value that is not fencing data; choose another name, or delete that key. \(reason)"
             } else if reason.contains("CROSSSLOT") {
-                "The server checks hash slots, but does not call itself a Cluster, as a sharded Redis Enterprise database does. "
+                "The server checks hash slots, but is not a Cluster; it may be a sharded Redis Enterprise database. "
                     + "Use a database of one shard, or turn on its Cluster API and write redis+cluster://. \(reason)"
             } else if reason.contains("INFO is refused inside a script") {
                 "The failover guard calls INFO inside a script, which this server forbids, as Redis Cloud does. Allow it, use "
                     + "Redlock, or set `failoverGuard` to `.unsafeOff` and rely on fencing tokens after a failover. \(reason)"
             } else if ["NOPERM", "can't run this command", "ACL failure in script"].contains(where: reason.contains) {
-                "The server, or its user, may not do what locks need; give it the rights that `docs/redis.md#the-user` lists. "
+                "The server or its Redis user does not allow a command that locks need; grant the permissions "
+                    + "that `docs/redis.md#the-user` lists. "
                     + reason
             } else {
-                "The server refuses to serve as a lock node, and will until a setting is changed: \(reason)"
+                "The server cannot be used as a lock node until a setting is changed: \(reason)"
             }
         return LockError(.misconfigured, sentence, names: names, nodes: reports)
     }

@@ -55,7 +55,7 @@ package struct LockName: Hashable, Sendable {
         }
         if braces > 0 {
             let tag = HashSlot.tag(of: bytes)
-            if braces != 2 || tag.count == bytes.count { return "has a brace that encloses no single hash tag" }
+            if braces != 2 || tag.count == bytes.count { return "has braces that do not form exactly one hash tag" }
             if tag.starts(with: "redis-locks:".utf8) { return "has a hash tag of the library's own keys" }
         }
         if bytes.reversed().starts(with: Keyspace.fenceSuffix.utf8.reversed()) {

@@ -287,7 +287,7 @@ extension NodeResponse {
         case .reply(.held(let remaining, _)), .reply(.heldByTickets(let remaining)):
             .heldByOther(remaining: remaining.map { .milliseconds($0) })
         case .reply(.quarantined(let remaining)): .quarantined(remaining: .milliseconds(remaining))
-        case .reply: .refused("answered something else than was asked")
+        case .reply: .refused("sent an unexpected reply")
         case .failure(let failure): failure.outcome
         }
     }

@@ -65,7 +65,7 @@ struct ExtendRound: Equatable {
         switch response {
         case .reply(.extended): votes[node] = isSteady ? .yes : .unsteady
         case .reply(.notOurs): votes[node] = .no
-        case .reply: votes[node] = .silent(.refused("answered something else than was asked"))
+        case .reply: votes[node] = .silent(.refused("sent an unexpected reply"))
         case .failure(let failure): votes[node] = .silent(failure.outcome)
         }
         guard state == .voting, let verdict = decide(at: now) else { return .wait }

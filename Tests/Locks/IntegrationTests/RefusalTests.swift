@@ -260,7 +260,7 @@ struct RefusalTests {
                 try await RedisLocks.with(.redlock([first.url, second.url]), configuration: .patient) { locks in
                     let error = try await #require(throws: LockError.self) { try await locks.connect() }
                     #expect(error.code == .misconfigured)
-                    #expect("\(error)".contains("is a Redis Cluster; one of several nodes must be a server by itself"))
+                    #expect("\(error)".contains("is a Redis Cluster; each Redlock node must be a standalone server"))
                 }
             }
         }

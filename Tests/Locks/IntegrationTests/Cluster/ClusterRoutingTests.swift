@@ -160,7 +160,7 @@ struct ClusterRoutingTests {
             let error = await #expect(throws: LockError.self) {
                 try await RedisLocks.with(.cluster(server.url), configuration: .unguarded) { try await $0.connect() }
             }
-            #expect(error?.code == .misconfigured && error?.message.contains("is no Redis Cluster") == true)
+            #expect(error?.code == .misconfigured && error?.message.contains("is not a Redis Cluster") == true)
             var configuration = RedisLocks.Configuration.patient
             configuration.restartGuard = .on
             let refusal = #expect(throws: LockError.self) {

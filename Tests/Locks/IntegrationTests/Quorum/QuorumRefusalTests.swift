@@ -211,7 +211,7 @@ struct QuorumRefusalTests {
                 _ = try await locks.initializeNodes(force: true)
                 guard missing != "+zadd" else {
                     let error = try await refusal(locks, "seat:1")
-                    #expect(error.code == .misconfigured && error.message.contains("give it the rights"))
+                    #expect(error.code == .misconfigured && error.message.contains("grant the permissions"))
                     return
                 }
                 for _ in 0..<100 { try await locks.acquire("seat:1").release() }

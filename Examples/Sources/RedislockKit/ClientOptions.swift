@@ -4,24 +4,34 @@ import ArgumentParser
 package struct ClientOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "A file with the Redis password, in place of the URL's. Read anew for each connection.", valueName: "file"),
+            """
+            Read the Redis password from this file instead of the URL. The file is read again for each connection.
+            """, valueName: "file"),
         transform: { path in
             do throws(Failure) { return try PasswordFile(path) } catch { throw ValidationError(error.sentence) }
         })
     var passwordFile: PasswordFile?
 
-    @Flag(help: "Use a server that may evict keys. When it does, two may hold a lock, even with the same token.")
+    @Flag(
+        help: """
+            Allow a server that may evict keys. After an eviction, two clients may hold the same lock, even with the \
+            same fencing token.
+            """)
     var unsafeAllowEviction = false
 
     @Option(
         help: ArgumentHelp(
-            "How long one request may take: less than a third of the ttl; by default it follows the ttl and the round trip.",
+            """
+            The timeout for one request to a node. It must be less than a third of the ttl. By default, it is \
+            derived from the ttl and the round-trip time.
+            """,
             valueName: "duration"),
         transform: duration)
     var nodeTimeout: Duration?
 
     @Option(
-        help: ArgumentHelp("How long it may take to connect: 10ms to 60s; default 2s.", valueName: "duration"),
+        help: ArgumentHelp(
+            "The timeout for connecting to a node, from 10ms to 60s. The default is 2s.", valueName: "duration"),
         transform: duration)
     var connectTimeout: Duration?
 

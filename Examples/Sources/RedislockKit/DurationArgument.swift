@@ -25,12 +25,12 @@ package enum DurationArgument {
             guard let part = rest.prefixMatch(of: #/([0-9]{0,20})(?:\.([0-9]{1,9}))?\s*([a-z]+)\s*/#),
                 let billionths = billionths(part.1, part.2),
                 let unit = allowed.firstIndex(where: { $0.names.contains(String(part.3)) })
-            else { throw Failure(description: "a duration is written 5 (seconds), 0.5s, 500ms, 2m, 1m30s, 1h or 1d") }
+            else { throw Failure(description: "write a duration as 5 (seconds), 0.5s, 500ms, 2m, 1m30s, 1h or 1d") }
             nanoseconds += billionths * units[unit].milliseconds / 1000
             (rest, allowed) = (rest[part.range.upperBound...], units[(unit + 1)...])
         } while !rest.isEmpty
         guard nanoseconds <= Int128(maximumHours) * 3_600_000_000_000 else {
-            throw Failure(description: "durations end at \(maximumHours)h")
+            throw Failure(description: "a duration must be at most \(maximumHours)h")
         }
         return .nanoseconds(Int64(nanoseconds))
     }

@@ -5,25 +5,31 @@ import RedisLocks
 struct FailoverOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "Turns the failover guard on, for masters with so many replicas: 0 to 16.",
+            """
+            Turn on the failover guard, which keeps locks exclusive across a failover, for masters with this many \
+            replicas (0 to 16).
+            """,
             discussion: """
-                Half of them, rounded up, must confirm each grant and renewal. Default: 2 for redis+sentinel:// and \
-                redis+cluster://, and no guard for other URLs.
+                Half of the replicas, rounded up, must confirm each grant and renewal. The default is 2 for \
+                redis+sentinel:// and redis+cluster://. For other URLs, the guard is off by default.
                 """, valueName: "n"))
     var replicas: Int?
 
     @Flag(
-        help: "A new master pauses, but no replica confirms. A master that is cut off may grant beside its successor.")
+        help: """
+            Make a new master pause, but do not wait for replicas to confirm grants. An old master that is cut \
+            off may then grant the same lock as the new one.
+            """)
     var unsafeFailoverPauseOnly = false
 
-    @Flag(help: "Turns the failover guard off. After a failover two may hold the lock.")
+    @Flag(help: "Turn off the failover guard. After a failover, two clients may hold the same lock.")
     var unsafeNoFailoverGuard = false
 
     func validate() throws {
         guard (0...16).contains(replicas ?? 0) else { throw ValidationError("--replicas must be between 0 and 16") }
         guard [replicas != nil, unsafeFailoverPauseOnly, unsafeNoFailoverGuard].count(where: \.self) <= 1 else {
             throw ValidationError(
-                "--replicas, --unsafe-failover-pause-only and --unsafe-no-failover-guard exclude each other")
+                "--replicas, --unsafe-failover-pause-only and --unsafe-no-failover-guard cannot be combined")
         }
     }
 

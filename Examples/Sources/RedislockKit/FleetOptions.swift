@@ -5,11 +5,11 @@ import RedisLocks
 package struct FleetOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "The longest ttl that anybody uses on these nodes: 100ms to 24h; default 60s.",
+            "The longest ttl that any client uses on these nodes, from 100ms to 24h. The default is 60s.",
             discussion: """
-                The same for the whole fleet. Among several nodes, one that restarted, was emptied or is new does not vote \
-                for a little longer than this, until all that it may have forgotten has expired. A new master under the \
-                failover guard may pause as long.
+                All clients must use the same value. With several nodes, a node that is new, has restarted or was \
+                emptied does not vote for a little longer than this, so that any locks it has lost expire first. \
+                Under the failover guard, a new master may pause for the same time.
                 """,
             valueName: "duration"
         ),
@@ -17,12 +17,19 @@ package struct FleetOptions: ParsableArguments {
     )
     package var maximumTTL = Duration.seconds(60)
 
-    @Option(help: "How far a node's clock may run away from ours, as a part of the time: 0 to 0.1; default 0.01.")
+    @Option(
+        help: """
+            How much faster or slower a node's clock may run than this machine's, as a fraction from 0 to 0.1. The \
+            default is 0.01.
+            """)
     var driftFactor: Double?
 
     @Option(
         help: ArgumentHelp(
-            "How far a node's clock may be off the others' for it to vote: 10ms to 1s; default 1s.",
+            """
+            How far a node's clock may differ from the other nodes' clocks before its vote is ignored, from 10ms \
+            to 1s. The default is 1s.
+            """,
             valueName: "duration"),
         transform: duration)
     var maximumClockSkew: Duration?
@@ -30,25 +37,30 @@ package struct FleetOptions: ParsableArguments {
     @Option(
         name: .customLong("durable-node"),
         help: ArgumentHelp(
-            "As --durable, for the node at this place in the list, from 1. May be repeated.", valueName: "n"))
+            "Like --durable, but only for the nth node in the list, counting from 1. You can repeat this option.",
+            valueName: "n"))
     var durableNodes: [Int] = []
 
-    @Flag(help: "All nodes run with appendonly yes and appendfsync always: a restart costs them no vote.")
+    @Flag(
+        help: """
+            Declare that all nodes run with appendonly yes and appendfsync always, so that they can vote immediately \
+            after a restart.
+            """)
     var durable = false
 
     @Flag(
         name: .customLong("restart-guard"),
         help: """
-            A single node does not vote right after a restart, as several do not in any case: for fleets whose programs \
-            set restartGuard to .on.
+            Make a single node wait after a restart before it grants locks, as Redlock nodes do by default. Use \
+            this flag if your programs set restartGuard to .on.
             """)
     var hasRestartGuard = false
 
     @Flag(
         name: .customLong("unsafe-no-restart-guard"),
         help: """
-            Let nodes vote right after a restart. Two may then hold the lock; with several nodes, even with the same \
-            token.
+            Let nodes vote immediately after a restart. Two clients may then hold the same lock, and with several \
+            nodes they may even get the same fencing token.
             """)
     var noRestartGuard = false
 
@@ -61,13 +73,13 @@ package struct FleetOptions: ParsableArguments {
             throw ValidationError("--maximum-ttl must be between 100ms and 24h")
         }
         guard !hasRestartGuard || !noRestartGuard else {
-            throw ValidationError("--restart-guard and --unsafe-no-restart-guard exclude each other")
+            throw ValidationError("--restart-guard and --unsafe-no-restart-guard cannot be combined")
         }
     }
 
     package func apply(to set: inout NodeSet) throws(Failure) {
         if let stray = durableNodes.first(where: { $0 < 1 || $0 > set.urls.count }) {
-            throw Failure(.usage, "--durable-node is \(stray), but the nodes count from 1 to \(set.urls.count)")
+            throw Failure(.usage, "--durable-node is \(stray), but the nodes are numbered from 1 to \(set.urls.count)")
         }
         set.durableNodes = Set(durableNodes)
         set.maximumClockSkew = maximumClockSkew

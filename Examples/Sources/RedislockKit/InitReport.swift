@@ -72,7 +72,8 @@ struct InitReport {
         let missing = nodes.count { $0.outcome != .initialized }
         guard missing > 0 else { return nil }
         let hint =
-            hasTokens ? "; give a node that restarted the time it needs, or add --force if nobody holds a lock" : ""
+            hasTokens
+            ? "; wait until a restarted node votes again by itself, or add --force if nobody holds a lock" : ""
         return "\(missing) of \(nodes.count) nodes \(missing == 1 ? "was" : "were") not initialized\(hint)"
     }
 }

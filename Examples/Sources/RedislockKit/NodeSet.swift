@@ -27,7 +27,8 @@ package struct NodeSet: Sendable {
     /// What is unwise about them, though it works.
     package var advice: String? {
         guard urls.count.isMultiple(of: 2) else { return nil }
-        return "\(urls.count) nodes tolerate no more failures than \(urls.count - 1), and a split vote is likelier."
+        return "\(urls.count) nodes tolerate no more failures than \(urls.count - 1) would, and make a split vote "
+            + "more likely. Use an odd number of nodes."
     }
 
     /// Whether replicas must confirm, or be counted.

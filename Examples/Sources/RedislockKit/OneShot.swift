@@ -27,7 +27,10 @@ package struct OneShot: Sendable {
             try answer(asJSON ? try report.json() : report.text)
             guard report.exitStatus != .success else { return (.success, nil) }
             try await throwIfRefused(by: locks)
-            return (report.exitStatus, "too few nodes could tell whether \(key) is held: \(report.silence)")
+            return (
+                report.exitStatus,
+                "cannot determine whether \(key) is held, because too few nodes respond or vote: \(report.silence)"
+            )
         }
     }
 
@@ -63,7 +66,7 @@ package struct OneShot: Sendable {
                         + (try await locks.status(of: key).lastRun.map { RunReport($0).text } ?? "no run is recorded"))
                 return (
                     .usage,
-                    "nothing was changed: with --yes, the last run of \(key) would be forgotten, and could run again"
+                    "nothing was changed; add --yes to forget the last run of \(key), so that it can run again"
                 )
             }
             let forgotten = try await locks.forgetLastRun(of: key).map {
@@ -82,8 +85,8 @@ package struct OneShot: Sendable {
                 try answer(StatusReport(try await locks.status(of: key)).text)
                 return (
                     .usage,
-                    "nothing was changed: with --yes, the lock on \(key) would be taken from its holder, who learns of it at "
-                        + "the next renewal, and whoever waits would get it with a greater fencing token"
+                    "nothing was changed; add --yes to take the lock on \(key) away from its holder. The "
+                        + "holder notices at its next renewal, and the next holder gets a greater fencing token"
                 )
             }
             let broken = try await locks.breakLock(key)
@@ -113,7 +116,7 @@ package struct OneShot: Sendable {
 
     private struct Unwritten: Error, CustomStringConvertible {
         let errno: Int32
-        var description: String { "the answer could not be written: \(String(cString: strerror(errno)))" }
+        var description: String { "the output could not be written: \(String(cString: strerror(errno)))" }
     }
 
     /// Throws if the nodes refuse this client, and not if they are only silent.

@@ -41,12 +41,14 @@ package final class PasswordFile: Sendable {
         var bytes = [UInt8](repeating: 0, count: limit + 1)
         let count = fread(&bytes, 1, bytes.count, file)
         guard ferror(file) == 0 else { throw failure("cannot be read: \(String(cString: strerror(errno)))") }
-        guard count <= limit else { throw failure("has more than 64 KiB; it must hold only the password") }
+        guard count <= limit else { throw failure("is larger than 64 KiB; it must contain only the password") }
         guard let text = String(validating: bytes[..<count], as: UTF8.self), !text.contains("\0") else {
-            throw failure("is no UTF-8 text; save it as that")
+            throw failure("is not UTF-8 text; save it as UTF-8")
         }
         let lines = text.unicodeScalars.trimmingPrefix(["\u{FEFF}"]).split { $0 == "\n" || $0 == "\r" }
-        guard lines.count == 1 else { throw failure("has \(lines.count) lines; it must have one, the password") }
+        guard lines.count == 1 else {
+            throw failure("has \(lines.count) lines; it must contain only the password, on one line")
+        }
         return String(lines[0])
     }
 }

@@ -29,19 +29,21 @@ struct ReplicationReport: Encodable, Sendable {
         ]
         let table = Table(header: ["MASTER", "TERM", "REPLICAS", "MUST CONFIRM", "PAUSE"], rows: [row]).text
         guard replicas == 1, neededConfirmations == 1 else { return table }
-        return table + "\n\nWith one replica nothing is granted or renewed while either server is away: add a second."
+        return table
+            + "\n\nWith one replica, nothing is granted or renewed while either server is down, so add a second replica."
     }
 
     /// Why it grants nothing, and what to do.
     func obstacle(pause: Int64?) -> String? {
         if lacksReplicas {
             return
-                "\(master) has \(replicas) of \(neededConfirmations) needed replicas; bring them up, or for a master "
-                + "that never has one set --replicas 0, which pauses after each restart"
+                "\(master) has \(replicas) of \(neededConfirmations) needed replicas; start the replicas, or "
+                + "set --replicas 0 if this master never has any (it then pauses after each restart)"
         }
         return pause.map {
-            "\(master) is new, promoted or restarted, and pauses for another \(Duration.milliseconds($0).forPeople); "
-                + "wait, or run `redislock init` with the same settings if these servers have never granted a lock"
+            "\(master) is new, was promoted or has restarted, so it grants no locks for another "
+                + "\(Duration.milliseconds($0).forPeople); wait, or run `redislock init` with the same settings if "
+                + "these servers have never granted a lock"
         }
     }
 }

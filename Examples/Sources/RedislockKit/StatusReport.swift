@@ -147,7 +147,9 @@ package struct StatusReport: Encodable, Sendable {
             if let problem = node.problem { return "\(node.node): \(problem)" }
             if let advice = node.replication?.obstacle(pause: node.quarantineMilliseconds) { return advice }
             let left = node.quarantineMilliseconds.map { Duration.milliseconds($0).forPeople }
-            return left.map { "\(node.node) does not vote for another \($0), for it restarted, was emptied or is new" }
+            return left.map {
+                "\(node.node) does not vote for another \($0), because it restarted, was emptied or is new"
+            }
         }.joined(separator: "; ")
     }
 }

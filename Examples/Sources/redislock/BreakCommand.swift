@@ -4,24 +4,28 @@ import RedislockKit
 struct BreakCommand: Operation {
     static let configuration = CommandConfiguration(
         commandName: "break",
-        abstract: "Takes a lock from its holder.",
+        abstract: "Takes a lock away from its holder.",
         usage: "redislock break [options] --key <key> [--yes]",
         discussion: """
-            For a holder that hangs and cannot be stopped where it runs. It learns of it
-            at its next renewal, within a third of its ttl; until then two may believe
-            that they hold the lock, and only the fencing token tells them apart. What
-            the nodes know of tokens stays, so the next holder's token is greater.
-            Among several nodes it is taken from all that answer, which must be a majority;
-            what the others remember expires by itself.
+            Use this command when a holder hangs and you cannot stop it on its machine:
+              redislock break --key deploy --yes
 
-            Without --yes it only says what it would do and exits with status 64.
+            Without --yes, it only shows what it would do, and exits with status 64.
+
+            The holder notices the loss at its next renewal, within a third of its ttl.
+            Until then, two processes may both believe that they hold the lock, and only
+            their fencing tokens tell them apart. The nodes keep their record of tokens,
+            so the next holder gets a greater token.
+
+            With several nodes, the lock is removed from every node that responds, and a
+            majority must respond. On the other nodes, the lock expires by itself.
 
             EXIT STATUS
-              0   the lock was removed, or nobody held it
-              64  bad arguments, or --yes is missing
-              69  Redis cannot be reached, or too few nodes answered
-              70  an error in redislock, or the answer could not be written
-              78  Redis refuses the credentials or lacks a permission
+              0   The lock was removed, or nobody held it.
+              64  The arguments are invalid, or --yes is missing.
+              69  Redis is unreachable, or too few nodes responded.
+              70  redislock had an internal error, or could not write its output.
+              78  Redis rejected the credentials, or the Redis user lacks a permission.
             """
     )
 
@@ -29,7 +33,7 @@ struct BreakCommand: Operation {
     @OptionGroup var fleet: FleetOptions
     @OptionGroup var lock: KeyOption
 
-    @Flag(help: "Really do it.")
+    @Flag(help: "Remove the lock. Without this flag, nothing is changed.")
     var yes = false
 
     @OptionGroup var log: VerboseFlag

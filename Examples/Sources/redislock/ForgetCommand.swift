@@ -7,20 +7,23 @@ struct ForgetCommand: Operation {
         abstract: "Forgets the last run of a periodic job, so that you can repeat it.",
         usage: "redislock forget [options] --key <key> [--yes]",
         discussion: """
-            Use it after a job with --once-per or --occurrence has failed. It takes the
-            job's lock, for which it waits up to 30 s, and sets the record on every node
-            back to just before the last occurrence. Earlier occurrences stay done.
-            Then start the job again.
+            Use this command after a job that runs with --once-per or --occurrence has
+            failed, and then start the job again:
+              redislock forget --key nightly --yes
 
-            Without --yes it only shows the last run, and exits with status 64.
+            Without --yes, it only shows the last run, and exits with status 64.
+
+            It waits up to 30 s for the job's lock. It then sets the job's record on every
+            node back to just before the last occurrence. Earlier occurrences still count
+            as done.
 
             EXIT STATUS
-              0   the run was forgotten, or there was none to forget
-              64  bad arguments, or --yes is missing
-              69  a node cannot be reached; run it again when all nodes answer
-              70  an error in redislock, or the answer could not be written
-              75  the job is running
-              78  Redis refuses the credentials or lacks a permission
+              0   The run was forgotten, or there was no run to forget.
+              64  The arguments are invalid, or --yes is missing.
+              69  A node is unreachable. Try again when all nodes respond.
+              70  redislock had an internal error, or could not write its output.
+              75  The job is running.
+              78  Redis rejected the credentials, or the Redis user lacks a permission.
             """
     )
 
@@ -28,7 +31,7 @@ struct ForgetCommand: Operation {
     @OptionGroup var fleet: FleetOptions
     @OptionGroup var lock: KeyOption
 
-    @Flag(help: "Really do it.")
+    @Flag(help: "Forget the last run. Without this flag, nothing is changed.")
     var yes: Bool = false
 
     @OptionGroup var log: VerboseFlag

@@ -4,37 +4,44 @@ import RedislockKit
 struct InitCommand: Operation {
     static let configuration = CommandConfiguration(
         commandName: "init",
-        abstract: "Marks new servers as new, so that they grant locks without a quarantine or a pause.",
+        abstract: "Initializes new Redis servers, so that they grant locks without an initial delay.",
         discussion: """
-            Among several nodes, one without a record of its own (redis-locks:boot) may
-            have forgotten locks that are still held, and does not vote for a little
-            longer than --maximum-ttl. For nodes that never voted this writes the record:
-            once, when the fleet is set up. It asks nothing.
+            Run this command once, when you set up servers for Redlock or for the failover
+            guard. Pass the same options that your other clients use. It does not ask for
+            confirmation, and it prints one line on stdout for each node. For example:
+              redislock init --node redis://a --node redis://b --node redis://c
 
-            Under the failover guard a new master pauses as long, and this ends the pause.
-            Run it when the replicas are online, with the options that the fleet has.
+            Under Redlock, a new node looks like one that has lost its data, including
+            locks that are still held. It therefore does not vote (take part in granting
+            locks) for a little longer than --maximum-ttl. This command writes the record
+            that such a node lacks (redis-locks:boot), so that the node votes at once.
 
-            Nothing is changed when any of the nodes holds fencing tokens or cannot be
-            asked: then the fleet has voted, and a node without tokens has lost them.
-            Give it the time instead. With --force all are initialized all the same: only
-            if you know that nobody holds a lock. To look for tokens it needs SCAN. It
-            prints one line on stdout for each node.
+            Under the failover guard, a new master pauses for the same time, and this
+            command ends the pause. Run it when the replicas are online.
+
+            The command changes nothing if any node is unreachable or already stores
+            fencing tokens. Tokens show that the servers have granted locks before, so a
+            node without tokens has lost its data. In that case, wait until the node votes
+            again by itself. --force initializes the nodes anyway, so use it only if you
+            know that nobody holds a lock. To look for tokens, the Redis user needs the
+            SCAN permission.
 
             EXIT STATUS
-              0   all nodes vote
-              64  bad arguments
-              69  a node could not be reached; without --force no other was changed.
-                  Or a master lacks replicas: run it again when they are online
-              70  an error in redislock, or the answer could not be written
-              78  a node holds fencing tokens, or refuses the credentials or a command;
-                  without --force no other was changed
+              0   All nodes are initialized and can vote.
+              64  The arguments are invalid.
+              69  A node is unreachable, or a master has too few replicas. Try again when
+                  they are online.
+              70  redislock had an internal error, or could not write its output.
+              78  A node stores fencing tokens, or rejected the credentials or a command.
+              Without --force, if one node is unreachable or causes status 78, the other
+              nodes are not changed either.
             """
     )
 
     @OptionGroup var nodes: NodeOptions
     @OptionGroup var fleet: FleetOptions
 
-    @Flag(help: "Initialize nodes that hold fencing tokens, too. Only when nobody holds a lock.")
+    @Flag(help: "Initialize the nodes even if they store fencing tokens. Use this only when nobody holds a lock.")
     var force = false
 
     @OptionGroup var log: VerboseFlag

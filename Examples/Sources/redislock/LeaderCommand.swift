@@ -4,25 +4,28 @@ import RedislockKit
 struct LeaderCommand: Operation {
     static let configuration = CommandConfiguration(
         commandName: "leader",
-        abstract: "Says who leads among the candidates for a lock. Takes no lock.",
+        abstract: "Shows which candidate is the leader, without taking the lock.",
         usage: "redislock leader [options] --key <key> [--follow] [--json]",
         discussion: """
-            Candidates are started with: redislock run --fair --metadata <text>
+            Start each candidate with run --metadata, and then ask for the leader:
+              redislock run --key indexer --fair --metadata 10.0.0.7:8080 -- ./indexer
+              redislock leader --key indexer
 
-            Prints one line: the leader's fencing token, a space and its metadata, or
-            "none". Control characters are written as \\u001b is. The leader may have
-            changed by the time that the line is read.
+            The output is one line with the leader's fencing token, a space and the
+            leader's metadata, or "none" if there is no leader. Control characters are
+            escaped, as in \\u001b. The leader may have changed by the time you read the
+            line.
 
             With --json, each line is one object:
               { "key": "indexer", "token": 1795476033000001 | null,
                 "metadata": "10.0.0.7:8080" | null }
 
             EXIT STATUS
-              0   the question was answered, whether somebody leads or not
-              64  bad arguments
-              69  Redis cannot be reached, or too few nodes answer
-              70  an error in redislock, or the answer could not be written
-              78  Redis refuses the credentials or lacks a permission
+              0   The query succeeded, whether or not there is a leader.
+              64  The arguments are invalid.
+              69  Redis is unreachable, or too few nodes responded.
+              70  redislock had an internal error, or could not write its output.
+              78  Redis rejected the credentials, or the Redis user lacks a permission.
             """
     )
 
@@ -32,10 +35,13 @@ struct LeaderCommand: Operation {
 
     @Flag(
         name: .shortAndLong,
-        help: "Go on, with a line for each change. May skip a short reign, and is silent during an outage of Redis.")
+        help: """
+            Keep running, and print a line whenever the leader changes. A very short term may be missed, and \
+            nothing is printed during a Redis outage.
+            """)
     var follow = false
 
-    @Flag(help: "Answer in JSON.")
+    @Flag(help: "Print the result as JSON.")
     var json = false
 
     @OptionGroup var log: VerboseFlag

@@ -4,25 +4,29 @@ import RedislockKit
 struct ListCommand: Operation {
     static let configuration = CommandConfiguration(
         commandName: "list",
-        abstract: "Lists the locks that are held, and who holds them. Takes no lock.",
+        abstract: "Lists the held locks and their holders, without taking a lock.",
         usage: "redislock list [options] [--prefix <text>] [--json]",
         discussion: """
-            Prints a table with each lock's mode, the time until it expires, the number of
-            waiters in its queue, and its holders. Those who wait for a plain lock are
-            counted only if it has a queue. A lock whose holder has no name is marked as
-            probable, because another program could have stored such a value.
+            To list the held locks whose names begin with "nightly":
+              redislock list --prefix nightly
 
-            It needs the permission SCAN. It searches each server for at most 30 s and
-            100,000 matching keys, and says on stderr when it stops at a limit.
+            The table shows each lock's mode, the time until it expires, the number of
+            waiters in its queue, and its holders. Waiters for a plain exclusive lock are
+            counted only if that lock has a queue. If a holder has no name, its lock is
+            marked "probable", because the key could also belong to another program.
+
+            The Redis user needs the SCAN permission. The search of each server stops after
+            30 s or 100,000 matching keys. If it stops at a limit, a message on stderr says
+            so.
 
             EXIT STATUS
-              0   the locks were listed, perhaps only up to a limit
-              64  bad arguments
-              69  Redis, too many nodes, or a shard of a Cluster cannot be reached
-              70  an error in redislock, or the answer could not be written
-              78  Redis refuses the credentials or lacks a permission
+              0   The locks were listed, possibly only up to a limit.
+              64  The arguments are invalid.
+              69  Redis, too many nodes, or a shard of a Cluster is unreachable.
+              70  redislock had an internal error, or could not write its output.
+              78  Redis rejected the credentials, or the Redis user lacks a permission.
 
-            With --json, one object on stdout:
+            With --json, the output is one object:
               { "locks": [ { "key": "nightly", "holder_names": [ "web-3/4711" ],
                              "mode": "exclusive" | "shared" | "semaphore" | "leader",
                              "remaining_ms": 7412, "waiting": 0, "probable": false } ],
@@ -41,7 +45,7 @@ struct ListCommand: Operation {
     @Option(help: ArgumentHelp("List at most this many locks.", valueName: "n"))
     var maximum: Int = 1000
 
-    @Flag(help: "Answer in JSON.")
+    @Flag(help: "Print the result as JSON.")
     var json: Bool = false
 
     @OptionGroup var log: VerboseFlag

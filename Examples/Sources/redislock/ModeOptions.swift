@@ -4,51 +4,75 @@ import RedislockKit
 
 /// Who may run together, in which order, and how often. The library's limits are checked here to be told in terms of flags.
 struct ModeOptions: ParsableArguments {
-    @Flag(name: [.customShort("x"), .long], help: "Hold the lock alone. This is the default.")
+    @Flag(name: [.customShort("x"), .long], help: "Hold the lock exclusively. This is the default.")
     var exclusive = false
 
-    @Flag(name: .shortAndLong, help: "Hold it together with other readers, and never with an exclusive holder.")
+    @Flag(
+        name: .shortAndLong,
+        help: "Share the lock with other --shared holders (readers), but never with an exclusive holder.")
     var shared = false
 
-    @Option(help: ArgumentHelp("A semaphore with so many permits. Not under Redlock.", valueName: "n"))
+    @Option(
+        help: ArgumentHelp(
+            "Use the lock as a semaphore with this many permits. Redlock does not support a limit above 1.",
+            valueName: "n"))
     var limit: Int?
 
-    @Option(help: ArgumentHelp("How many permits of --limit this command takes; default 1.", valueName: "n"))
+    @Option(help: ArgumentHelp("Take this many of the permits that --limit allows. The default is 1.", valueName: "n"))
     var permits: Int?
 
-    @Flag(help: "Hold it alone, in order of arrival. -v shows the position in the queue.")
+    @Flag(
+        help: """
+            Hold the lock exclusively, and wait for it in order of arrival. With -v, your position in the queue is \
+            logged.
+            """)
     var fair = false
 
     @Option(
         help: ArgumentHelp(
-            "Stand for election: redislock leader shows this text of the holder, up to 1024 bytes.",
-            discussion: "Implies --fair. The default of --wait is then a year.", valueName: "text"))
+            """
+            Run as a candidate for leader. While this process leads, redislock leader prints this text, which may \
+            have up to 1024 bytes.
+            """,
+            discussion: "This option implies --fair, and changes the default of --wait to a year.", valueName: "text"))
     var metadata: String?
 
     @Option(
         help: ArgumentHelp(
-            "Run only if nobody has in this period: 1s to 366d. Otherwise it is a conflict.",
-            discussion: "Periods are counted from 1970 by this machine's clock: those of 24h begin at 00:00 UTC.",
+            """
+            Run the command only if it has not yet run in the current period of this length (1s to 366d). \
+            Otherwise, exit with 75 or --conflict-exit-code.
+            """,
+            discussion: "Periods are counted from 1970 by this machine's clock, so periods of 24h begin at 00:00 UTC.",
             valueName: "duration"),
         transform: period)
     var oncePer: Duration?
 
     @Option(
         help: ArgumentHelp(
-            "Lets the periods begin so much later. Choose it so that the job starts in the middle of one.",
+            """
+            Shift the start of each --once-per period later by this much. Choose it so that the job starts in the \
+            middle of a period.
+            """,
             valueName: "duration"),
         transform: duration)
     var offset: Duration?
 
     @Option(
         help: ArgumentHelp(
-            "Run only if nobody has for this instant, in Unix milliseconds, or for a later one.", valueName: "ms"))
+            """
+            Run the command for this scheduled time, in Unix milliseconds, unless it has already run for this \
+            time or a later one.
+            """, valueName: "ms"))
     var occurrence: Int64?
 
     @Flag(
         help: ArgumentHelp(
-            "Count a run only when it ends with status 0, not when it starts. After a failure, one who waits takes over.",
-            discussion: "The default of --wait is then the period, or a day with --occurrence."))
+            """
+            Count a run as done only when the command exits with status 0, instead of when it starts. If the \
+            command fails, a waiting process takes over.
+            """,
+            discussion: "This flag changes the default of --wait to the period, or to a day with --occurrence."))
     var untilDone = false
 
     func validate() throws {
@@ -59,7 +83,7 @@ struct ModeOptions: ParsableArguments {
                 (1...limit).contains(permits ?? 1), "--permits must be between 1 and --limit, which is \(limit)")
         }
         if let bytes = metadata?.utf8.count {
-            try require(bytes <= 1024, "--metadata has \(bytes) bytes, and may have 1024 at most")
+            try require(bytes <= 1024, "--metadata has \(bytes) bytes, but the limit is 1024")
         }
         if let oncePer {
             let periods = Duration.seconds(1)...Duration.seconds(366 * 86_400)
@@ -76,7 +100,7 @@ struct ModeOptions: ParsableArguments {
             ("--exclusive", exclusive && (shared || limit != nil)),
         ]
         let given = flags.filter(\.isGiven).map(\.name)
-        try require(given.count <= 1, "\(given.prefix(2).joined(separator: " and ")) exclude each other")
+        try require(given.count <= 1, "\(given.prefix(2).joined(separator: " and ")) cannot be combined")
         try require(permits == nil || limit != nil, "--permits needs --limit")
         try require(offset == nil || oncePer != nil, "--offset needs --once-per")
         try require(!untilDone || schedule != nil, "--until-done needs --once-per or --occurrence")
@@ -100,8 +124,8 @@ struct ModeOptions: ParsableArguments {
         if let limit {
             try require(
                 limit == 1 || nodes.urls.count == 1,
-                "--limit above 1 is unsound under Redlock, where holders with different majorities may together exceed "
-                    + "it: use one --node, Sentinels or a Cluster")
+                "--limit above 1 is unsafe under Redlock, because holders with different majorities could "
+                    + "together exceed the limit; use a single --node, Sentinel or a Cluster")
             return .lock(.permits(permits ?? 1, of: limit))
         }
         if let metadata { return .lock(.leader(metadata: metadata)) }
@@ -119,7 +143,8 @@ struct ModeOptions: ParsableArguments {
 private func period(_ text: String) throws -> Duration {
     guard !text.lowercased().contains("mo"), !text.contains(#/M(?![A-Za-z])/#) else {
         throw ValidationError(
-            "write m for minutes; for a monthly job use --occurrence, as `docs/redislock.md#a-monthly-job` shows")
+            "months are not supported, and minutes are written with a lowercase m; for a monthly job, use "
+                + "--occurrence (see `docs/redislock.md#a-monthly-job`)")
     }
     return try duration(text)
 }

@@ -7,12 +7,16 @@ struct NodeOptions: ParsableArguments {
     @Option(
         name: .customLong("node"),
         help: ArgumentHelp(
-            "A Redis that holds the lock: redis://[[user]:password@]host[:port][/db], rediss:// for TLS, or unix:///path.",
+            """
+            The Redis server that stores the lock. Write redis://[[user]:password@]host[:port][/db], rediss:// \
+            for TLS, or unix:///path.
+            """,
             discussion: """
-                Sentinels are redis+sentinel://host,host/service, and a Cluster is redis+cluster://host,host. \
-                Given 2 to 9 times, the lock lives on all of them, and a majority decides (Redlock): independent masters, the \
-                same ones for everybody. 3 survive one failure, 5 two. Default: the environment's REDISLOCK_NODES, with commas \
-                in between, which also keeps a password out of the list of processes.
+                For Sentinel, write redis+sentinel://host,host/service. For a Cluster, write \
+                redis+cluster://host,host. For Redlock, repeat this option to name 2 to 9 independent masters, \
+                the same ones on every client. A majority of them must then grant the lock (vote for it), so 3 \
+                nodes tolerate one failure and 5 tolerate two. The default is the comma-separated list in \
+                REDISLOCK_NODES, which also keeps passwords out of the process list.
                 """,
             valueName: "url"
         )
@@ -38,14 +42,17 @@ struct NodeOptions: ParsableArguments {
 
 struct KeyOption: ParsableArguments {
     /// A list only to notice a second one: the parser would take the last, and the others would not be locked.
-    @Option(name: .customLong("key"), help: "The lock's name: 1 to 512 bytes of UTF-8 with one {hash tag} at most.")
+    @Option(
+        name: .customLong("key"),
+        help: "The lock's name. It must have 1 to 512 bytes of UTF-8, and at most one {hash tag}.")
     var keys: [String]
 
     var key: String { keys.first ?? "" }
 
     func validate() throws {
         guard keys.count == 1 else {
-            throw ValidationError("--key was given \(keys.count) times, but one redislock has one lock")
+            throw ValidationError(
+                "--key was given \(keys.count) times, but redislock takes only one lock; pass --key once")
         }
     }
 }

@@ -11,10 +11,14 @@ import RedislockKit
 struct Redislock: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "redislock",
-        abstract: "flock(1) for a fleet: runs commands under a lock that lives on Redis.",
+        abstract: "Runs commands under a lock on Redis, like flock(1) across many machines.",
         discussion: """
-            Start with:  redislock run --help
-            See it work: redislock demo
+            To let only one machine at a time run a deployment:
+              export REDISLOCK_NODES=redis://redis.internal
+              redislock run --key deploy -- ./deploy.sh
+
+            For more examples, see "redislock run --help". To watch the lock at work, run
+            "redislock demo".
             """,
         version: "0.2.0",
         subcommands: [

@@ -10,86 +10,98 @@ struct RunCommand: Operation {
             redislock run [options] --key <key> -c <line>
             """,
         discussion: """
-            Waits for the lock, runs the command, keeps the lock alive while it runs and
-            releases it when it ends. Standard input, output and error, other open files
-            and the terminal are the command's as they were redislock's.
+            redislock waits for the lock, runs your command, renews the lock while the
+            command runs, and releases the lock when the command exits. The command
+            inherits standard input, output and error, other open files and the terminal.
 
-            A job that many machines start at 03:00 UTC, and one runs. The others wait
-            a little: where all ask several servers at the same time, it may be that
-            nobody gets a majority before they ask again.
-              redislock run --node redis://redis --key nightly --wait 5s \\
-                --once-per 24h --offset 15h --conflict-exit-code 0 -- ./nightly
+            EXAMPLES
+              Run deployments one at a time. Each waits for up to ten minutes:
+                redislock run --node redis://redis --key deploy --wait 10m -- ./deploy
 
-            At most four at a time:
-              redislock run --node redis://redis --key encode --limit 4 -- ./encode
+              Keep the lock on three independent servers, so that one of them may fail:
+                export REDISLOCK_NODES=redis://a,redis://b,redis://c
+                redislock init    # only once, while the servers are new
+                redislock run --key deploy -- ./deploy
 
-            Deployments one after the other, each waiting up to ten minutes:
-              redislock run --node redis://redis --key deploy --wait 10m -- ./deploy
+              Run at most four commands at a time:
+                redislock run --node redis://redis --key encode --limit 4 -- ./encode
 
-            The same on three independent servers, of which one may fail:
-              export REDISLOCK_NODES=redis://a,redis://b,redis://c
-              redislock init        (once, while they are new)
-              redislock run --key deploy -- ./deploy
+              Start a job on many machines at 03:00 UTC, and let only one of them run it:
+                redislock run --node redis://redis --key nightly --wait 5s \\
+                  --once-per 24h --offset 15h --conflict-exit-code 0 -- ./nightly
+              Keep a short --wait here. With several servers, simultaneous requests can
+              split the vote, so that nobody gets the lock until they retry.
 
-            DURATIONS are written 5 (seconds), 0.5s, 500ms, 2m, 1m30s, 1h, 1d, 1w.
+            DURATIONS
+              Write a duration as 5 (seconds), 0.5s, 500ms, 2m, 1m30s, 1h, 1d or 1w.
 
             THE COMMAND'S ENVIRONMENT
               REDISLOCK_KEY            The lock's name.
-              REDISLOCK_FENCING_TOKEN  An integer, greater than that of every holder
-                                       before. Pass it to what the command writes to,
-                                       and let that refuse smaller ones than it saw.
-              REDISLOCK_DEADLINE       When the lock would end if it were never
-                                       renewed, in Unix milliseconds, as of the
-                                       start. It is renewed every third of the ttl.
+              REDISLOCK_FENCING_TOKEN  An integer that is greater than the token of every
+                                       earlier holder. Send it with each write, and have
+                                       your storage reject a token that is smaller than
+                                       one it has already seen.
+              REDISLOCK_DEADLINE       When the lock would expire without a renewal, in
+                                       Unix milliseconds. The value is set once, when the
+                                       command starts. The lock is renewed every third of
+                                       the ttl.
 
             EXIT STATUS
-              The command's own. When signal n ended it, or came before it began, the same
-              one ends redislock, and a shell says 128+n: so Ctrl-C ends a script, too.
-              64   bad arguments, a bad URL among them
-              69   Redis cannot be reached, or too few nodes answer or vote
-              70   an error in redislock
-              74   the lock was lost while the command ran; the command was ended
-              75   somebody else held the lock during the whole --wait, its queue is
-                   full, or the job has already run; unless --conflict-exit-code says
-                   otherwise
-              78   Redis refuses the credentials, lacks a permission, or has settings
-                   that no lock survives
-              126  the command cannot be executed
-              127  the command was not found
-              One line on stderr says why, unless the status is the command's own.
+              redislock exits with the command's status, or with one of the following. For
+              these, one line on stderr gives the reason.
+              64   The arguments are invalid, for example a URL.
+              69   Redis is unreachable, or too few nodes respond or vote.
+              70   redislock had an internal error.
+              74   The lock was lost while the command ran, and the command was terminated.
+              75   Someone else held the lock for the whole --wait, the lock's queue is
+                   full, or the job has already run. --conflict-exit-code replaces 75.
+              78   Redis rejected the credentials, the Redis user lacks a permission, or
+                   the server's settings are unsafe for locks.
+              126  The command cannot be executed.
+              127  The command was not found.
+              If signal n terminates the command, or arrives before the command starts,
+              redislock terminates with the same signal, which a shell reports as 128+n.
+              Ctrl-C therefore also stops a script that calls redislock.
 
             SIGNALS
-              INT, TERM, HUP, QUIT, USR1 and USR2 are passed on to the command, and
-              redislock waits for its end. Ctrl-C reaches the command once. So does
-              what timeout sends, which is passed on all the same, and comes twice then:
-              use timeout --foreground. systemd also signals every process of a unit:
-              set KillMode=mixed in the unit, so that it signals only redislock.
+              redislock forwards INT, TERM, HUP, QUIT, USR1 and USR2 to the command, and
+              waits for the command to exit. Ctrl-C reaches the command only once.
 
-            WHAT THE COMMAND STARTS
-              When the lock is lost, the command gets TERM. What it has started gets it
-              when the command has ended, or after half of --grace: many commands pass
-              it on, and a second signal may abort a cleanup. After --grace, all that is
-              left gets KILL. If the lease has run out, that happens before anybody else
-              can get the lock: earlier, where --ttl and --grace exceed --maximum-ttl.
-              When the command ends after an INT, TERM, HUP or QUIT, or is killed, what
-              it has left running is ended likewise; only then the lock is released.
-              Processes that got Ctrl-C have half of --grace to end before they get TERM,
-              and so has what they start to clean up.
-              When it ends by itself, the lock is released, and what it has left running
-              (a daemon, say) goes on without it.
-              Without /proc, as on macOS, only the command itself is ended: use exec in
-              shell wrappers there.
+              timeout and systemd signal both redislock and the command, so the command
+              gets their signal twice. To avoid that, use timeout --foreground, or set
+              KillMode=mixed in the systemd unit.
 
-            WHEN REDISLOCK ITSELF IS KILLED (kill -9, out of memory)
-              The lock ends after at most --ttl and --grace. On Linux the command, but not
-              what it has started, gets TERM at once, unless it runs as another user
-              (sudo). What goes on does so without the lock (unlike under flock), and only
-              the fencing token protects from it. A redislock that is stopped (Ctrl-Z)
-              loses the lock after --ttl, and kills the command when it goes on. A command
-              with a process group of its own, such as timeout, is not stopped with it.
+            HOW THE COMMAND AND ITS CHILD PROCESSES ARE TERMINATED
+              If the lock is lost, the command gets TERM. Its child processes get TERM when
+              the command has exited, or after half of --grace. They get it later because
+              many commands forward the signal, and a second signal may abort a cleanup.
+              After --grace, all remaining processes get KILL. If the lease has expired,
+              KILL is sent before anyone else can get the lock. It is therefore sent early
+              if --ttl and --grace together exceed --maximum-ttl.
 
-            ANOTHER USER'S COMMAND
-              redislock cannot end what sudo runs as root. Write
+              If the command is killed, or exits after INT, TERM, HUP or QUIT, its
+              remaining child processes are terminated in the same way before the lock is
+              released. Processes that received Ctrl-C, and any that they start in order to
+              clean up, have half of --grace to exit before they get TERM.
+
+              If the command exits by itself, the lock is released. Any process that it
+              leaves running, such as a daemon, continues without the lock.
+
+              On systems without /proc, such as macOS, only the command itself is
+              terminated, so use exec in shell wrappers there.
+
+            IF REDISLOCK ITSELF IS KILLED (kill -9, out of memory) OR SUSPENDED
+              The lock expires after at most --ttl plus --grace. On Linux, the command gets
+              TERM at once, unless it runs as another user (sudo). Its child processes get
+              no signal. Unlike under flock, processes that keep running do not keep the
+              lock, and only the fencing token protects your data from them.
+
+              If redislock is suspended (Ctrl-Z), it loses the lock after --ttl, and kills
+              the command when it resumes. A command that has its own process group, such
+              as timeout, is not suspended with redislock.
+
+            RUNNING A COMMAND AS ANOTHER USER
+              redislock cannot terminate a command that sudo runs as root. Write
               "sudo redislock run -- ...", not "redislock run -- sudo ...".
             """
     )
@@ -99,10 +111,14 @@ struct RunCommand: Operation {
 
     @Option(
         help: ArgumentHelp(
-            "How long the lease lasts without a renewal, at least 100ms. It is no limit on the command.",
+            """
+            How long the lock lasts without a renewal (its lease). The minimum is 100ms. This does not limit how \
+            long the command may run.
+            """,
             discussion: """
-                A shorter one lets others go on sooner after a crash; a longer one survives longer outages of Redis. The \
-                default is 10s, and under the failover guard 30s, as far as --maximum-ttl and --maximum-hold allow.
+                A shorter ttl frees the lock sooner after a crash, and a longer ttl survives longer Redis \
+                outages. The default is 10s. Under the failover guard it is 30s, or less if --maximum-ttl or \
+                --maximum-hold requires that.
                 """,
             valueName: "duration"
         ),
@@ -123,14 +139,19 @@ struct RunCommand: Operation {
     @Option(
         name: [.customShort("w", allowingJoined: true), .customLong("wait"), .customLong("timeout")],
         help: ArgumentHelp(
-            "How long to wait for the lock, or for Redis to answer. By default it waits 30s, and also waits out a pause of the "
-                + "servers. 0s tries once, and gives a Redis that cannot be reached two seconds.", valueName: "duration"
+            """
+            How long to wait for the lock, or for Redis to respond. By default, redislock waits for 30s, and \
+            longer if the servers pause after a failover or a restart. With 0s, it tries once, and waits up to \
+            two seconds for an unreachable Redis.
+            """, valueName: "duration"
         ),
         transform: duration
     )
     var patience: Duration?
 
-    @Flag(name: [.customShort("n"), .customLong("nonblock")], help: "Do not wait: the same as --wait 0.")
+    @Flag(
+        name: [.customShort("n"), .customLong("nonblock")],
+        help: "Do not wait for the lock. This is the same as --wait 0.")
     var triesOnce = false
 
     @OptionGroup(title: "Modes") var mode: ModeOptions
@@ -139,8 +160,11 @@ struct RunCommand: Operation {
 
     @Option(
         help: ArgumentHelp(
-            "How long the command has to end before it gets KILL; default 5s.",
-            discussion: "The lock outlives its --ttl by this much, so that nobody else starts meanwhile.",
+            "How long the command has to exit after TERM, before it gets KILL. The default is 5s.",
+            discussion: """
+                The lock stays in Redis this much longer than --ttl, so that nobody else starts while the command \
+                is exiting.
+                """,
             valueName: "duration"),
         transform: duration
     )
@@ -148,14 +172,19 @@ struct RunCommand: Operation {
 
     @Option(
         help: ArgumentHelp(
-            "The name that status, list and other waiters show for this holder, up to 256 bytes; default: host/process id.",
-            discussion: "An empty name shows none.", valueName: "name"))
+            """
+            The name that status, list and other waiters show for this holder, up to 256 bytes. The default is \
+            the host name and the process id, as in web-3/4711.
+            """,
+            discussion: "Pass an empty name to stay anonymous.", valueName: "name"))
     var holder: String?
 
     @Option(
         help: ArgumentHelp(
-            "The longest the lock is held, whatever the command does; then it counts as lost. At least --ttl; default: no "
-                + "limit.",
+            """
+            Hold the lock for at most this long. After that, the lock counts as lost and the command is \
+            terminated. The value must be at least --ttl. By default, there is no limit.
+            """,
             valueName: "duration"
         ),
         transform: duration
@@ -164,8 +193,12 @@ struct RunCommand: Operation {
 
     @Option(
         help: ArgumentHelp(
-            "The shortest the lock is held, also when the command ends sooner; then redislock ends with it. Default 0s.",
-            discussion: "INT, TERM, HUP or QUIT ends it at once.", valueName: "duration"
+            """
+            Hold the lock for at least this long, even if the command exits sooner. redislock keeps running until \
+            then. The default is 0s.
+            """,
+            discussion: "After INT, TERM, HUP or QUIT, redislock does not wait for this time to pass.",
+            valueName: "duration"
         ),
         transform: duration
     )
@@ -174,13 +207,16 @@ struct RunCommand: Operation {
     @Option(
         name: [.customShort("E", allowingJoined: true), .long],
         help: ArgumentHelp(
-            "The exit status in place of 75, as when somebody else holds the lock, from 0 to 255; nothing is printed then.",
+            """
+            Exit silently with this status (0 to 255) instead of 75, for example when someone else holds the lock.
+            """,
             valueName: "status"))
     var conflictExitCode: UInt8?
 
     @Option(
         name: [.customShort("c"), .customLong("command")],
-        help: ArgumentHelp("A line for $SHELL, or /bin/sh, in place of a command after --.", valueName: "line"))
+        help: ArgumentHelp(
+            "Run this command line with $SHELL (or /bin/sh), instead of a command after --.", valueName: "line"))
     var shellLine: String?
 
     @OptionGroup var fleet: FleetOptions
@@ -197,32 +233,33 @@ struct RunCommand: Operation {
                 "--ttl must be between 100ms and --maximum-ttl, which is \(fleet.maximumTTL.forPeople)")
         }
         guard wait <= .seconds(365 * 86_400) else {
-            throw ValidationError("--wait must be at most a year, 8760h")
+            throw ValidationError("--wait must be at most a year (8760h)")
         }
-        guard !triesOnce || patience == nil else { throw ValidationError("-n and --wait exclude each other") }
+        guard !triesOnce || patience == nil else { throw ValidationError("-n and --wait cannot be combined") }
         guard mode.metadata == nil || maximumHold == nil else {
-            throw ValidationError("--metadata and --maximum-hold exclude each other: a leader's term has no limit")
+            throw ValidationError(
+                "--metadata and --maximum-hold cannot be combined, because a leader's term has no time limit")
         }
         // Success is recorded at the release, so a crash while the lock is kept would repeat a finished job.
         guard !mode.untilDone || minimumHold == .zero else {
-            throw ValidationError("--until-done and --minimum-hold exclude each other")
+            throw ValidationError("--until-done and --minimum-hold cannot be combined")
         }
         guard shellLine == nil || command.isEmpty else {
-            throw ValidationError("there can be one command only: after -c, or after --")
+            throw ValidationError("two commands were given; give one command, either after -c or after --")
         }
         // The parser has replaced the bytes that are no UTF-8.
         guard shellLine?.unicodeScalars.contains("\u{FFFD}") != true else {
-            throw ValidationError("the line after -c is no UTF-8 text: write -- sh -c and the line")
+            throw ValidationError("the command line after -c is not valid UTF-8; pass it as -- sh -c LINE instead")
         }
         guard shellLine != nil || !command.isEmpty else {
-            throw ValidationError("no command given: write -- and the command after the options")
+            throw ValidationError("no command given; add -- and the command after the options, as in -- ./deploy.sh")
         }
         if let maximumHold, !(ttl...Duration.seconds(366 * 86_400)).contains(maximumHold) {
             throw ValidationError(
                 "--maximum-hold must be at least --ttl, which is \(ttl.forPeople), and at most a year")
         }
         guard minimumHold <= maximumHold ?? .seconds(365 * 86_400) else {
-            throw ValidationError("--minimum-hold must not be longer than --maximum-hold, nor than a year, 8760h")
+            throw ValidationError("--minimum-hold must be at most --maximum-hold, and at most a year (8760h)")
         }
     }
 
@@ -231,7 +268,7 @@ struct RunCommand: Operation {
         let typed = CommandLineBytes(afterTerminatorOf: CommandLine.unsafeArgv, count: CommandLine.argc)
         let shell = Console.environment("SHELL").flatMap { $0.isEmpty ? nil : $0 } ?? "/bin/sh"
         guard let line = shellLine.map({ CommandLineBytes(shell, "-c", $0) }) ?? typed else {
-            throw ValidationError("no command given: write -- and the command after the options")
+            throw ValidationError("no command given; add -- and the command after the options, as in -- ./deploy.sh")
         }
         let set = try nodes.nodeSet(fleet)
         var request = RunSession.Request(

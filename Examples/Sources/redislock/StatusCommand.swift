@@ -4,33 +4,41 @@ import RedislockKit
 struct StatusCommand: Operation {
     static let configuration = CommandConfiguration(
         commandName: "status",
-        abstract: "Says whether a lock is held, by whom and for how long, and the last fencing token. Takes no lock.",
+        abstract: "Shows a lock's holder, remaining time and last fencing token, without taking the lock.",
         usage: "redislock status [options] --key <key>",
         discussion: """
-            A table with a line for each node, and what the majority says. FENCE is the
-            last token that the node knows for this lock, or for another one that shares
-            its tokens: it may be greater than any holder's. One of several nodes that has
-            restarted shows none until it grants a lock again. A node that does not vote
-            yet (see --maximum-ttl) may have forgotten a lock: that it knows of none says
-            nothing.
+            To see whether the lock "deploy" is held, and by whom:
+              redislock status --key deploy
 
-            Under the failover guard a second table has the lock's master, its term, its
-            replicas, how many of them must confirm, and what is left of its pause.
+            The first line gives the lock's state according to a majority of the nodes. A
+            table with one row for each node follows.
 
-            The holder is shown by the name that it gave itself: see run --holder. For a
-            periodic job, the last run follows.
+            FENCE is the last fencing token that the node has recorded for this lock, or
+            for another lock that shares its sequence of tokens. It may therefore be
+            greater than the holder's token. With several nodes, a node that has restarted
+            shows no token until it grants a lock again.
 
-            Where run --shared, --limit or --fair is used, the lock's queue follows: how
-            many are admitted and how many wait, and a table of up to 100 holders.
+            VOTES shows whether the node takes part in granting locks. A node that does not
+            vote yet (see --maximum-ttl) may have lost its data, so the lock may be held
+            even if that node reports it as free.
+
+            Under the failover guard, a second table shows the lock's master, the master's
+            term (its replication ID), its number of replicas, how many of them must
+            confirm a grant, and how much longer the master pauses.
+
+            The holder appears under the name that it chose (see run --holder). For a
+            periodic job, the output includes the last run. For a lock that is used with
+            run --shared, --limit or --fair, it includes the number of admitted and waiting
+            clients in the queue, and a table of up to 100 holders.
 
             EXIT STATUS
-              0   the question was answered, whether the lock is held or free
-              64  bad arguments
-              69  Redis cannot be reached, or too few nodes answer or vote to tell
-              70  an error in redislock, or the answer could not be written
-              78  Redis refuses the credentials or lacks a permission
+              0   The query succeeded, whether the lock is held or free.
+              64  The arguments are invalid.
+              69  Redis is unreachable, or too few nodes respond or vote to give a result.
+              70  redislock had an internal error, or could not write its output.
+              78  Redis rejected the credentials, or the Redis user lacks a permission.
 
-            With --json, one object on stdout:
+            With --json, the output is one object:
               { "key": "nightly", "state": "held" | "free" | "unknown",
                 "holder_names": [ "web-3/4711" ],
                 "last_run": { "occurrence": 1795446000000, "forgotten": false } | null,
@@ -48,7 +56,7 @@ struct StatusCommand: Operation {
                                               "replicas": 2,
                                               "needed_confirmations": 1 } | null,
                              "problem": "why it could not be asked" | null } ] }
-            quarantine_ms: for how long the node does not vote yet; null when it votes.
+            quarantine_ms is the time until the node votes, or null if it already votes.
             """
     )
 
@@ -56,7 +64,7 @@ struct StatusCommand: Operation {
     @OptionGroup var fleet: FleetOptions
     @OptionGroup var lock: KeyOption
 
-    @Flag(help: "Answer in JSON.")
+    @Flag(help: "Print the result as JSON.")
     var json = false
 
     @OptionGroup var log: VerboseFlag

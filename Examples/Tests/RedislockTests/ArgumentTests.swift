@@ -17,13 +17,13 @@ struct ArgumentTests {
             (["run", "--node", node, "--key", "k"], "no command given"),
             (["run", "--node", node, "--key", "k", "true"], "no command given"),
             (["run", "--node", node, "--key", "k", "--"], "no command given"),
-            (["run", "--node", node, "--key", "k", "--ttl", "soon", "--", "true"], "a duration is"),
-            (["run", "--node", node, "--key", "k", "-n", "-w", "5", "--", "true"], "exclude each other"),
+            (["run", "--node", node, "--key", "k", "--ttl", "soon", "--", "true"], "write a duration as"),
+            (["run", "--node", node, "--key", "k", "-n", "-w", "5", "--", "true"], "cannot be combined"),
             (["run", "--node", node, "--key", "k", "-c", "true", "--", "true"], "one command"),
             (["run", "--node", node, "--key", "k", "--node-timeout", "9s", "--", "true"], "--node-timeout is 9 s"),
             (["status", "--node", node, "--key", "k", "--drift-factor", "2"], "--drift-factor is 2"),
             (["status", "--node", node, "--key", "k", "--maximum-clock-skew", "2"], "--maximum-clock-skew is 2 s"),
-            (["status", "--node", node, "--key", "k", "--durable-node", "2"], "count from 1 to 1"),
+            (["status", "--node", node, "--key", "k", "--durable-node", "2"], "numbered from 1 to 1"),
             (["status", "--node", node, "--key", "k", "--password-file", "/"], "cannot be read"),
             (["status", "--node", "redis://ann@127.0.0.1:1", "--key", "k"], "--password-file"),
             (["run", "--node", node, "--key", "k", "--ttl", "99ms", "--", "true"], "between 100ms and"),
@@ -44,7 +44,7 @@ struct ArgumentTests {
             (["status", "--node", node, "--key", "k", "--maximum-ttl", "25h"], "--maximum-ttl"),
             (
                 ["status", "--node", node, "--key", "k", "--restart-guard", "--unsafe-no-restart-guard"],
-                "exclude each other"
+                "cannot be combined"
             ),
             (["demo", "--private", "2"], "--private"),
             (["demo", "--private", "3", "--node", node], "--private"),
@@ -72,15 +72,18 @@ struct ArgumentTests {
     @Test(
         "of modes that cannot work are refused by their names",
         arguments: [
-            ("-sx", "--shared and --exclusive exclude"), ("-x --limit 2", "--limit and --exclusive exclude"),
-            ("-s --metadata a", "--shared and --metadata exclude"), ("--fair --once-per 1d", "--fair and --once-per"),
+            ("-sx", "--shared and --exclusive cannot be combined"),
+            ("-x --limit 2", "--limit and --exclusive cannot be combined"),
+            ("-s --metadata a", "--shared and --metadata cannot be combined"),
+            ("--fair --once-per 1d", "--fair and --once-per"),
             ("--once-per 1d --occurrence 5", "--once-per and --occurrence"), ("--permits 2", "needs --limit"),
             ("--occurrence 5 --offset 1h", "--offset needs"), ("--until-done", "--until-done needs"),
             ("--limit 0", "--limit must"), ("--limit 2 --permits 3", "--permits must"),
             ("--once-per 0", "--once-per must"), ("--occurrence=-1", "--occurrence must"),
-            ("-s --key other", "--key was given 2 times"), ("--metadata a --maximum-hold 1h", "--maximum-hold exclude"),
-            ("--once-per 1d --until-done --minimum-hold 1m", "--minimum-hold exclude"),
-            ("--limit 2 --node redis://127.0.0.1:2", "--limit above 1 is unsound under Redlock"),
+            ("-s --key other", "--key was given 2 times"),
+            ("--metadata a --maximum-hold 1h", "--maximum-hold cannot be combined"),
+            ("--once-per 1d --until-done --minimum-hold 1m", "--minimum-hold cannot be combined"),
+            ("--limit 2 --node redis://127.0.0.1:2", "--limit above 1 is unsafe under Redlock"),
             ("--metadata \(String(repeating: "é", count: 513))", "--metadata has 1026 bytes"),
         ])
     func modes(options: String, hint: String) async throws {

@@ -16,7 +16,7 @@ struct DemoTests {
             let result = try await Tool.run("demo", "--private", "3", "--seconds", "3", environment: ["TMPDIR": folder])
             #expect(result.status == 0, "\(result.errors)\(result.output)")
             for word in [
-                "KILLS node 3", "renews its lease at 2 of 3 nodes", "the lock lives on", "KILLS node 2",
+                "KILLS node 3", "renews its lease at 2 of 3 nodes", "the lock is still available", "KILLS node 2",
                 "could not be renewed before its deadline", "is refused (quorumUnreachable)", "Connection refused",
                 "starts node 2 again", "does not vote for another", "all nodes vote again", "FROZEN", "REFUSED",
                 "exit status 74", "strictly increasing", "lost updates   0", "nodes killed   2",

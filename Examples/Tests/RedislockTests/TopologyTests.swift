@@ -32,7 +32,7 @@ struct TopologyTests {
     @Test(
         "Options that cannot work are refused by their names",
         arguments: [
-            ("--replicas 17", "--replicas must be"), ("--replicas 2 --unsafe-no-failover-guard", "exclude each other"),
+            ("--replicas 17", "--replicas must be"), ("--replicas 2 --unsafe-no-failover-guard", "cannot be combined"),
             ("--restart-guard", "leave --restart-guard out"),
             ("--node redis://127.0.0.1:1 --node redis://127.0.0.1:2 --replicas 2", "--replicas only for one node"),
         ])

@@ -26,12 +26,13 @@ extension DemoStage {
     func frozenProcess(_ name: String) async throws {
         let script = ledger.script(hold: .milliseconds(600), ignoresTermination: true)
         let end = try await runOnce(name, script: script) { child in
-            narrator.say(name, "is FROZEN (SIGSTOP), lock in hand; it cannot renew its lease of \(ttl.forPeople)")
+            narrator.say(
+                name, "is FROZEN (SIGSTOP) while holding the lock, and cannot renew its lease of \(ttl.forPeople)")
             let mine = ledger.tokens.last
             try child.send(.suspend)
             do {
                 while ledger.tokens.last == mine { try await Task.sleep(for: .milliseconds(20)) }
-                narrator.say(name, "is thawed (SIGCONT); it does not know yet that somebody else has been in")
+                narrator.say(name, "is resumed (SIGCONT), unaware that someone else has taken the lock meanwhile")
             } catch {
                 // Interrupted: it must not stay frozen.
             }
@@ -44,7 +45,7 @@ extension DemoStage {
 
     private func tellLoss(_ name: String, _ end: TerminationStatus) {
         guard end == .exited(ExitStatus.leaseLost.code) else { return }
-        narrator.lostLease(name, "ends: redislock noticed that the lease was over, exit status 74")
+        narrator.lostLease(name, "stops with exit status 74: redislock noticed that the lease had expired")
     }
 
     /// Runs its arguments, and takes the whole process group along when the pipe at its standard input closes: a process that

@@ -50,10 +50,10 @@ extension DemoStage {
         narrator.holds(name, token: lease.fencingToken, waited: ContinuousClock.now - start)
         let broken = ContinuousClock.now
         try await locks.breakLock(key)
-        narrator.say("operator", "breaks the lock (redislock break); \(name) learns of it when it renews")
+        narrator.say("operator", "breaks the lock (redislock break); \(name) will notice at its next renewal")
         if let reason = await lease.lost() {
             let delay = ContinuousClock.now - broken
-            narrator.lostLease(name, "stops after \(delay.forPeople), without writing: \(reason)")
+            narrator.lostLease(name, "loses its lease after \(delay.forPeople) and does not write: \(reason)")
         }
         // Tells the client that nobody needs the lease any more; that it is lost is known.
         try? await lease.release()

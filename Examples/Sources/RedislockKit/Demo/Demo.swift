@@ -69,7 +69,7 @@ package final class Demo: Sendable {
         for server in await servers.servers {
             stage.narrator.text("  node \(server.number)  \(server.url)  process \(server.process)")
         }
-        stage.narrator.text("They are new, and are told so (redislock init); else they would not vote yet.")
+        stage.narrator.text("The demo initializes them (redislock init), because new servers would not vote yet.")
         try await stage.withClient { locks in
             let report = InitReport(nodes: try await locks.initializeNodes().map { .init($0) })
             guard report.exitStatus == .success else { throw Failure(.software, report.text) }
@@ -89,13 +89,14 @@ package final class Demo: Sendable {
         let narrator = stage.narrator
         narrator.heading("One lock, several contestants, about \(duration.forPeople)")
         narrator.text(
-            "Each reads a number from a file, thinks, and writes it back plus one, under the lock \(stage.key).")
+            "Each takes the lock \(stage.key), reads a number from a file, waits, and writes it back plus one.")
         narrator.text(
-            "ann, ben and cho are tasks with connections of their own; dan and eve are processes (redislock run).")
+            "ann, ben and cho are tasks with their own connections. dan and eve are processes (redislock run).")
         narrator.text(
-            "A lease lasts \(stage.ttl.forPeople) and is renewed while its holder lives. Every grant has a greater token."
+            "A lease lasts \(stage.ttl.forPeople) and is renewed while its holder runs. Each grant has a "
+                + "greater fencing token than the last."
         )
-        narrator.heading("Contention: who comes too late waits")
+        narrator.heading("Contention: the contestants wait for the lock and take turns")
     }
 
     /// Answers the signal that interrupted it, if one did.
@@ -140,13 +141,13 @@ package final class Demo: Sendable {
         var acts: [[Scene]] = [
             [
                 (
-                    "A holder freezes: the lease ends by itself, and the late write is refused",
+                    "A holder freezes: its lease expires, and its late write is refused",
                     { try await stage.frozenProcess("eve") }
                 )
             ],
             [
                 (
-                    "A lock is broken: its holder is told, and the next one has a greater token",
+                    "The lock is broken by an operator: the holder stops, and the next gets a greater token",
                     { try await stage.brokenHolder("fay") }
                 )
             ],
@@ -155,17 +156,17 @@ package final class Demo: Sendable {
             acts += [
                 [
                     (
-                        "A node dies under a held lease: the others are a majority",
+                        "A node dies while the lock is held: the other nodes are still a majority",
                         { try await scenes.minorityDies("flo") }
                     )
                 ],
                 [
                     (
-                        "Most nodes die: whoever holds the lock loses it in time, and nobody gets it",
+                        "Most nodes die: the holder stops in time, and nobody else gets the lock",
                         { try await scenes.majorityDies("hal") }
                     ),
                     (
-                        "They come back empty, and do not vote until what they forgot has expired",
+                        "The nodes restart empty, and do not vote until the locks they lost have expired",
                         { try await scenes.nodesComeBack() }
                     ),
                 ],
@@ -202,9 +203,11 @@ package final class Demo: Sendable {
             narrator.text("  nodes killed   \(counts.nodesKilled), and back without their data")
         }
         guard isIncreasing, lost == 0, !counts.isBroken else {
-            return (ExitStatus(code: 1), "the lock did not do what it promises")
+            return (ExitStatus(code: 1), "a guarantee of the lock was violated; see the output above")
         }
-        guard counts.failures == 0 else { return (ExitStatus(code: 1), "not everything could be shown") }
+        guard counts.failures == 0 else {
+            return (ExitStatus(code: 1), "some scenes of the demo failed; see the output above")
+        }
         return (.success, nil)
     }
 }

@@ -13,13 +13,15 @@ package struct FailoverDemo: Sendable {
     private static let key = "demo"
     private static let scenes: [Scene] = [
         Scene(
-            title: "Without the guard: the new master has missed the lock", isGuarded: false, isLagging: true,
+            title: "Without the failover guard: the lock was not replicated to the new master", isGuarded: false,
+            isLagging: true,
             ttl: .seconds(180)),
         Scene(
-            title: "With the guard: the same accident, and a shorter ttl, which keeps the pause short", isGuarded: true,
+            title: "With the guard: the same failure, with a shorter ttl to keep the pause short", isGuarded: true,
             isLagging: true, ttl: .seconds(6)),
         Scene(
-            title: "With the guard: the new master has the lock, as it mostly does", isGuarded: true, isLagging: false,
+            title: "With the guard: the lock was replicated to the new master, which is the usual case",
+            isGuarded: true, isLagging: false,
             ttl: .seconds(36)),
     ]
 
@@ -29,7 +31,7 @@ package struct FailoverDemo: Sendable {
 
     /// Runs to the end. The sentence, if any, is for stderr.
     package func run() async -> OneShot.Answer {
-        narrator.text("Each scene has a private master, two replicas and a Sentinel. ann and ben want one lock.")
+        narrator.text("Each scene has a private master, two replicas and a Sentinel. ann and ben want the same lock.")
         do {
             for scene in Self.scenes {
                 narrator.heading(scene.title)
@@ -40,7 +42,7 @@ package struct FailoverDemo: Sendable {
             return (failure.status, failure.sentence)
         }
         return narrator.counts.isBroken
-            ? (ExitStatus(code: 1), "the lock did not do what it promises") : (.success, nil)
+            ? (ExitStatus(code: 1), "a guarantee of the lock was violated; see the output above") : (.success, nil)
     }
 
     private func play(_ scene: Scene, on group: PrivateGroup) async throws {
@@ -64,7 +66,7 @@ package struct FailoverDemo: Sendable {
         _ = try await ann.initializeNodes()
         if scene.isLagging {
             try await group.cutOffSuccessor()
-            narrator.say("director", "cuts the link of the replica at port \(group.successor.port)")
+            narrator.say("director", "disconnects the replica at port \(group.successor.port) from its master")
         }
         let lease = try await ann.acquire(Self.key)
         narrator.say("ann", "holds the lock, token \(lease.fencingToken), ttl \(scene.ttl.forPeople)")
@@ -78,15 +80,15 @@ package struct FailoverDemo: Sendable {
 
     private func compete(_ ben: RedisLocks, with first: Lease, isGuarded: Bool) async throws {
         if let pause = try await ben.status(of: Self.key).nodes[0].quarantine {
-            narrator.say("ben", "waits: the new master may lack locks, and grants none for \(pause.forPeople)")
+            narrator.say("ben", "waits: the new master may be missing locks, so it grants none for \(pause.forPeople)")
         }
         async let _ = tellLoss(of: first)
         let second = try await ben.acquire(Self.key)
         let overlap = first.remaining
         narrator.say("ben", "holds the lock, token \(second.fencingToken)")
         if overlap > .zero {
-            narrator.say("director", "TWO HOLDERS: ann believes in her lease until her next renewal is refused")
-            if isGuarded { narrator.broken("the guard has let a second holder in") }
+            narrator.say("director", "TWO HOLDERS: ann considers her lease valid until her next renewal is refused")
+            if isGuarded { narrator.broken("the failover guard allowed a second holder") }
         } else {
             narrator.say("director", "ONE HOLDER at a time: ann's lease had ended")
         }
@@ -100,11 +102,11 @@ package struct FailoverDemo: Sendable {
     private func goOn(with lease: Lease, against ben: RedisLocks) async throws {
         for await case .renewed in lease.events { break }
         try lease.checkValid()
-        narrator.say("ann", "renews her lease at the new master, and goes on")
+        narrator.say("ann", "renews her lease on the new master, and continues")
         guard try await ben.status(of: Self.key).isHeld == true else {
             return narrator.broken("the new master does not have the lock that it has renewed")
         }
-        narrator.say("ben", "finds the lock held there")
+        narrator.say("ben", "sees that the lock is held on the new master")
         narrator.say("director", "ONE HOLDER throughout")
         try await lease.release()
     }

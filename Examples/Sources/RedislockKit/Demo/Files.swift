@@ -11,14 +11,14 @@ enum Files {
         let base = Console.environment("TMPDIR") ?? "/tmp"
         var template = Array("\(base)/redislock-demo.XXXXXX".utf8CString)
         guard mkdtemp(&template) != nil else {
-            throw Failure(.software, "no folder can be made in \(base): \(String(cString: strerror(errno)))")
+            throw Failure(.software, "cannot create a directory in \(base): \(String(cString: strerror(errno)))")
         }
         return String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }
 
     static func makeFolder(_ path: String) throws(Failure) {
         guard mkdir(path, 0o700) == 0 else {
-            throw Failure(.software, "no folder can be made at \(path): \(String(cString: strerror(errno)))")
+            throw Failure(.software, "cannot create the directory \(path): \(String(cString: strerror(errno)))")
         }
     }
 

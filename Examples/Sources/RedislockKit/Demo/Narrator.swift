@@ -72,13 +72,13 @@ final class Narrator: Sendable {
     func holds(_ name: String, token: Int64, waited: Duration) {
         waitsNoMore(name)
         let others = counts.waiting.sorted().joined(separator: ", ")
-        let audience = others.isEmpty ? "nobody waits" : "waiting: \(others)"
+        let audience = others.isEmpty ? "nobody is waiting" : "waiting: \(others)"
         say(name, "holds the lock, token \(token), after \(waited.forPeople); \(audience)")
     }
 
     func wrote(_ name: String, _ number: Int) {
         tally.withLock { $0.accepted += 1 }
-        say(name, "wrote \(number) and releases")
+        say(name, "writes \(number) and releases the lock")
     }
 
     func wasRefused(_ name: String, token: Int64, last: Int64) {

@@ -26,7 +26,7 @@ struct NodeScenes: Sendable {
         guard let token = try await stage.nextGrant(after: grants, within: .seconds(10)) else {
             return narrator.broken("nobody was granted the lock after one of \(count) nodes died")
         }
-        narrator.say("director", "the lock lives on: the next one has it, token \(token)")
+        narrator.say("director", "the lock is still available: the next holder has token \(token)")
     }
 
     /// Waits until all nodes have the lease. A majority is enough for a grant, and the other nodes get it a little
@@ -60,8 +60,8 @@ struct NodeScenes: Sendable {
                 narrator.say(
                     name, "renews its lease at \(nodes.count) of \(count) nodes, \(lease.remaining.forPeople) left")
                 if renewals == 2 { return }
-            case .atRisk(let remaining): narrator.say(name, "is warned: \(remaining.forPeople) left")
-            case .lost(let reason): narrator.lostLease(name, "stops: \(reason)")
+            case .atRisk(let remaining): narrator.say(name, "is warned that its lease has \(remaining.forPeople) left")
+            case .lost(let reason): narrator.lostLease(name, "loses its lease and stops: \(reason)")
             }
         }
         try Task.checkCancellation()
@@ -80,7 +80,8 @@ struct NodeScenes: Sendable {
             }
             if let reason = await loss {
                 let delay = ContinuousClock.now - start
-                narrator.lostLease(name, "stops after \(delay.forPeople), before anybody can be granted it: \(reason)")
+                narrator.lostLease(
+                    name, "loses its lease after \(delay.forPeople), before anyone else can get the lock: \(reason)")
             }
             try? await lease.release()
         }
@@ -109,10 +110,10 @@ struct NodeScenes: Sendable {
         // The quarantine, and some time for the back-off of those who wait.
         let limit = stage.ttl * 2 + .seconds(15)
         guard let token = try await stage.nextGrant(after: grants, within: limit) else {
-            return narrator.broken("nobody was granted the lock in \(limit.forPeople), though all nodes run")
+            return narrator.broken("nobody was granted the lock in \(limit.forPeople), although all nodes are up")
         }
         let delay = (ContinuousClock.now - start).forPeople
-        narrator.say("director", "\(delay) later all nodes vote again, by themselves; first token \(token)")
+        narrator.say("director", "\(delay) later, all nodes vote again automatically; the first new token is \(token)")
     }
 
     // MARK: Parts
@@ -130,7 +131,7 @@ struct NodeScenes: Sendable {
     private func kill(_ number: Int) async throws {
         try await servers.kill(number)
         narrator.killed()
-        narrator.say("operator", "KILLS node \(number) (SIGKILL); \(await nodesAlive().count) of \(count) run")
+        narrator.say("operator", "KILLS node \(number) (SIGKILL); \(await nodesAlive().count) of \(count) are up")
     }
 
     private func nodesAlive() async -> [PrivateServers.Server] {
@@ -141,7 +142,7 @@ struct NodeScenes: Sendable {
     private func refused(_ name: String, _ locks: RedisLocks, wait: Wait) async throws {
         do {
             let lease = try await locks.acquire(stage.otherKey, wait: wait)
-            narrator.broken("\(name) was granted it, token \(lease.fencingToken), without a majority that may vote")
+            narrator.broken("\(name) got the lock, token \(lease.fencingToken), without a voting majority")
             try? await lease.release()
         } catch  where error.code == .cancelled {
             throw CancellationError()
@@ -154,7 +155,7 @@ struct NodeScenes: Sendable {
     }
 
     private func tell(_ report: StatusReport) {
-        narrator.say("operator", "looks at it (redislock status):")
+        narrator.say("operator", "checks the lock (redislock status):")
         for line in report.text.split(separator: "\n", omittingEmptySubsequences: true) {
             narrator.detail(String(line))
         }

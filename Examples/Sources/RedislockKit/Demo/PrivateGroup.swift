@@ -12,7 +12,7 @@ struct PrivateGroup: Sendable {
     /// Returns when the replicas follow, and the Sentinel knows them.
     init(on servers: PrivateServers) async throws {
         guard Files.isProgram("redis-server"), Files.isProgram("redis-cli") else {
-            throw Failure(.notFound, "redis-server and redis-cli must be in PATH: install them")
+            throw Failure(.notFound, "the demo needs redis-server and redis-cli; install them, or add them to PATH")
         }
         self.servers = servers
         // Without a file, a master waits five seconds for more replicas.

@@ -70,7 +70,7 @@ package actor PrivateServers {
     ) async throws -> Result {
         guard count == 0 || Files.isProgram("redis-server") else {
             throw Failure(
-                .notFound, "there is no redis-server in PATH to start: install one, or name nodes with --node")
+                .notFound, "redis-server was not found in PATH; install it, or name existing servers with --node")
         }
         let folder = try Files.makeTemporaryFolder()
         var options = PlatformOptions()
@@ -131,7 +131,7 @@ package actor PrivateServers {
     /// Starts a killed server again where it was, with nothing in it.
     func restart(_ number: Int) async throws {
         guard let process = try await start(number, port: servers[number - 1].port) else {
-            throw Failure(.software, "node \(number) cannot come back: somebody else has taken its port")
+            throw Failure(.software, "node \(number) cannot restart, because another process has taken its port")
         }
         servers[number - 1].process = process
     }
@@ -139,7 +139,7 @@ package actor PrivateServers {
     /// `nil` when somebody else has the port.
     private func start(_ number: Int, port: Int, isSentinel: Bool = false) async throws -> Int? {
         guard let process = Int(try await order("START \(number) \(port) \(isSentinel ? "--sentinel" : "")")) else {
-            throw Failure(.software, "the private servers' shell answered nonsense")
+            throw Failure(.software, "the shell that starts the private servers returned no process id")
         }
         let limit = ContinuousClock.now + .seconds(10)
         var log = ""
@@ -153,8 +153,8 @@ package actor PrivateServers {
             }
             try await Task.sleep(for: .milliseconds(10), clock: .continuous)
         }
-        let last = log.split(separator: "\n").last ?? "it says nothing"
-        throw Failure(.software, "the private redis-server does not start: \(last)")
+        let last = log.split(separator: "\n").last ?? "its log is empty"
+        throw Failure(.software, "the private redis-server did not start: \(last)")
     }
 
     /// Sends one order and waits for the shell's answer. One at a time: nobody but the director gives any.
@@ -163,7 +163,7 @@ package actor PrivateServers {
         if answers.isEmpty, !isOver {
             await withCheckedContinuation { waiting = $0 }
         }
-        guard !answers.isEmpty else { throw Failure(.software, "the private servers' shell is gone") }
+        guard !answers.isEmpty else { throw Failure(.software, "the shell that starts the private servers has exited") }
         return answers.removeFirst()
     }
 

@@ -31,8 +31,8 @@ package enum CommandEnd: Sendable, Hashable, CustomStringConvertible {
     package var description: String {
         switch self {
         case .exited(let code): "exited with status \(code)"
-        case .signalled(let signal): "was ended by signal \(signal)"
-        case .unseen: "has ended, and its status was lost"
+        case .signalled(let signal): "was terminated by signal \(signal)"
+        case .unseen: "has exited, but its exit status is unknown"
         }
     }
 }

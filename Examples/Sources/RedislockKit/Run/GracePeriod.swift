@@ -23,9 +23,9 @@ package struct GracePeriod: Sendable {
     var warning: String? {
         guard afterExpiry < requested else { return nil }
         return
-            "warning: if the lock runs out, the command gets KILL after \(afterExpiry.forPeople), not after the --grace of "
-            + "\(requested.forPeople), because --ttl and --grace together exceed --maximum-ttl, which is "
-            + "\((ttl + afterExpiry).forPeople); lower one of the two, or raise --maximum-ttl in the whole fleet"
+            "warning: --ttl and --grace together exceed --maximum-ttl (\((ttl + afterExpiry).forPeople)), so "
+            + "if the lease expires, the command gets KILL after \(afterExpiry.forPeople) instead of "
+            + "\(requested.forPeople); lower --ttl or --grace, or raise --maximum-ttl on all clients"
     }
 
     /// When to kill a command that was asked to end at `start`.

@@ -61,7 +61,7 @@ package struct PeriodicRun: Sendable {
     private func conflict(_ outcome: RunOutcome<Void>, _ key: String) -> String? {
         switch (outcome, schedule) {
         case (.ran, _): nil
-        case (.alreadyDone, .every): "\(key) has already run in this period of --once-per"
+        case (.alreadyDone, .every): "\(key) has already run in the current --once-per period"
         case (.alreadyDone, .occurrence(let instant)):
             "\(key) has already run for --occurrence \(instant), or a later one"
         case (.runningElsewhere, _): "\(key) was still running elsewhere after a --wait of \(wait.forPeople)"

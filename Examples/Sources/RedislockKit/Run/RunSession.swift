@@ -128,15 +128,16 @@ package final class RunSession: Sendable {
                         if Supervision.asksForEnd(signal) { command?.forgetKeyPress(olderThan: request.grace / 2) }
                     case .noteKeyPress(let signal):
                         command?.noteKeyPress(signal)
-                        logger.info("A key press has asked the command to end, and what it has started.")
+                        logger.info("A key press has signalled the command and its child processes.")
                     case .endAll:
                         guard let command, let lease = grant?.lease else {
                             preconditionFailure("to be ended without a start")
                         }
-                        logger.info("Ending the command, and what it has started.")
+                        logger.info("Terminating the command and its child processes.")
                         if !command.askToEnd(), case .leaseLost = event {
                             BackgroundLog.complain(
-                                "the lock on \(request.key) is lost, but the command runs as another user, and goes on")
+                                "the lock on \(request.key) was lost, but the command runs as another user and "
+                                    + "cannot be terminated; it is still running without the lock")
                         }
                         group.addTask { await self.waitForEnd(of: command, under: lease) }
                     case .askOthers(let isHeld):
@@ -215,7 +216,7 @@ package final class RunSession: Sendable {
     private func waitForEnd(of command: Command, under lease: Lease) async {
         let stopper = CommandStopper(command: command, lease: lease, grace: grace)
         guard let haveAllEnded = try? await stopper.waitForEnd() else { return }
-        if !haveAllEnded { logger.error("Something that the command has started cannot be ended.") }
+        if !haveAllEnded { logger.error("A child process of the command cannot be terminated.") }
         inbox.yield(.event(.noneLeft))
     }
 
@@ -295,7 +296,7 @@ package final class RunSession: Sendable {
             if failure.status == .notObtained, let status = request.conflictStatus { return (status, nil) }
             return (failure.status, failure.sentence)
         case .interrupted(let signal):
-            return (.signalled(signal), "ended by signal \(signal) before the command was started")
+            return (.signalled(signal), "interrupted by signal \(signal) before the command was started")
         case .notStarted(let error):
             let status: ExitStatus = error == ENOENT ? .notFound : .notExecutable
             let sentence = "cannot run \(request.command.program): \(String(cString: strerror(error)))"
@@ -303,11 +304,11 @@ package final class RunSession: Sendable {
         case .leaseLost(let reason, let end):
             return lost(reason, end)
         case .leaseLostBeforeStart:
-            return (.leaseLost, "the lease on \(request.key) was over before the command could be started")
+            return (.leaseLost, "the lease on \(request.key) was lost before the command could be started")
         case .ended(let end):
             guard let notReleased else { return (end.status, end == .unseen ? "the command \(end)" : nil) }
             if let reason = notReleased.code.leaseLossReason { return lost(reason, end) }
-            let sentence = "the lock was not released and expires by itself: \(notReleased.description)"
+            let sentence = "the lock was not released, and will expire by itself: \(notReleased.description)"
             return (end.status, Failure(end.status, sentence).sentence)
         }
     }

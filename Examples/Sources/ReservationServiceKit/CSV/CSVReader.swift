@@ -10,7 +10,7 @@ struct CSVReader {
     }
 
     private static let quote = UInt8(ascii: "\"")
-    private static let advice = "put the whole cell in quotes and double those within, as in \"12\"\" record\""
+    private static let advice = "put the whole cell in quotes and double each quote inside it, as in \"12\"\" record\""
 
     private var rest: ArraySlice<UInt8>
     private let separator: UInt8

@@ -23,8 +23,8 @@ struct DateReader {
         }
         self.dates = dates
         if given == nil, let order, let example = written.first(where: { $0.evidentOrder != nil }) {
-            note =
-                "Read dates with the \(order == .dmy ? "day" : "month") first, as in \(CellText.quoted(example.cell))."
+            let first = order == .dmy ? "day" : "month"
+            note = "Dates were read with the \(first) first, as in \(CellText.quoted(example.cell))."
         }
     }
 
@@ -52,7 +52,7 @@ private struct WrittenDate {
         case flawed(String)
     }
 
-    private static let unreadable = "is no date: write it like 2031-03-04"
+    private static let unreadable = "is not a date: write it like 2031-03-04"
     private static let fillers = Set(
         """
         st nd rd th of mon tue wed thu fri sat sun monday tuesday wednesday thursday friday saturday sunday \
@@ -96,7 +96,7 @@ private struct WrittenDate {
         if year <= 99 {
             guard allowsShortYear else {
                 return .flawed(
-                    "is ambiguous without a year of four digits: write it like 2031-03-04, or give --date-order")
+                    "is ambiguous without a four-digit year: write it like 2031-03-04, or pass --date-order")
             }
             year += 2_000
         }
@@ -121,7 +121,7 @@ private struct WrittenDate {
             if order == .dmy || first == second { return dayFirst }
             let monthFirst = try iso(year, first, second)
             throw CellFlaw(
-                cell, "is ambiguous: write \(dayFirst) or \(monthFirst), or give --date-order dmy or mdy")
+                cell, "is ambiguous: write \(dayFirst) or \(monthFirst), or pass --date-order dmy or mdy")
         }
     }
 
@@ -131,7 +131,12 @@ private struct WrittenDate {
         // Excel makes 1931 of a typed 31.
         guard (2_000...2_999).contains(year),
             DateComponents(year: year, month: month, day: day).isValidDate(in: calendar)
-        else { throw CellFlaw(cell, "is no day of the years 2000 to 2999 (year \(year), month \(month), day \(day))") }
+        else {
+            throw CellFlaw(
+                cell,
+                "is not a valid date in the years 2000 to 2999: it was read as year \(year), month \(month), day \(day)"
+            )
+        }
         return String(format: "%04ld-%02ld-%02ld", year, month, day)
     }
 }

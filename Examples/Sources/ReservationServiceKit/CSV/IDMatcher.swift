@@ -50,19 +50,21 @@ struct IDMatcher {
     mutating func flaw(of id: String, row: Int) -> String? {
         guard !allowsSimilar, !isStored(id) else { return nil }
         let quoted = CellText.quoted(id)
-        let override = "Only if it is another \(column), pass --allow-similar-ids"
+        let override = "If it really is a different \(column), pass --allow-similar-ids"
         let spelling = Self.spelling(of: id, in: column)
         if let other = storedBySpelling[spelling] ?? storedOriginal(of: id) {
             return
-                "\(quoted) is \(CellText.quoted(other)) in the store: spell it so, in a column that is formatted as text. \(override)"
+                "\(quoted) looks like another spelling of \(CellText.quoted(other)) in the store: format the "
+                + "column as text, and use the stored spelling. \(override)"
         }
         if let earlier = newIDs[spelling] {
-            return "\(quoted) is \(CellText.quoted(earlier.id)) in row \(earlier.row): spell both alike. \(override)"
+            return "\(quoted) looks like another spelling of \(CellText.quoted(earlier.id)) in row "
+                + "\(earlier.row): use the same spelling in both rows. \(override)"
         }
         newIDs[spelling] = (id, row)
         guard Self.looksConverted(id) else { return nil }
-        return "\(quoted) was made a number or a date by a spreadsheet: format the column as text, and retype it. "
-            + "Only if it is right, pass --allow-similar-ids"
+        return "\(quoted) looks like an id that a spreadsheet has converted to a number or a date: format the "
+            + "column as text, and retype the id. If it really is correct, pass --allow-similar-ids"
     }
 
     /// An id that the file lists as well was evidently not converted.

@@ -46,7 +46,8 @@ struct ImportPlan {
         var lines = updates.flatMap { $0.report(byItem[$0.item.id] ?? [], available: available[$0.item.id]) }
         if result.isRepetition {
             lines.append(
-                "Skipped on_hand: the same counts were imported before. If they are right today, as after a new count or a correction, pass --count-again."
+                "Skipped on_hand: the same counts were imported before. If they are correct today, for example "
+                    + "because you have counted again or are undoing a mistake, pass --count-again."
             )
         }
         let isIdle = changes.isEmpty && terms.isEmpty && !isCounted && levels.allSatisfy { $0.location == nil }
@@ -66,7 +67,8 @@ struct ImportPlan {
         {
             refusal.add(
                 row: row.number,
-                "\(bucket) has \(committed) held and sold by now, which is more than this row leaves: import again when the holds have ended"
+                "\(bucket) now has \(committed) held or sold, which is more than this row allows: import the "
+                    + "file again after the holds have expired"
             )
         } else if case .invalidRequest(let flaws) = error.code {
             for flaw in flaws {

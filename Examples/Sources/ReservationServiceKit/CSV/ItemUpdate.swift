@@ -4,7 +4,7 @@ import Reservations
 /// An item of a file beside what the store has of it.
 struct ItemUpdate {
     private static let shownChanges = 10
-    private static let holdsAdvice = "wait until the holds end, or cancel them"
+    private static let holdsAdvice = "wait until the holds expire, or cancel them"
 
     let item: ListedItem
     private let stored: [Bucket: BucketState]
@@ -61,20 +61,23 @@ struct ItemUpdate {
     func checkCount(refusal: inout ImportRefusal) {
         guard isCountBelowHolds, let held = stored[.counted(item.id)]?.held else { return }
         refusal.add(
-            row: item.firstRow, .onHand, "the count is below the \(held) held of \(item.id): \(Self.holdsAdvice)")
+            row: item.firstRow, .onHand,
+            "the count is below the \(held) held in carts for \(item.id): \(Self.holdsAdvice)")
     }
 
     func check(refusal: inout ImportRefusal) {
         if oldTerms.kind != item.kind, let other = stored.keys.first(where: { $0.kind != item.kind }) {
             return refusal.add(
                 row: item.firstRow, .item,
-                "\"\(item.id)\" has \(item.kind.stockName) here and \(other.kind.stockName) in the store: use another item"
+                "\"\(item.id)\" has \(item.kind.stockName) in this file, but \(other.kind.stockName) in the "
+                    + "store: use a different item id"
             )
         }
         if let opens = terms.window.opensAt, let closes = terms.window.closesAt, closes <= opens {
             refusal.add(
                 row: (item.terms[.closes] ?? item.terms[.opens])?.row ?? item.firstRow, .closes,
-                "the sale would close at \(TimeReader.text(closes)), but open at \(TimeReader.text(opens)): let it open first"
+                "the sale would close at \(TimeReader.text(closes)), but open at \(TimeReader.text(opens)): "
+                    + "closes must be later than opens"
             )
         }
         for row in item.rows {
@@ -90,10 +93,12 @@ struct ItemUpdate {
         }
         guard capacity < state.sold else {
             return
-                "\(capacity) is below the \(state.held + state.sold) held and sold of \(row.bucket): \(Self.holdsAdvice)"
+                "\(capacity) is below the \(state.held + state.sold) already held or sold for \(row.bucket): "
+                + Self.holdsAdvice
         }
-        let hint = item.kind == .counted ? ". For a count of the shelf, use the column on_hand" : ""
-        return "\(capacity) is below the \(state.sold) sold of \(row.bucket): a capacity includes what is sold\(hint)"
+        let hint = item.kind == .counted ? ". If you have counted the unsold units, use the column on_hand" : ""
+        return "\(capacity) is below the \(state.sold) already sold for \(row.bucket): a capacity must include "
+            + "the sold units\(hint)"
     }
 
     /// No lines when there is nothing to say.
@@ -148,11 +153,12 @@ struct ItemUpdate {
         if unlisted > 0 { lines.append("keeps \(places(unlisted)) that the file does not list") }
         if !keptTerms.isEmpty {
             lines.append(
-                "keeps its \(keptTerms.map(\.rawValue).joined(separator: ", ")): only a file with all its \(item.kind.stockName) removes terms"
+                "keeps its \(keptTerms.map(\.rawValue).joined(separator: ", ")): an empty column removes a "
+                    + "term only if the file lists all \(item.kind.stockName) of the item"
             )
         }
         if terms[.closes] != oldTerms[.closes], let closes = terms.window.closesAt, closes <= Date() {
-            lines.append("is not on sale: the time at which it closes has passed")
+            lines.append("is not on sale: its closing time has passed")
         }
         if isClosed { lines.append("stays closed: reopen it on the operator's page") }
         return lines

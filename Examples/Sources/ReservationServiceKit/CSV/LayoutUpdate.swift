@@ -61,7 +61,7 @@ struct LayoutUpdate {
         }
         if unplaced > 0 {
             lines.append(
-                "layout: no place for \(Self.count(unplaced, "seat")) without a number: add the column position")
+                "layout: cannot place \(Self.count(unplaced, "seat")) without a seat number: add the column position")
         }
         return lines
     }

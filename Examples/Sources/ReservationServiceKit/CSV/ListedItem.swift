@@ -24,7 +24,8 @@ struct ListedItem {
             row.bucket = kind == .seat ? .seat(id, seat) : kind == .night ? .night(id, row.bucket.night) : .counted(id)
             // Even with the same capacity: two rows of 5 may mean 10, and a second 1A may be a mistyped 1B.
             if let earlier = firstRows[row.bucket] {
-                refusal.add(row: row.number, kind.column, "\(row.bucket) is already in row \(earlier): keep one row")
+                refusal.add(
+                    row: row.number, kind.column, "\(row.bucket) is already in row \(earlier): remove one of the rows")
                 continue
             }
             if kind == .seat, !seats.isStored(seat),
@@ -42,7 +43,8 @@ struct ListedItem {
         guard other != kind else { return true }
         refusal.add(
             row: row.number, (other == .counted ? kind : other).column,
-            "\"\(id)\" has \(other.stockName) here and \(kind.stockName) in row \(firstRow): an item has one kind")
+            "\"\(id)\" has \(other.stockName) in this row, but \(kind.stockName) in row \(firstRow): all rows "
+                + "of an item must be of the same kind")
         return false
     }
 
@@ -54,7 +56,8 @@ struct ListedItem {
             guard first.value != value else { continue }
             refusal.add(
                 row: row.number, column,
-                "\"\(value)\" contradicts \"\(first.value)\" in row \(first.row): \"\(id)\" has one \(column)")
+                "\"\(value)\" contradicts \"\(first.value)\" in row \(first.row): \"\(id)\" can have only one "
+                    + "value in this column")
         }
     }
 }

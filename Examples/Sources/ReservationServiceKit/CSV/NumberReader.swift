@@ -17,25 +17,28 @@ struct NumberReader {
             return !needsOther && (mark == usual || needsMark || hasPlainNumber)
         }
         let explained = column.filter { Self.doubtfulMark(in: $0) != nil }.min()
-        note = explained.map { "Read \(CellText.quoted($0)) as \($0.filter(\.isNumber))." }
+        note = explained.map { "\(CellText.quoted($0)) was read as \($0.filter(\.isNumber))." }
     }
 
     func read(_ cell: String, in range: ClosedRange<Int>) throws(CellFlaw) -> Int {
         if cell.hasPrefix("+") {
             throw CellFlaw(
-                cell, "may mean that many more, but an import sets and never adds: write the total without a sign")
+                cell, "looks like an amount to add, but an import only sets totals: write the total without a sign")
         }
         if let number = Int(cell), range.contains(number) { return number }
         let readings = Self.readings(of: cell)
         var value = readings.values.first
         if let mark = Self.doubtfulMark(in: cell) {
             guard thousandsMarks.contains(mark) else {
-                throw CellFlaw(cell, "is ambiguous, for \"\(mark)\" may mark thousands or decimals: write only digits")
+                throw CellFlaw(
+                    cell,
+                    "is ambiguous, because \"\(mark)\" can be a thousands separator or a decimal mark: write "
+                        + "only digits")
             }
             value = readings[mark]
         }
         guard let value, let number = Int(exactly: value), range.contains(number) else {
-            throw CellFlaw(cell, "is no whole number from \(range.lowerBound) to \(range.upperBound)")
+            throw CellFlaw(cell, "is not a whole number from \(range.lowerBound) to \(range.upperBound)")
         }
         return number
     }

@@ -21,12 +21,12 @@ struct SavedText {
     /// - Parameter encoding: as `iconv` calls it; for a file without a byte order mark.
     init(_ bytes: [UInt8], encoding: String?) throws(ImportRefusal) {
         if let format = Self.otherFormats.first(where: { bytes.starts(with: $0.start) }) {
-            throw ImportRefusal("this is \(format.name), not CSV: open the table and \(Self.advice)")
+            throw ImportRefusal("this is \(format.name), not CSV: open it in a spreadsheet program and \(Self.advice)")
         }
         let mark = Self.byteOrderMarks.first { bytes.starts(with: $0.start) }
         if let encoding = mark?.encoding ?? encoding ?? Self.utf16Encoding(of: bytes) {
             guard let decoded = try Self.decode(Array(bytes.dropFirst(mark?.start.count ?? 0)), from: encoding) else {
-                throw ImportRefusal("the file is cut off, or not all of it is \(encoding): \(Self.advice)")
+                throw ImportRefusal("the file is cut off, or part of it is not valid \(encoding): \(Self.advice)")
             }
             text = decoded
         } else if let decoded = String(validating: bytes, as: UTF8.self) {
@@ -35,7 +35,9 @@ struct SavedText {
             let guess = try Self.guess(bytes)
             let sample = guess.text.drop(while: \.isASCII).prefix(12).prefix { !",;\t".contains($0) && !$0.isNewline }
             text = guess.text
-            note = "Read as \(guess.encoding): if \(CellText.quoted(String(sample))) looks wrong, give --encoding."
+            note =
+                "The file was read as \(guess.encoding). If \(CellText.quoted(String(sample))) looks wrong, "
+                + "pass --encoding."
         }
     }
 
@@ -56,7 +58,8 @@ struct SavedText {
         if !hasUTF8, hasOnlyAccents, let text = try? decode(bytes, from: "CP1252") { return (text, "CP1252") }
         throw ImportRefusal(
             row: lossy.prefix { $0 != "\u{FFFD}" }.count(where: \.isNewline) + 1,
-            "this is not UTF-8, and its encoding cannot be told: \(advice), or give --encoding, such as CP949 or CP1251"
+            "the text is not UTF-8, and its encoding cannot be detected: \(advice), or pass --encoding with a "
+                + "name such as CP949 or CP1251"
         )
     }
 
@@ -76,7 +79,8 @@ struct SavedText {
     /// `nil` when the bytes are not of this encoding. Foundation has no name for CP949 on Linux.
     private static func decode(_ bytes: [UInt8], from encoding: String) throws(ImportRefusal) -> String? {
         guard let converter = iconv_open("UTF-8", encoding), Int(bitPattern: converter) != -1 else {
-            throw ImportRefusal("the encoding \(CellText.quoted(encoding)) is unknown here: `iconv -l` lists the names")
+            throw ImportRefusal(
+                "the encoding \(CellText.quoted(encoding)) is not supported: `iconv -l` lists the valid names")
         }
         defer { iconv_close(converter) }
         var (input, unread) = (bytes, bytes.count)

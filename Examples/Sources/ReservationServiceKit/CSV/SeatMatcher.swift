@@ -5,7 +5,8 @@ struct SeatMatcher {
     private typealias Words = SeatAddress.Words
 
     private static let advice: String =
-        "put the stored label into a column seat_id, beside section, row and seat. Only if it is another seat, pass --allow-similar-ids"
+        "add a column seat_id with the seat's stored label, next to section, row and seat. If it really is a "
+        + "different seat, pass --allow-similar-ids"
 
     private let stored: [String: Seat]
     /// Without those that were withdrawn.
@@ -126,8 +127,8 @@ struct SeatMatcher {
             guard let other = others.compactMap(\.self).first else { continue }
             return refusal.add(
                 row: row.number, .seat,
-                "\(CellText.quoted(Self.label(of: row))) is new, but may be a stored seat that the file lacks, such as "
-                    + "\(CellText.quoted(other)): \(Self.advice)")
+                "\(CellText.quoted(Self.label(of: row))) is not in the store, but may be a stored seat under "
+                    + "another name, such as \(CellText.quoted(other)), which the file does not list: \(Self.advice)")
         }
     }
 }

@@ -22,7 +22,7 @@ package struct StockFile {
         progress: (String) -> Void = { _ in }
     ) throws(ImportRefusal) {
         guard bytes.count <= Self.maximumBytes else {
-            throw ImportRefusal("the file has more than \(Self.maximumBytes >> 20) MiB: split it")
+            throw ImportRefusal("the file is larger than \(Self.maximumBytes >> 20) MiB: split it into several files")
         }
         let saved = try SavedText(bytes, encoding: encoding)
         let table = try StockTable(saved.text, mapping: columns, progress: progress)

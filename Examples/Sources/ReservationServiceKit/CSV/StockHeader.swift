@@ -45,13 +45,15 @@ struct StockHeader {
     private var unmatched: [StockColumn] { StockColumn.allCases.filter { mapping[$0]?.isEmpty == false && !has($0) } }
 
     func check(row: Int, refusal: inout ImportRefusal) {
-        for column in repeated { refusal.add(row: row, column, "there are two such columns: keep one") }
+        for column in repeated {
+            refusal.add(row: row, column, "the header has this column more than once: keep only one")
+        }
         var causes = unmatched.map { column in
             let title = mapping[column] ?? ""
             return StockColumn.layoutColumns.contains(column)
                 && titles.map(CellText.folded).contains(CellText.folded(title))
-                ? "--column \(column) needs the column seat, and row or section"
-                : "no column has the title \(CellText.quoted(title)), which --column \(column) names"
+                ? "--column \(column) works only in a file that has the column seat, and also row or section"
+                : "no column has the title \(CellText.quoted(title)), which you passed for --column \(column)"
         }
         if !has(.item), !unmatched.contains(.item) { causes.append(missing(.item, or: nil)) }
         if !hasUnits, !has(.seat), !unmatched.contains(.capacity), !unmatched.contains(.onHand) {
@@ -63,7 +65,7 @@ struct StockHeader {
 
     var titleList: String {
         let filled = titles.filter { !$0.isEmpty }
-        return "The titles are \(filled.prefix(80).map(CellText.quoted).joined(separator: ", "))"
+        return "The file's column titles are \(filled.prefix(80).map(CellText.quoted).joined(separator: ", "))"
             + (filled.count > 80 ? ", ..." : "")
     }
 

@@ -97,7 +97,8 @@ struct StockRowReader {
         guard !table.header.isOverrun(by: row.cells) else {
             refusal.add(
                 row: row.number,
-                "it has more cells than the header: name each column, and put a cell that contains the separator in quotes"
+                "the row has more cells than the header: give every column a title, and put quotes around "
+                    + "cells that contain the separator"
             )
             return nil
         }
@@ -144,7 +145,7 @@ struct StockRowReader {
                 CellFlaw(item, "looks like a row of totals: remove it, or give it a name if it is an item").sentence
         }
         if case let seat = table[row, .seat], Self.placeholders.contains(seat.lowercased()) {
-            doubts[.seat] = CellFlaw(seat, "is no seat: leave the cell empty").sentence
+            doubts[.seat] = CellFlaw(seat, "is not a seat label: leave the cell empty").sentence
         }
         return doubts
     }
@@ -158,31 +159,41 @@ struct StockRowReader {
             return nil
         }
         if StockColumn.layoutColumns.contains(column), !isSeat { return nil }
-        if Self.errorValues.contains(cell) { throw CellFlaw(cell, "is a spreadsheet's error: mend its formula") }
+        if Self.errorValues.contains(cell) {
+            throw CellFlaw(cell, "is a spreadsheet error: fix the formula in this cell")
+        }
         switch column {
         case .item: return try identifier(cell) { .counted($0) }
         case .seat:
             let unitsPosition = table.header.positions[.capacity] ?? table.header.positions[.onHand] ?? 0
             if CellText.isDigits(cell), unitsPosition >= row.cells.count {
-                throw CellFlaw(cell, "may be a capacity, for the row is shorter than the header: add the missing cells")
+                throw CellFlaw(
+                    cell,
+                    "may be a capacity in the wrong column, because the row has fewer cells than the header: "
+                        + "add the missing cells")
             }
             return try identifier(cell) { .seat("any", $0) }
         case .night:
-            if isSeat { throw CellFlaw("a row has a seat or a night, not both: make each show an item of its own") }
+            if isSeat {
+                throw CellFlaw("a row can have a seat or a night, but not both: use a separate item for each show")
+            }
             return try nights.read(cell)
         case .capacity:
             let capacity = try capacities.read(cell, in: 0...Self.largest)
             if isSeat, capacity > 1 {
-                throw CellFlaw(cell, "is too much for a seat: write 1, or 0 to take it off sale")
+                throw CellFlaw(cell, "is too high for a seat: write 1, or 0 to take the seat off sale")
             }
             return String(capacity)
         case .onHand:
             guard !isSeat, table[row, .night].isEmpty else {
-                throw CellFlaw("it is for counted stock: give seats and nights a capacity, which includes what is sold")
+                throw CellFlaw(
+                    "this column is only for counted stock: for seats and nights, use the column capacity, "
+                        + "which includes the sold units")
             }
             guard table[row, .capacity].isEmpty else {
                 throw CellFlaw(
-                    "the row also has a capacity: fill only one of the two, or pass --column capacity= or --column on_hand= to ignore one"
+                    "the row also has a capacity: fill in only one of the two cells, or pass --column "
+                        + "capacity= or --column on_hand= to ignore that column"
                 )
             }
             return String(try counts.read(cell, in: 0...Self.largest))
@@ -194,21 +205,24 @@ struct StockRowReader {
         case .rank: return String(try ranks.read(cell, in: 0...1_000_000_000))
         case .name:
             let name = SpreadsheetText.unprotecting(cell)
-            if name.utf8.count > Self.nameLength { throw CellFlaw(cell, "has more than \(Self.nameLength) bytes") }
+            if name.utf8.count > Self.nameLength {
+                throw CellFlaw(cell, "is longer than \(Self.nameLength) bytes: shorten the name")
+            }
             if name.unicodeScalars.contains(where: CellText.isControl) {
-                throw CellFlaw(cell, "has a control character")
+                throw CellFlaw(cell, "contains a control character: remove it")
             }
             return name
         case .strategy:
             if let strategy = StrategyName(rawValue: CellText.likeness(cell)) { return strategy.rawValue }
-            throw CellFlaw(cell, "is none of \(StrategyName.allCases.map(\.rawValue).joined(separator: ", "))")
+            throw CellFlaw(
+                cell, "is not a strategy: use one of \(StrategyName.allCases.map(\.rawValue).joined(separator: ", "))")
         }
     }
 
     private func checkEmpty(_ column: StockColumn, in row: StockTable.Row) throws(CellFlaw) {
-        if column == .item { throw CellFlaw("it is empty: name the item in every row, or remove the row") }
+        if column == .item { throw CellFlaw("the cell is empty: name the item in every row, or remove the row") }
         if column == .seat, table[row, .night].isEmpty, !table[row, .row].isEmpty, table[row, .capacity].isEmpty {
-            throw CellFlaw("it is empty, but the row of a seat is given: write the seat's number")
+            throw CellFlaw("the cell is empty, but the seat's row is given: add the seat's number")
         }
         let unitsColumn: StockColumn = table.header.has(.onHand) && !table.header.has(.capacity) ? .onHand : .capacity
         guard column == unitsColumn, [.seat, .capacity, .onHand].allSatisfy({ table[row, $0].isEmpty }) else { return }
@@ -216,7 +230,8 @@ struct StockRowReader {
             throw CellFlaw(table[row, .item], "has no seat in this row, so it needs a capacity")
         }
         throw CellFlaw(
-            "it is empty, which may mean none or not counted: remove the row, or write the number if the item is sold by itself"
+            "the cell is empty, which can mean either zero or not counted: write the number, or remove the row "
+                + "if the item is not sold by itself"
         )
     }
 

@@ -22,7 +22,8 @@ struct StockTable {
         let bytes = Array(text.utf8)
         let lines = Self.filledLines(in: bytes)
         guard lines > 0 else { throw ImportRefusal("the file is empty") }
-        let tooLong = ImportRefusal("the file has more than \(Inventory.maximumLevels) rows: split it")
+        let tooLong = ImportRefusal(
+            "the file has more than \(Inventory.maximumLevels) rows: split it into several files")
         guard lines <= Inventory.maximumLevels + Self.headerRows else { throw tooLong }
         let start = try Self.findHeader(in: bytes, mapping: mapping)
         separator = Character(Unicode.Scalar(start.separator))
@@ -94,8 +95,9 @@ struct StockTable {
         }
         if let best, best.header.score > 0 || !mapping.isEmpty { return best }
         throw ImportRefusal(
-            "none of the first \(headerRows) rows is a header that the import knows; \(StockHeader.advice). Add a header, or pass "
-                + "--column item=TITLE and either --column on_hand=TITLE for the units that are not sold yet or --column "
-                + "capacity=TITLE for all units. \(best?.header.titleList ?? "")")
+            "none of the first \(headerRows) rows is a header with known columns (\(StockHeader.advice)). Add "
+                + "a header, or map your own titles: pass --column item=TITLE, and either --column on_hand=TITLE for "
+                + "the units that are not sold yet or --column capacity=TITLE for all units. "
+                + "\(best?.header.titleList ?? "")")
     }
 }

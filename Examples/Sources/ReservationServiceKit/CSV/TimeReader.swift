@@ -18,7 +18,7 @@ struct TimeReader {
         let written = WrittenTime(cell)
         guard !written.date.contains(":"), let day = try dates.read(written.date),
             let midnight = Self.date(day + "T00:00:00Z"), written.isValid
-        else { throw CellFlaw(cell, "is no time: write it like 2031-03-04 10:00 or 2031-03-04T10:00+01:00") }
+        else { throw CellFlaw(cell, "is not a valid time: write it like 2031-03-04 10:00 or 2031-03-04T10:00+01:00") }
         guard written.seconds != nil || allowsDay else {
             throw CellFlaw(cell, "may mean the beginning or the end of that day: add a time, such as 00:00 or 24:00")
         }

@@ -86,7 +86,7 @@ struct LayoutImportTests {
             ("item,row,seat\ng,A,1\ng,B,1\ng,A,01", "row 4, column seat: "),
             ("item,row,seat,rank\ng,A,1,1.5", "row 2, column rank: "),
             ("item,row,seat,position\ng,A,1,1\ng,A,2,1", "row 3, column seat: "),
-            ("item,row,seat\ng,A,", "row 2, column seat: it is empty"),
+            ("item,row,seat\ng,A,", "row 2, column seat: the cell is empty"),
         ])
     func mistakes(file: String, cause: String) async throws {
         let causes = try await TestShop().causes(file)

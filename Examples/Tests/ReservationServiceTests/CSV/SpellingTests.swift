@@ -36,7 +36,9 @@ struct SpellingTests {
                 try await shop.load(first, options: Self.similar)
                 let causes = try await shop.causes(second)
                 #expect(
-                    causes.count == 1 && causes[0].contains("\"\(new)\" is \"\(stored)\" in the store"), "\(causes)")
+                    causes.count == 1
+                        && causes[0].contains("\"\(new)\" looks like another spelling of \"\(stored)\" in the store"),
+                    "\(causes)")
                 #expect(try await shop.load(second, options: Self.similar).last?.contains("1 new") == true)
                 #expect(try await shop.load(second).last?.hasPrefix("Nothing to change") == true)
             }
@@ -61,7 +63,7 @@ struct SpellingTests {
     @Test("The formula that keeps zeros is no new seat")
     func formula() async throws {
         let causes = try await TestShop("item,seat\ncoach,01").causes(#"item,seat\#ncoach,"=""01""""#)
-        #expect(causes[0].contains(#"is "01" in the store"#))
+        #expect(causes[0].contains(#"another spelling of "01" in the store"#))
     }
 
     @Test("A file that lists both spellings shows that they were not converted")

@@ -48,11 +48,11 @@ struct StockFileTests {
         let file = { (item: [UInt8]) in Array("capacity,item\n1,".utf8) + item }
         let korean = try StockFile(file([0xB0, 0xF8, 0xBF, 0xAC]))
         #expect(korean.levels[0].bucket.item == "공연")
-        #expect(korean.notes == ["Read as CP949: if \"공연\" looks wrong, give --encoding."])
+        #expect(korean.notes == ["The file was read as CP949. If \"공연\" looks wrong, pass --encoding."])
         // Valid CP949, too.
         #expect(try StockFile(file([0x47, 0x72, 0xF6, 0xDF, 0x65])).levels[0].bucket.item == "Größe")
         let russian = file([0xC7, 0xE0, 0xEB, 0xFB])
-        #expect(try await causes(russian)[0].hasPrefix("row 2: this is not UTF-8"))
+        #expect(try await causes(russian)[0].hasPrefix("row 2: the text is not UTF-8"))
         #expect(try StockFile(russian, encoding: "CP1251").levels[0].bucket.item == "Залы")
     }
 
@@ -89,40 +89,43 @@ struct StockFileTests {
         ("item,seat\n", "row 1: there are no rows"),
         ("item,seat,limt\na,1,2", "row 1: the column \"limt\" is unknown: pass --column limit=limt if"),
         ("item,date,capacity\na,2031-03-04,2", "row 1: the column \"date\" is unknown: pass --column night=date if"),
-        ("item,seat,Seat\na,1,2", "row 1, column seat: there are two"),
+        ("item,seat,Seat\na,1,2", "row 1, column seat: the header has this column more than once"),
         ("item,name\na,b", "row 1: the column \"capacity\" or \"on_hand\" is missing"),
         ("item,seat\na,\"1\na,2\n", "row 2: a quote (\") is not closed"),
         ("item,capacity\na,1\n12\" record,1", "row 3: a quote (\") is out of place"),
-        ("item,capacity\na,1,000", "row 2: it has more cells"),
-        ("item,capacity,limit\na,1,500,", "row 2: it has more cells"),
+        ("item,capacity\na,1,000", "row 2: the row has more cells"),
+        ("item,capacity,limit\na,1,500,", "row 2: the row has more cells"),
         ("item,seat,capacity\na,100", "row 2, column seat: \"100\" may be a capacity"),
         ("item,capacity\na,1.000", "row 2, column capacity: \"1.000\" is ambiguous"),
         ("item;capacity\na;1.000\nb;5.0", "row 2, column capacity: \"1.000\" is ambiguous"),
         ("item;capacity\na;5,000\nb;0", "row 2, column capacity: \"5,000\" is ambiguous"),
         ("item,night,capacity\na,03/04/2031,1\nb,25.04.2031,1", "row 2, column night: \"03/04/2031\" is ambiguous"),
-        ("item,capacity\na,2.5", "row 2, column capacity: \"2.5\" is no whole number"),
-        ("item,capacity\na,1e99", "row 2, column capacity: \"1e99\" is no whole number"),
+        ("item,capacity\na,2.5", "row 2, column capacity: \"2.5\" is not a whole number"),
+        ("item,capacity\na,1e99", "row 2, column capacity: \"1e99\" is not a whole number"),
         ("item,capacity\na,", "row 2, column capacity: \"a\" has no seat"),
         ("item,capacity\na,5\nTotal,5", "row 3, column item: \"Total\" looks like a row of totals"),
         ("item,capacity\na,5\na,6", "row 3, column item: a is already in row 2"),
-        ("item,capacity\n#REF!,5", "row 2, column item: \"#REF!\" is a spreadsheet's error"),
-        ("item,seat\na,1A\na,1a", "row 3, column seat: \"1a\" is \"1A\" in row 2"),
-        ("item,seat\na,01\na,1", "row 3, column seat: \"1\" is \"01\" in row 2"),
-        ("item,capacity\na,+5", "row 2, column capacity: \"+5\" may mean that many more"),
+        ("item,capacity\n#REF!,5", "row 2, column item: \"#REF!\" is a spreadsheet error"),
+        ("item,seat\na,1A\na,1a", "row 3, column seat: \"1a\" looks like another spelling of \"1A\" in row 2"),
+        ("item,seat\na,01\na,1", "row 3, column seat: \"1\" looks like another spelling of \"01\" in row 2"),
+        ("item,capacity\na,+5", "row 2, column capacity: \"+5\" looks like an amount to add"),
         ("item,capacity,on_hand\na,5,5", "row 2, column on_hand: the row also has a capacity"),
-        ("item,on_hand\na,", "row 2, column on_hand: it is empty"),
-        ("item,seat,on_hand\na,1A,1", "row 2, column on_hand: it is for counted stock"),
-        ("item,night,on_hand\na,2031-03-04,1", "row 2, column on_hand: it is for counted stock"),
-        ("item,seat\na,1\nA,2", "row 3, column item: \"A\" is \"a\" in row 2"),
-        ("item,seat\na,1.00E+05", "row 2, column seat: \"1.00E+05\" was made a number"),
+        ("item,on_hand\na,", "row 2, column on_hand: the cell is empty"),
+        ("item,seat,on_hand\na,1A,1", "row 2, column on_hand: this column is only for counted stock"),
+        ("item,night,on_hand\na,2031-03-04,1", "row 2, column on_hand: this column is only for counted stock"),
+        ("item,seat\na,1\nA,2", "row 3, column item: \"A\" looks like another spelling of \"a\" in row 2"),
+        ("item,seat\na,1.00E+05", "row 2, column seat: \"1.00E+05\" looks like an id that a spreadsheet has converted"),
         ("item,seat\na,\u{1B}[1m", "row 2, column seat: \"\u{FFFD}[1m\" cannot be used"),
-        ("item,seat,capacity\na,1,2", "row 2, column capacity: \"2\" is too much for a seat"),
-        ("item,seat,capacity\na,1,\na,,5", "row 3, column seat: \"a\" has counted stock here and seats in row 2"),
+        ("item,seat,capacity\na,1,2", "row 2, column capacity: \"2\" is too high for a seat"),
+        (
+            "item,seat,capacity\na,1,\na,,5",
+            "row 3, column seat: \"a\" has counted stock in this row, but seats in row 2"
+        ),
         ("item,seat,limit\na,1,2\na,2,3", "row 3, column limit: \"3\" contradicts \"2\" in row 2"),
-        ("item,seat,night\na,1,2031-03-04", "row 2, column night: a row has a seat or a night"),
+        ("item,seat,night\na,1,2031-03-04", "row 2, column night: a row can have a seat or a night"),
         ("item,night,capacity\na,03/04/2031,1", "row 2, column night: \"03/04/2031\" is ambiguous"),
         ("item,night,capacity\na,25-04-31,1", "row 2, column night: \"25-04-31\" is ambiguous"),
-        ("item,night,capacity\na,2031-02-29,1", "row 2, column night: \"2031-02-29\" is no day"),
+        ("item,night,capacity\na,2031-02-29,1", "row 2, column night: \"2031-02-29\" is not a valid date"),
         ("item,night,capacity\na,47911,1", "row 2, column night: \"47911\" looks like a spreadsheet's serial"),
     ]
 
@@ -158,7 +161,7 @@ struct StockFileTests {
     @Test("Too many rows are refused before any is parsed")
     func tooLong() async throws {
         let text = String(repeating: "a\n", count: Inventory.maximumLevels + 200)
-        #expect(try await causes(text.utf8) == ["the file has more than 500000 rows: split it"])
+        #expect(try await causes(text.utf8) == ["the file has more than 500000 rows: split it into several files"])
     }
 }
 

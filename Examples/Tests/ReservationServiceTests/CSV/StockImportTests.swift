@@ -74,11 +74,16 @@ struct StockImportTests {
     @Test("Another kind or spelling than the store's is refused")
     func conflicts() async throws {
         let causes = try await shop.causes("item,seat\ngala,1a\nshirt,1")
-        #expect(causes[0].hasPrefix("row 2, column seat: \"1a\" is \"1A\" in the store: spell it so"))
         #expect(
-            causes[1] == "row 3, column item: \"shirt\" has seats here and counted stock in the store: use another item"
+            causes[0].hasPrefix("row 2, column seat: \"1a\" looks like another spelling of \"1A\" in the store: format")
         )
-        #expect(try await shop.causes("item,seat\nGala,1A")[0].hasPrefix("row 2, column item: \"Gala\" is \"gala\""))
+        #expect(
+            causes[1] == "row 3, column item: \"shirt\" has seats in this file, but counted stock in the store: use a "
+                + "different item id"
+        )
+        #expect(
+            try await shop.causes("item,seat\nGala,1A")[0].hasPrefix(
+                "row 2, column item: \"Gala\" looks like another spelling of \"gala\""))
     }
 
     @Test("A capacity below what is held or sold refuses the whole file", arguments: [false, true])

@@ -85,7 +85,9 @@ struct StocktakeTests {
     func advice() async throws {
         let shop = try await TestShop()
         #expect(try await shop.causes("item,In stock?\ncap,1")[0].contains("--column on_hand=TITLE if"))
-        #expect(try await shop.causes("Artikel,Menge\ncap,1")[0].hasSuffix("The titles are \"Artikel\", \"Menge\""))
+        #expect(
+            try await shop.causes("Artikel,Menge\ncap,1")[0].hasSuffix(
+                "The file's column titles are \"Artikel\", \"Menge\""))
         #expect(
             try await shop.causes("sku,qty\ncap,1", columns: [.item: "sku", .onHand: "qt"])[0].contains(
                 "no column has the title \"qt\""))

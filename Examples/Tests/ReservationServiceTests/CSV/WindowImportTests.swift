@@ -39,10 +39,11 @@ struct WindowImportTests {
         arguments: [
             ("2031-10-26 02:30,", "occurs twice in Europe/Berlin, because the clocks go back: add +02:00 or +01:00"),
             ("2031-03-30 02:30,", "does not exist"), (",2031-03-04", "the end of that day"),
-            ("2031-03-04 10:00 EST,", "is no time"),
-            ("2031-03-04 25:00,", "is no time"), ("10:00,", "is no time"), ("03/04/2031 10:00,", "--date-order"),
-            ("soon,", "is no date"),
-            ("2031-03-04 10:00,2031-03-04 10:00", "let it open first"),
+            ("2031-03-04 10:00 EST,", "is not a valid time"),
+            ("2031-03-04 25:00,", "is not a valid time"), ("10:00,", "is not a valid time"),
+            ("03/04/2031 10:00,", "--date-order"),
+            ("soon,", "is not a date"),
+            ("2031-03-04 10:00,2031-03-04 10:00", "closes must be later than opens"),
         ])
     func doubts(cells: String, cause: String) async throws {
         let causes = try await shop().causes("item,capacity,opens,closes\na,1,\(cells)")

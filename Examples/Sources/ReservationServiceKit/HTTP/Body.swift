@@ -55,7 +55,7 @@ struct ReservationRequest: Decodable {
         if best != nil, members.contains(.lines) {
             throw DecodingError.dataCorruptedError(
                 forKey: .best, in: members,
-                debugDescription: "A reservation has lines or best, not both: send two requests.")
+                debugDescription: "A request can have \"lines\" or \"best\", but not both. Send two requests.")
         }
         lines = best == nil ? try members.decode([Line].self, forKey: .lines) : []
         ttl = try members.wholeNumberIfPresent(.ttl)
@@ -71,7 +71,8 @@ extension [ReservationRequest.Line] {
                 case (nil, nil): .counted(line.item)
                 case (let seat?, nil): .seat(line.item, seat)
                 case (nil, let night?): .night(line.item, night)
-                case (_?, _?): throw Problem.invalid("/lines/\(index)", "A line has a seat or a night, not both.")
+                case (_?, _?):
+                    throw Problem.invalid("/lines/\(index)", "A line can have a seat or a night, but not both.")
                 }
             // The demonstration's stock cannot be deleted, but an import ends its sale.
             if let catalogue, catalogue.item(line.item) == nil, Catalogue.demo.item(line.item) != nil {
@@ -80,9 +81,9 @@ extension [ReservationRequest.Line] {
             if let kind = catalogue?.item(line.item)?.kind, kind != bucket.kind {
                 let advice =
                     switch kind {
-                    case .seat: "has seats: say which \"seat\"."
-                    case .night: "is had by the night: say which \"night\"."
-                    case .counted: "has neither seats nor nights."
+                    case .seat: "is sold by the seat. Add \"seat\" to the line."
+                    case .night: "is sold by the night. Add \"night\" to the line."
+                    case .counted: "has neither seats nor nights. Remove \"seat\" or \"night\" from the line."
                     }
                 throw Problem.invalid("/lines/\(index)", "\"\(line.item)\" \(advice)")
             }
@@ -159,7 +160,8 @@ extension Decoder {
         if let name = all.allKeys.first(where: { Member(stringValue: $0.stringValue) == nil }) {
             let known = Member.allCases.map(\.stringValue).joined(separator: ", ")
             throw DecodingError.dataCorruptedError(
-                forKey: name, in: all, debugDescription: "\(owner) has no \"\(name.stringValue)\", only \(known).")
+                forKey: name, in: all,
+                debugDescription: "\(owner) cannot have the member \"\(name.stringValue)\". Use only: \(known).")
         }
         return try container(keyedBy: type)
     }
@@ -178,7 +180,7 @@ extension KeyedDecodingContainer {
     private func whole(_ number: Double, _ key: Key) throws -> Int {
         guard let whole = Int(exactly: number) else {
             throw DecodingError.dataCorruptedError(
-                forKey: key, in: self, debugDescription: "This must be a whole number.")
+                forKey: key, in: self, debugDescription: "\"\(key.stringValue)\" must be a whole number.")
         }
         return whole
     }
@@ -217,7 +219,8 @@ extension Request {
         let parts = ["line", "lines", "seat", "seats", "night", "nights", "quantity", "quantities", "qty"]
         guard let name = names.sorted().first(where: { parts.contains($0.lowercased()) }) else { return }
         throw Problem.invalid(
-            "/\(name)", "This acts on the whole reservation, never on a part: send it without \"\(name)\".")
+            "/\(name)",
+            "This request acts on the whole reservation, never on a part of it. Send it without \"\(name)\".")
     }
 
     private static func names(in json: Any) -> [String] {
@@ -243,9 +246,9 @@ extension Request {
         case .keyNotFound(let key, let context):
             .invalid(pointer(context.codingPath + [key]), "\"\(key.stringValue)\" is missing.")
         case .typeMismatch(let type, let context) where !context.codingPath.isEmpty:
-            .invalid(pointer(context.codingPath), "This must be \(name(of: type)).")
+            .invalid(pointer(context.codingPath), "\(pointer(context.codingPath)) must be \(name(of: type)).")
         case .valueNotFound(_, let context) where !context.codingPath.isEmpty:
-            .invalid(pointer(context.codingPath), "This must not be null.")
+            .invalid(pointer(context.codingPath), "\(pointer(context.codingPath)) must not be null.")
         case .dataCorrupted(let context) where !context.codingPath.isEmpty:
             .invalid(pointer(context.codingPath), context.debugDescription)
         default: Problem(.malformedBody)

@@ -30,8 +30,8 @@ struct Credentials: Sendable {
             return .failure(
                 .invalid(
                     "On-Behalf-Of",
-                    "The backend names its user in one header On-Behalf-Of: 1 to \(longest) bytes of UTF-8 "
-                        + "without control characters, percent-encoded."))
+                    "The backend must send exactly one On-Behalf-Of header. Its value is the user's id: 1 to "
+                        + "\(longest) bytes of UTF-8 without control characters, percent-encoded."))
         }
         return .success(Caller(user: user))
     }

@@ -93,7 +93,7 @@ package struct Front<Inner: HTTPResponder>: HTTPResponder where Inner.Context ==
         case let error as any HTTPResponseError:
             return Self.problem(for: error.status)
         default:
-            logger.error("A request failed in a way that nobody expected", metadata: ["error": "\(error)"])
+            logger.error("A request failed with an unexpected error", metadata: ["error": "\(error)"])
             return Self.problem(for: .internalServerError)
         }
     }
@@ -108,7 +108,7 @@ package struct Front<Inner: HTTPResponder>: HTTPResponder where Inner.Context ==
             Problem(code: "failed", status: .internalServerError, isRetryable: false) { language in
                 language == .korean
                     ? "서비스에 문제가 생겼습니다. 잠시 후 다시 시도해 주세요."
-                    : "Something is wrong on our side. Please try again later."
+                    : "Something went wrong on our side. Please try again later."
             }
         }
     }

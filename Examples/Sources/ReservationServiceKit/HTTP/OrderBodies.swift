@@ -18,10 +18,10 @@ struct Reason: Decodable {
 
     init(_ text: String, upTo bytes: Int) throws(Problem) {
         guard !text.isEmpty, text.utf8.count <= bytes else {
-            throw .invalid("/reason", "The reason has from 1 to \(bytes) bytes.")
+            throw .invalid("/reason", "The reason must be 1 to \(bytes) bytes long.")
         }
         guard !text.unicodeScalars.contains(where: { $0.properties.generalCategory == .control }) else {
-            throw .invalid("/reason", "The reason has a control character.")
+            throw .invalid("/reason", "The reason must not contain control characters.")
         }
         self.text = text
     }

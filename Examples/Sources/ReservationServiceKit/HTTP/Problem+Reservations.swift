@@ -93,7 +93,7 @@ extension Problem {
             code: "invalid-request", status: .unprocessableContent, isRetryable: false,
             members: [("errors", errors([(pointer, detail)]))]
         ) { language in
-            language == .korean ? "요청 내용이 올바르지 않습니다: \(pointer)" : "This request cannot be: \(detail)"
+            language == .korean ? "요청 내용이 올바르지 않습니다: \(pointer)" : "The request is invalid: \(detail)"
         }
     }
 }

@@ -108,22 +108,23 @@ extension Problem {
 extension Problem.Own {
     fileprivate var english: String {
         switch self {
-        case .unauthenticated: "We do not know who is asking. Please open the page first, or send a bearer token."
-        case .forbidden: "This token does not allow that."
+        case .unauthenticated: "The request is not authenticated. Please open the page first, or send a bearer token."
+        case .forbidden: "This token does not have permission for this request."
         case .crossOrigin: "This request came from another site, and was not carried out."
         case .noSuchResource: "There is nothing at this address."
-        case .methodNotAllowed: "That cannot be done here."
+        case .methodNotAllowed:
+            "This address does not support this HTTP method. The Allow header lists the supported methods."
         case .idempotencyKeyMissing:
-            "The request needs an Idempotency-Key, so that it can be repeated without being done twice."
-        case .malformedBody: "The request's body is not JSON of the expected form."
+            "The request needs an Idempotency-Key header, so that it can be retried without being carried out twice."
+        case .malformedBody: "The request body is not valid JSON, or does not have the expected structure."
         case .bodyTooLarge: "The request is too large."
-        case .unsupportedMediaType: "The request's body must be application/json."
-        case .rateLimited: "You are sending requests very quickly. Nothing was changed. Please wait a moment."
-        case .tooManyStreams: "Many people are watching at this moment. Live updates will start again shortly."
-        case .overloaded: "Very many people are here at this moment. Nothing was changed. Please try again shortly."
-        case .timedOut: "This took too long, and was given up. Please send the same request again."
-        case .lineClosed: "The line is not open yet. Please send the same request again in a moment."
-        case .rushRunning: "A load test is running. Please wait for its end."
+        case .unsupportedMediaType: "The request body must be sent with Content-Type: application/json."
+        case .rateLimited: "You are sending requests too quickly. Nothing was changed. Please wait a moment."
+        case .tooManyStreams: "Too many people are watching right now. Live updates will resume shortly."
+        case .overloaded: "The shop is very busy right now. Nothing was changed. Please try again shortly."
+        case .timedOut: "The request timed out. Please send the same request again."
+        case .lineClosed: "The waiting line is not open yet. Please send the same request again in a moment."
+        case .rushRunning: "A load test is already running. Please wait until it has finished."
         }
     }
 

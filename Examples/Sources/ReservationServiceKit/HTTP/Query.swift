@@ -10,7 +10,9 @@ struct Query {
         for pair in (request.uri.query ?? "").split(separator: "&") {
             let name = String(pair.prefix { $0 != "=" })
             guard names.contains(name) else {
-                throw .invalid("?\(name)", "There is no parameter \"\(name)\", only \(names.joined(separator: ", ")).")
+                throw .invalid(
+                    "?\(name)",
+                    "The query parameter \"\(name)\" is unknown. Use only: \(names.joined(separator: ", ")).")
             }
             let sent = String(pair.dropFirst(name.count + 1)).replacingOccurrences(of: "+", with: " ")
             guard let value = sent.removingPercentEncoding, !value.hasControlCharacter else {
@@ -31,7 +33,7 @@ struct Query {
     /// Refuses an empty one: with a variable that was not set, a search would find everybody's reservations.
     func identifier(_ name: String) throws(Problem) -> String? {
         guard !all(name).contains("") else {
-            throw .invalid("?\(name)", "\(name) is empty: fill it in, or leave it out.")
+            throw .invalid("?\(name)", "\(name) is empty. Give it a value, or leave it out.")
         }
         return try text(name)
     }

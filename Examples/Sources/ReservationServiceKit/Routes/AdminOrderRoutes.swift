@@ -46,7 +46,8 @@ struct AdminOrderRoutes {
             guard error.code == .misconfigured else { throw error }
             // A service usually runs as a user who may only sell. Unlike a buyer, the operator can act on the cause.
             throw Problem(code: Problem.Own.forbidden.rawValue, status: .forbidden, isRetryable: false) { _ in
-                "This service cannot erase a holder: run `reservation-service erase` as the owner of the tables. \(error.message)"
+                "The service is not allowed to erase a holder. Run `reservation-service erase` as the owner of "
+                    + "the tables. \(error.message)"
             }
         }
     }

@@ -67,10 +67,13 @@ struct AdminRoutes {
             case (let seat?, nil): .seat(item.id, seat)
             case (nil, let night?): .night(item.id, night)
             case (nil, nil): .counted(item.id)
-            default: throw Problem.invalid("/seat", "A change is for a seat or a night, not both.")
+            default: throw Problem.invalid("/seat", "A change of stock can have a seat or a night, but not both.")
             }
         guard bucket.kind == item.kind else {
-            throw Problem.invalid("/seat", "\(item.id) is of the kind \(item.kind.rawValue).")
+            throw Problem.invalid(
+                "/seat",
+                "\"\(item.id)\" is an item of the kind \"\(item.kind.rawValue)\". Send \"seat\" for a seat, "
+                    + "\"night\" for a night, and neither for counted stock.")
         }
         let (actor, caller) = (reason.actor, "operator")
         let key = try await sent.text(for: .restock(bucket, callers: [actor, caller]), in: shop)
@@ -124,12 +127,13 @@ struct AdminRoutes {
             throw Problem.invalid("/item", "A load test needs an open, counted item of the demonstration.")
         }
         guard shop.settings.buyersConfirm else {
-            throw Problem.invalid("/item", "A load test needs buyers who confirm: serve without --backend-confirms.")
+            throw Problem.invalid(
+                "/item", "A load test needs buyers who can confirm. Start the service without --backend-confirms.")
         }
         for (name, value, range) in [
             ("units", body.units, 1...100_000), ("buyers", body.buyers, 1...50_000), ("seconds", body.seconds, 1...120),
         ] where !range.contains(value) {
-            throw Problem.invalid("/\(name)", "\(name) is from \(range.lowerBound) to \(range.upperBound).")
+            throw Problem.invalid("/\(name)", "\(name) must be from \(range.lowerBound) to \(range.upperBound).")
         }
         var plan = shop.rushPlan(url: await shop.rushDesk.ownURL, item: item.id)
         (plan.units, plan.buyers, plan.seconds) = (body.units, body.buyers, Double(body.seconds))

@@ -78,7 +78,7 @@ struct ItemRoutes {
     private func events(of ids: [String], _ request: Request) async throws -> Response {
         guard !ids.isEmpty else { throw Problem(.noSuchResource) }
         guard Set(ids).count <= Self.itemsPerStream else {
-            throw Problem.invalid("?item", "One stream has at most \(Self.itemsPerStream) items.")
+            throw Problem.invalid("?item", "One stream can follow at most \(Self.itemsPerStream) items.")
         }
         var names: [String] = []
         for id in Set(ids).sorted() { names.append(try await shop.item(id).id) }

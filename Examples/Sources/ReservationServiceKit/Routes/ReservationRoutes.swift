@@ -122,7 +122,7 @@ struct ReservationRoutes {
             throw ReservationError(.unknownBucket(.counted(id)), "\(id) is not on offer.")
         }
         guard kind ?? .seat == .seat else {
-            throw Problem.invalid("/best/item", "\"\(id)\" has no seats: send \"lines\".")
+            throw Problem.invalid("/best/item", "\"\(id)\" has no seats. Send \"lines\" instead of \"best\".")
         }
     }
 

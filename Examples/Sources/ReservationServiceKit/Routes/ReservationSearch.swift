@@ -10,7 +10,7 @@ struct ReservationSearch {
     /// - Parameter caller: whose reservations; `nil` for everybody's.
     func page(_ request: Request, of caller: Caller? = nil) async throws -> Response {
         let query = try Query(request, names: (caller == nil ? ["holder"] : []) + Self.filters + ["after", "limit"])
-        let after = try query.value("after", mustBe: "the \"next\" of the page before") { ReservationID($0) }
+        let after = try query.value("after", mustBe: "the \"next\" value of the previous page") { ReservationID($0) }
         let page = try await shop.service.orders.find(
             Self.filter(query, holder: caller?.holder), after: after, limit: query.number("limit") ?? 100)
         return .json(

@@ -194,13 +194,14 @@ package struct Server: Sendable {
 
     package static func explained(_ error: any Error, _ settings: ServiceSettings) -> any Error {
         if let error = error as? IOError, error.errnoCode == EADDRINUSE {
-            return Failure(.unreachable, "somebody else listens on port \(settings.port): choose another with --port")
+            return Failure(.unreachable, "port \(settings.port) is already in use: choose another port with --port")
         }
         let refusals = [EADDRNOTAVAIL, EACCES, EPERM]
         if error is SocketAddressError || error is SocketAddressError.UnknownHost
             || (error as? IOError).map({ refusals.contains($0.errnoCode) }) == true
         {
-            return Failure(.usage, "cannot listen at \(settings.host), port \(settings.port): \(error)")
+            return Failure(
+                .usage, "cannot listen on \(settings.host), port \(settings.port) (\(error)): check --host and --port")
         }
         return error
     }

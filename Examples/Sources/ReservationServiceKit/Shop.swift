@@ -72,7 +72,7 @@ package final class Shop: Sendable {
 
     static func makeQueue(_ settings: ServiceSettings, _ logger: Logger) throws -> RedisStreamQueue {
         guard let url = settings.queueNode ?? settings.nodes.urls.first else {
-            throw Failure(.usage, "there is no server for waiting lines: give --queue-node or --node")
+            throw Failure(.usage, "there is no Redis server for the waiting lines: pass --queue-node or --node")
         }
         var configuration = RedisStreamQueue.Configuration()
         configuration.prefix = settings.queuePrefix

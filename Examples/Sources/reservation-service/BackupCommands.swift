@@ -4,21 +4,21 @@ import ReservationServiceKit
 
 private let exitStatuses = """
     EXIT STATUS
-      0   done
-      64  bad arguments, or a store that is not SQLite
+      0   success
+      64  the arguments are invalid, or the store is not SQLite
       69  the disk is full, or has failed
       75  the store is in use
-      78  a file is missing, damaged, or in the way
+      78  a file is missing or damaged, or the backup file already exists
     """
 
 struct BackupCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "backup", abstract: "Copies a SQLite store into a new file, also while it sells.",
+        commandName: "backup", abstract: "Copies a SQLite store to a new file, even while the service is running.",
         discussion: exitStatuses)
 
     @OptionGroup var store: StoreOption
 
-    @Option(help: ArgumentHelp("The copy. No file is replaced.", valueName: "file"))
+    @Option(help: ArgumentHelp("The backup file to create. An existing file is never overwritten.", valueName: "file"))
     var to: String
 
     func run() async throws {
@@ -29,16 +29,17 @@ struct BackupCommand: AsyncParsableCommand {
 
 struct RestoreCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "restore", abstract: "Replaces all that a SQLite store holds by a backup. Stop the service first.",
+        commandName: "restore",
+        abstract: "Replaces the contents of a SQLite store with a backup. Stop the service first.",
         discussion: exitStatuses)
 
     @OptionGroup var store: StoreOption
 
-    @Option(help: ArgumentHelp("The backup.", valueName: "file"))
+    @Option(help: ArgumentHelp("The backup file to restore.", valueName: "file"))
     var from: String
 
     func run() async throws {
         try await StoreChoice.restore(store.value, from: from)
-        Console.print("Restored from \(from). What was sold after that backup is for sale again.")
+        Console.print("Restored from \(from). Units that were sold after that backup are for sale again.")
     }
 }

@@ -7,15 +7,20 @@ import Reservations
 
 struct ServeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "serve", abstract: "Answers requests until Ctrl-C, and then finishes those under way.",
+        commandName: "serve", abstract: "Runs the HTTP service until you stop it with Ctrl-C or SIGTERM.",
         discussion: """
-            Offers what was imported, or else the demonstration. With RESERVATION_BACKEND_TOKEN
-            set, a server of yours may act for its users, and follow the feed of events.
+            The service sells the stock that you have imported. If the store has no import, it sells demonstration \
+            stock. When you stop it, it first finishes the requests that are in progress.
+
+            Set RESERVATION_BACKEND_TOKEN to let your own server act for its users and read the event feed.
+
+            EXAMPLE
+              reservation-service serve --store sqlite:shop.sqlite --hold 10m
             """)
 
     @OptionGroup var options: ServeOptions
 
-    @Flag(help: "Put no stock of the demonstration into the store, from which it cannot be deleted.")
+    @Flag(help: "Do not add the demonstration stock to the store. Once added, that stock cannot be deleted.")
     var noDemo = false
 
     func run() async throws {
@@ -28,7 +33,7 @@ struct ServeCommand: AsyncParsableCommand {
 
 struct MigrateCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "migrate", abstract: "Brings the schema up to date.")
+        commandName: "migrate", abstract: "Creates the store's schema, or upgrades it to this version.")
 
     @OptionGroup var store: StoreOption
 
@@ -41,14 +46,16 @@ struct MigrateCommand: AsyncParsableCommand {
 
 struct AuditCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "audit", abstract: "Compares the counters with the reservations and the ledger; changes nothing.",
+        commandName: "audit", abstract: "Checks that the stock counters, the reservations and the ledger agree.",
         discussion: """
+            The audit only reads the store, and changes nothing.
+
             EXIT STATUS
               0   every invariant holds
-              1   at least one is broken: one line for each on stdout, up to 100
-              64  bad arguments
+              1   an invariant is broken; stdout has one line for each finding, up to 100
+              64  the arguments are invalid
               69  the store cannot be reached
-              78  there is no such store, or it refuses to work until a setting is changed
+              78  the store does not exist, or is misconfigured
             """)
 
     @OptionGroup var store: StoreOption
@@ -67,61 +74,93 @@ struct AuditCommand: AsyncParsableCommand {
         Console.print(
             "\(report.buckets) buckets and \(report.reservations) reservations, \(report.allFindings.count) findings"
                 + (report.mayHaveMore
-                    ? "; there may be more, for a report ends there: mend these, and audit again" : ""))
+                    ? "; there may be more, because the report has reached its limit: fix these, and audit again" : ""))
         if !report.isClean { throw ExitCode(1) }
     }
 }
 
 struct RushCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rush", abstract: "A load test: virtual buyers all want one item of a running service.",
+        commandName: "rush", abstract: "Load-tests a running service with virtual buyers who all want one item.",
         discussion: """
-            Buyers arrive in an open loop: on time, however slow the answers are. Latencies
-            count from a buyer's arrival. Nobody else should want the item meanwhile. At the
-            end, each request that had no answer, or got a reservation, is sent again.
+            Buyers arrive on schedule, however slowly the service responds (an open loop). Latencies are measured \
+            from each buyer's arrival. Nobody else should buy the item during the test. At the end, each request \
+            that got no response or got a reservation is sent again, to check its outcome.
+
+            EXAMPLE
+              export RESERVATION_ADMIN_TOKEN=...   # the same token as for `serve`
+              reservation-service rush --units 100 --buyers 1000 --seconds 5
+
+            REPORT
+              expired before that  holds that expired before the buyer could act on them
+              sold out for         buyers who were told that the item is sold out
+              gave up              buyers who were refused for another reason, by code
+              accepted, rejected   the latencies of holds and of refusals
+              oversell             units sold or held beyond the capacity
+              lost                 reservations that were missing or changed afterwards
+              duplicates           reservations made twice, or that no buyer received
+              stuck                holds that remained long after their expiry
+              unanswered           requests that never got a response
+              unaccounted          units by which the ledger's totals do not add up
 
             EXIT STATUS
               0   nothing was oversold, lost, sold twice or left unanswered, no hold is
                   stuck, the totals add up, and no invariant is broken
-              1   otherwise
-              69  the service cannot be reached, or refuses
+              1   at least one of these checks failed
+              69  the service cannot be reached, or the test cannot be run on it
             """)
 
     @Option(
         name: .customLong("url"),
-        help: "The address of the service; repeated for several processes, which get the buyers in turn.")
+        help: "The URL of the service. Repeat the option to spread the buyers over several processes in turn.")
     var urls = ["http://127.0.0.1:8080"]
 
-    @Option(help: "A counted item of the demonstration.")
+    @Option(help: "The item to buy. It must be a counted item of the demonstration.")
     var item = "drop-locked"
 
-    @Option(help: "Units to add before; 0 sells what is there.")
+    @Option(help: "The number of units to add before the test. Pass 0 to sell only the existing stock.")
     var units = 1_000
 
-    @Option(help: "How many buyers come.")
+    @Option(help: "The number of virtual buyers.")
     var buyers = 20_000
 
-    @Option(help: "Over how many seconds they come.")
+    @Option(help: "The number of seconds over which the buyers arrive.")
     var seconds = 10.0
 
-    @Option(help: "How many of 100 send their request twice: at once, or again when they have an answer.")
+    @Option(
+        help: """
+            The percentage of buyers who send their request twice, either simultaneously or after the first response.
+            """)
     var duplicates = 5.0
 
-    @Flag(help: "40 of 100 confirm, 30 cancel, 30 let their hold end. Else all confirm.")
+    @Flag(
+        help: """
+            Let 40% of the buyers confirm, 30% cancel, and 30% leave their hold to expire. Without this flag, all \
+            buyers confirm.
+            """)
     var lifecycle = false
 
-    @Option(help: "How many may be on their way at once: the others are dropped, and counted.")
+    @Option(
+        help: """
+            The maximum number of buyers who are active at once. Further buyers are dropped, and the report counts \
+            them.
+            """)
     var outstanding = 8_192
 
-    @Option(help: ArgumentHelp("Or RESERVATION_ADMIN_TOKEN. Needed to add units.", valueName: "token"))
+    @Option(
+        help: ArgumentHelp(
+            """
+            The operator's token, which is needed to add units and to check the ledger and the invariants. The \
+            default is RESERVATION_ADMIN_TOKEN.
+            """, valueName: "token"))
     var adminToken: String?
 
     func validate() throws {
-        guard (0...100_000).contains(units), (1...200_000).contains(buyers), (0.1...3_600).contains(seconds),
-            (0...100).contains(duplicates), outstanding > 0
-        else {
-            throw ValidationError("at most 100000 units, 1 to 200000 buyers, 0.1 to 3600 seconds, 0 to 100 duplicates")
-        }
+        guard (0...100_000).contains(units) else { throw ValidationError("--units must be from 0 to 100000") }
+        guard (1...200_000).contains(buyers) else { throw ValidationError("--buyers must be from 1 to 200000") }
+        guard (0.1...3_600).contains(seconds) else { throw ValidationError("--seconds must be from 0.1 to 3600") }
+        guard (0...100).contains(duplicates) else { throw ValidationError("--duplicates must be from 0 to 100") }
+        guard outstanding > 0 else { throw ValidationError("--outstanding must be at least 1") }
     }
 
     func run() async throws {
@@ -144,7 +183,7 @@ struct RushOnTerminal {
 
     func run() async throws -> RushResult {
         Console.print(
-            "\(plan.buyers) buyers in \(Int(plan.seconds)) s for \(plan.units) of \(plan.item) at \(place)")
+            "\(plan.buyers) buyers in \(Int(plan.seconds)) s for \(plan.units) units of \(plan.item) at \(place)")
         let result: RushResult
         do {
             result = try await Rush(plan).run { progress in
@@ -164,17 +203,22 @@ struct RushOnTerminal {
 
 struct DemoCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "demo", abstract: "The service on private servers, after a short flash sale and a paused holder.")
+        commandName: "demo", abstract: "Runs a short demonstration, and then keeps serving until Ctrl-C.",
+        discussion: """
+            The demonstration runs a flash sale, pauses a lock holder until its lease expires to show that its late \
+            write is refused, and sells the best seats of a theatre. It uses a private Redis server and a temporary \
+            store, unless you name your own servers.
+            """)
 
     @OptionGroup var options: ServeOptions
 
-    @Flag(help: "End after the flash sale.")
+    @Flag(help: "Exit after the demonstration, instead of serving.")
     var once = false
 
-    @Option(help: "How many buyers come.")
+    @Option(help: "The number of virtual buyers.")
     var buyers = 1_500
 
-    @Option(help: "How many units they want.")
+    @Option(help: "The number of units in the flash sale.")
     var units = 100
 
     func run() async throws {
@@ -204,7 +248,7 @@ struct DemoCommand: AsyncParsableCommand {
 
 struct PausedHolderCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "paused-holder", abstract: "Part of the demonstration.", shouldDisplay: false)
+        commandName: "paused-holder", abstract: "Plays the paused lock holder for `demo`.", shouldDisplay: false)
 
     @OptionGroup var store: StoreOption
     @OptionGroup var nodes: NodeOption

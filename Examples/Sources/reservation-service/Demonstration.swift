@@ -11,7 +11,9 @@ struct Demonstration: Sendable {
 
     func show(_ running: Server.Running) async throws {
         guard running.shop.catalogue.isDemo, running.shop.settings.buyersConfirm else {
-            throw Failure(.usage, "the demonstration is not for imported stock or --backend-confirms: use `serve`")
+            throw Failure(
+                .usage,
+                "the demonstration cannot run with imported stock or with --backend-confirms: use `serve` instead")
         }
         Console.print("The page: \(running.url)")
         Console.print("\nA flash sale: all buyers want one item, under the distributed lock")
@@ -39,12 +41,12 @@ struct Demonstration: Sendable {
     }
 
     private func pauseHolder(_ running: Server.Running) async throws {
-        Console.print("\nA holder is paused past its lease, and writes late")
+        Console.print("\nA lock holder is paused until its lease expires, and then tries to write")
         let report = try await StaleFenceDrill(running.shop, item: "poster").run()
-        Console.print("  its token       \(report.staleToken)")
-        Console.print("  another wrote   \(report.winningToken)")
+        Console.print("  the paused holder has the fencing token \(report.staleToken)")
+        Console.print("  meanwhile, another holder writes with   \(report.winningToken)")
         Console.print("  stale fences refused: \(report.refused)")
-        Console.print("  done again with \(report.secondToken)")
+        Console.print("  the paused holder retries with          \(report.secondToken)")
         guard report.refused >= 1 else { throw ExitCode(1) }
     }
 }

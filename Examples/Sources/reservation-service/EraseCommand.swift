@@ -4,20 +4,23 @@ import Reservations
 
 struct EraseCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "erase", abstract: "Replaces a buyer's id by a random pseudonym, for good.",
+        commandName: "erase", abstract: "Permanently replaces a buyer's id with a random pseudonym.",
         discussion: """
-            The buyer's orders stay, under the pseudonym. References, operators' reasons and
-            backups are not changed. On PostgreSQL, connect as the owner of the tables.
+            The buyer's orders remain, under the pseudonym. The command does not change references, the reasons that \
+            operators gave, or backups. On PostgreSQL, connect as the owner of the tables.
+
+            EXAMPLE
+              reservation-service erase ann
 
             EXIT STATUS
-              0   done, or the store does not know this buyer
-              64  bad arguments
+              0   the buyer was erased, or is not in the store
+              64  the arguments are invalid
               69  the store cannot be reached
               75  the buyer has a live hold or a waiting request, or the store is busy
-              78  there is no such store, or this user lacks the rights
+              78  the store does not exist, or the database user lacks the privileges
             """)
 
-    @Argument(help: "The buyer's id, exactly as `export --verbatim` shows it in the column holder.")
+    @Argument(help: "The buyer's id, exactly as `export --verbatim` shows it in the `holder` column.")
     var holder: String
 
     @OptionGroup var store: StoreOption

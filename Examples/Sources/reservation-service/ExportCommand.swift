@@ -10,40 +10,57 @@ struct ExportCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "export", abstract: "Writes the reservations or the stock as CSV to standard output.",
         discussion: """
-            There is one row for each line of a reservation, newest first, and times are in
-            UTC. Text that a spreadsheet would run or convert gets an apostrophe in front.
+            The file has one row for each line of a reservation, newest first. Times are in UTC. Text that a \
+            spreadsheet would run as a formula or convert gets a leading apostrophe.
+
+            EXAMPLES
+              reservation-service export --state confirmed >orders.csv
+              reservation-service export --stock >stock.csv
 
             EXIT STATUS
-              0   done
-              64  bad arguments
+              0   success
+              64  the arguments are invalid
               69  the store cannot be reached
               74  the output cannot be written
-              78  there is no such store, or it refuses to work until a setting is changed
+              78  the store does not exist, or is misconfigured
             """)
 
     @OptionGroup var store: StoreOption
 
-    @Option(help: "Only reservations in this state.")
+    @Option(help: "Export only reservations in this state.")
     var state: Reservation.State?
 
-    @Option(help: "Only those that contain this item, with all their lines.")
+    @Option(
+        help: """
+            Export only reservations that contain this item, with all their lines. With --stock, export only this \
+            item.
+            """)
     var item: String?
 
-    @Option(help: "Only those of this buyer.")
+    @Option(help: "Export only the reservations of this buyer.")
     var holder: String?
 
-    @Option(help: "Only those with this order or payment id.")
+    @Option(help: "Export only reservations with this order or payment id.")
     var reference: String?
 
-    @Flag(help: "For programs: no apostrophes and no byte order mark. Not safe to open in a spreadsheet.")
+    @Flag(
+        help: """
+            Leave out the apostrophes and the byte order mark. Use this if a program reads the file. The result is \
+            not safe to open in a spreadsheet.
+            """)
     var verbatim = false
 
-    @Flag(help: "Write capacities and terms instead, as a file that you can edit and import.")
+    @Flag(
+        help: """
+            Export the items' capacities and terms instead of the reservations, as a file that you can edit and \
+            import.
+            """)
     var stock = false
 
     func validate() throws {
         if stock, state != nil || holder != nil || reference != nil {
-            throw ValidationError("--state, --holder and --reference select reservations: leave them out with --stock.")
+            throw ValidationError(
+                "--state, --holder and --reference filter reservations, so you cannot combine them with --stock.")
         }
     }
 
@@ -59,7 +76,7 @@ struct ExportCommand: AsyncParsableCommand {
     private func writeStock(of store: any ReservationStore) async throws {
         let result = try await StockExport(of: store, isVerbatim: verbatim).write(only: item, to: output)
         if item != nil, result.written == 0 {
-            throw Failure(.usage, "--item names no imported item: check its spelling")
+            throw Failure(.usage, "--item does not match any imported item: check its spelling")
         }
         guard result.omitted > 0 else { return }
         let note = "Left out \(result.omitted) items that were never imported, such as those of the demonstration.\n"
@@ -91,7 +108,8 @@ extension StoreOption {
             // The library's advice is for programmers.
             guard (error as? ReservationError)?.message.contains("`migrate()`") == true else { throw error }
             throw Failure(
-                .configuration, "the store's schema is missing or of another version: run `reservation-service migrate`"
+                .configuration,
+                "the store's schema is missing or has a different version: run `reservation-service migrate`"
             )
         }
     }

@@ -26,30 +26,34 @@ struct ColumnTitle {
 
 struct ImportCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "import", abstract: "Sets the stock to what a CSV file says: all of it, or nothing.",
+        commandName: "import", abstract: "Sets the stock from a CSV file, in one transaction.",
         discussion: """
-            The columns are item, name, seat, night, capacity, on_hand, limit and strategy.
-            A row with a seat describes a seat, a row with a night describes a room's
-            night, and any other row describes counted stock.
+            The main columns are item, name, seat, night, capacity, on_hand, limit and strategy. A row with a seat \
+            describes a seat, a row with a night describes one night of a room, and any other row describes counted \
+            stock.
 
-            Seats may have a section, a row, a position and a rank, and seat_id names the
-            label of a stored seat. The columns opens and closes limit the time of a sale.
+            The columns section, row, position and rank describe the layout of a hall, and seat_id holds the label \
+            of a seat that is already stored. The columns opens and closes say when the sale opens and closes.
 
-            A capacity includes the units that are sold, and on_hand does not. Both are set,
-            not added. What the file does not list is kept. A file may have
-            at most \(Inventory.maximumLevels) rows and \(StockFile.maximumBytes >> 20) MiB.
+            The column capacity includes the units that are sold, and on_hand does not. The import sets these \
+            numbers, and never adds to them. Stock that the file does not list stays unchanged. A file may have at \
+            most \(Inventory.maximumLevels) rows and \(StockFile.maximumBytes >> 20) MiB.
+
+            EXAMPLES
+              reservation-service import stock.csv --dry-run
+              reservation-service import shop.csv --column item=SKU --column on_hand=Stock
 
             EXIT STATUS
-              0   done
-              64  bad arguments
-              65  the file is refused: one line for each cause on stderr
+              0   success
+              64  the arguments are invalid
+              65  the file was refused; stderr has one line for each cause
               66  the file cannot be read
               69  the store cannot be reached
-              75  the store is busy: try again
-              78  the store refuses to work until a setting is changed
+              75  the store is busy; try again
+              78  the store is misconfigured
             """)
 
-    @Argument(help: "The CSV file; - for standard input.")
+    @Argument(help: "The CSV file to import. Pass - to read standard input.")
     var file: String
 
     @OptionGroup var store: StoreOption
@@ -57,22 +61,26 @@ struct ImportCommand: AsyncParsableCommand {
     @Flag(help: "Report what would change, and change nothing.")
     var dryRun = false
 
-    @Option(help: "Whether the day or the month comes first in 03/04/2031.")
+    @Option(help: "Whether the day (dmy) or the month (mdy) comes first in dates such as 03/04/2031.")
     var dateOrder: DateOrder?
 
     @Option(
         help: ArgumentHelp(
-            "The time zone of times in opens and closes that have no offset, such as Europe/Berlin.", valueName: "zone"),
+            "The time zone, such as Europe/Berlin, for times in opens and closes that have no offset.",
+            valueName: "zone"),
         transform: Self.zone)
     var timeZone: TimeZone?
 
-    @Option(help: "The file's encoding, as iconv names it. UTF-8, UTF-16, CP949 and CP1252 are recognized without it.")
+    @Option(help: "The file's encoding, by its iconv name. UTF-8, UTF-16, CP949 and CP1252 are detected automatically.")
     var encoding: String?
 
     @Option(
         name: .customLong("column"),
         help: ArgumentHelp(
-            "Read a column from the file's column with this title, as in item=SKU. An empty title says that the file has no such column.",
+            """
+            Read a column under a different title: item=SKU reads the item from the column titled SKU. An empty \
+            title, as in limit=, says that the file does not have the column. You can repeat this option.
+            """,
             valueName: "column=title"), transform: ColumnTitle.init)
     var columns: [ColumnTitle] = []
 
@@ -81,7 +89,7 @@ struct ImportCommand: AsyncParsableCommand {
         help: "Add items and seats even if they look like other spellings of known ones, such as 1 and 01.")
     var allowsSimilarIDs = false
 
-    @Flag(help: "Apply on_hand although the same counts were imported before. Use it only if they are right today.")
+    @Flag(help: "Apply on_hand even if the same counts were imported before. Use this only if they are correct today.")
     var countAgain = false
 
     private var titles: [StockColumn: String] {
@@ -97,7 +105,7 @@ struct ImportCommand: AsyncParsableCommand {
 
     func validate() throws {
         if let twice = columns.first(where: { titles[$0.column] != $0.title }) {
-            throw ValidationError("--column names two titles for \(twice.column): keep one.")
+            throw ValidationError("--column gives two different titles for \(twice.column): remove one.")
         }
     }
 
@@ -135,7 +143,7 @@ struct ImportCommand: AsyncParsableCommand {
                 // Before the store is made, so that a refused file leaves none behind.
                 let rehearsal = try StockImport(stock, into: InMemoryReservationStore(), options: options)
                 if dryRun {
-                    tell("The store does not exist yet: an import would make it.")
+                    tell("The store does not exist yet: an import would create it.")
                     return try await rehearsal.run(dryRun: true, progress: tell)
                 }
                 try await rehearsal.check()

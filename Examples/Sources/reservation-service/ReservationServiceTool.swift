@@ -10,10 +10,14 @@ import Reservations
 struct ReservationServiceTool: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "reservation-service",
-        abstract: "Reservations over HTTP that cannot oversell, and a page to see them with.",
+        abstract: "Serves reservations that cannot oversell, through an HTTP API and web pages.",
         discussion: """
-            Without --node a private redis-server is started, and without --store a SQLite
-            file is used: `reservation-service serve` works alone.
+            To try it, run `reservation-service serve`, which needs no setup. It starts a private redis-server \
+            unless you pass --node, and uses a SQLite file unless you pass --store.
+
+            To sell your own stock, import it first:
+              reservation-service import stock.csv
+              reservation-service serve
             """,
         subcommands: [
             ServeCommand.self, ImportCommand.self, ExportCommand.self, EraseCommand.self, MigrateCommand.self,
@@ -56,11 +60,17 @@ struct ReservationServiceTool: AsyncParsableCommand {
 struct StoreOption: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "Where reservations live; default sqlite:reservations.sqlite. RESERVATION_STORE keeps a password out of sight.",
+            """
+            The database that stores the reservations. If its URL has a password, set RESERVATION_STORE instead, so \
+            that the password stays out of the process list. The default is RESERVATION_STORE, or else \
+            sqlite:reservations.sqlite.
+            """,
             valueName: "sqlite:PATH | postgres://..."))
     var store: String?
 
-    @Option(help: ArgumentHelp("The schema of PostgreSQL with the tables; default reservations.", valueName: "name"))
+    @Option(
+        help: ArgumentHelp(
+            "The PostgreSQL schema that contains the tables. The default is `reservations`.", valueName: "name"))
     var schema: String?
 
     var isGiven: Bool { store != nil || Console.environment("RESERVATION_STORE") != nil }
@@ -76,12 +86,17 @@ struct NodeOption: ParsableArguments {
     @Option(
         name: .customLong("node"),
         help: ArgumentHelp(
-            "A Redis server for the locks, or redis+sentinel:// or redis+cluster://; several servers make a Redlock. "
-                + "Default: REDISLOCK_NODES, else a private server.",
+            """
+            The Redis server for the locks, or a redis+sentinel:// or redis+cluster:// URL. Repeat the option to use \
+            Redlock on several servers. The default is REDISLOCK_NODES, or else a private server that the service \
+            starts.
+            """,
             valueName: "redis://..."))
     var nodes: [String] = []
 
-    @Flag(name: .customLong("unsafe-plaintext-password"), help: "Allow a password over an unencrypted connection.")
+    @Flag(
+        name: .customLong("unsafe-plaintext-password"),
+        help: "Allow sending a Redis password over an unencrypted connection.")
     var allowsPlaintextPassword = false
 
     @OptionGroup var fleet: FleetOptions
@@ -89,7 +104,10 @@ struct NodeOption: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "How far ahead of the clocks a fence in the store may be, for tokens to be raised past it; default 7d.",
+            """
+            If the store has seen a higher fencing token than Redis, the service raises the tokens past it, but only \
+            if that token is at most this far ahead of the Redis servers' clocks. The default is 7d.
+            """,
             valueName: "duration"),
         transform: duration)
     var maximumTokenLead: Duration?
@@ -123,65 +141,78 @@ struct ServeOptions: ParsableArguments {
     @OptionGroup var store: StoreOption
     @OptionGroup var nodes: NodeOption
 
-    @Option(help: "The strategy of items that have none of their own in the catalogue.")
+    @Option(help: "The strategy for items that do not have their own in the catalogue.")
     var strategy = StrategyName.locked
 
     @Option(
         name: .customLong("item-strategy"),
-        help: ArgumentHelp("The strategy of one item; may be repeated.", valueName: "item=strategy"))
+        help: ArgumentHelp(
+            "Set the strategy of one item, as in poster=queued. You can repeat this option.", valueName: "item=strategy"
+        ))
     var itemStrategies: [ItemStrategy] = []
 
-    @Option(help: ArgumentHelp("The Redis server of waiting lines; default: the first node.", valueName: "redis://..."))
+    @Option(
+        help: ArgumentHelp(
+            "The Redis server for the waiting lines. The default is the first --node.", valueName: "redis://..."))
     var queueNode: String?
 
     @Option(
         help: """
-            Put before the names of locks and waiting lines in Redis. The same for all processes of one store, and \
-            another for each store on the same Redis.
+            The prefix for the names of locks and waiting lines in Redis. Use the same prefix for all processes of \
+            one store, and a different one for each store that shares the Redis server.
             """)
     var prefix = ServiceSettings.defaultPrefix
 
-    @Option(help: "How many waiting lines a new store gets: 1 to 1024. A store that has lines keeps their number.")
+    @Option(
+        help: """
+            The number of waiting lines for a new store, from 1 to 1024. A store that already has waiting lines \
+            keeps its number.
+            """)
     var linePartitions = 4
 
     @Flag(
         name: .customLong("no-line-owner"),
-        help: "Let buyers wait in lines, and leave the decisions to other processes.")
+        help: "Add requests to the waiting lines, but leave it to other processes of the service to decide them.")
     var leavesLinesToOthers = false
 
-    @Option(help: "The address to listen at.")
+    @Option(help: "The address to listen on.")
     var host = "127.0.0.1"
 
-    @Option(help: "The port; 0 for a free one.")
+    @Option(help: "The port to listen on. Pass 0 to use any free port.")
     var port = 8080
 
     @Option(
         help: ArgumentHelp(
-            "Turns on administration and the operator's page. Better: RESERVATION_ADMIN_TOKEN.", valueName: "token"))
+            """
+            The operator's token, which enables the /v1/admin routes and the operator's page. Prefer \
+            RESERVATION_ADMIN_TOKEN, which keeps the token out of the process list.
+            """, valueName: "token"))
     var adminToken: String?
 
     @OptionGroup var sale: SaleOptions
 
     @Flag(
         help: """
-            The service stands behind a proxy with TLS. Its cookie is then sent only over TLS, no other host can set \
-            it, and new callers are told apart by X-Forwarded-For.
+            Pass this if the service is behind a proxy that terminates TLS. The session cookie is then sent only \
+            over TLS, and no other host can set it. Clients that have no session yet are identified by \
+            X-Forwarded-For.
             """)
     var behindTls = false
 
     @Option(
         help: ArgumentHelp(
             """
-            How many proxies stand before the service and append to X-Forwarded-For: the client is that many from its \
-            right. Default: 1 with --behind-tls, else 0.
+            The number of proxies in front of the service that append to X-Forwarded-For. The service takes the n-th \
+            address from the right as the client's. The default is 1 with --behind-tls, and 0 without it.
             """, valueName: "n"))
     var trustedProxies: Int?
 
     @Option(
         help: ArgumentHelp(
             """
-            How many requests may be under way; more get 503 with Retry-After at once. Requests about a reservation \
-            that exists, and the operator's, have as many places again.
+            The maximum number of concurrent requests. Further requests immediately get 503 with Retry-After. \
+            Requests about existing reservations and those of the operator share a separate limit of the same size, \
+            and /v1/backend has a third one.
             """, valueName: "n"))
     var maximumRequests = ServiceSettings.Limits().requests
 
@@ -189,27 +220,30 @@ struct ServeOptions: ParsableArguments {
         help: ArgumentHelp(
             """
             While 64 or more requests for a hold have been waiting for longer than this, new requests for the same \
-            items get 503 with Retry-After; default 1s.
+            items get 503 with Retry-After. The default is 1s.
             """, valueName: "duration"), transform: duration)
     var maximumWait: Duration?
 
     @Option(
         help: """
-            Requests per second that one caller may send. This does not stop abuse: anybody can pose as many callers. \
-            So also limit addresses in the proxy.
+            The number of requests per second that one caller may send. This does not stop abuse, because anybody \
+            can pose as many callers. Also limit requests by address in your proxy.
             """)
     var rate = 20.0
 
     @Option(
-        help: "trace, debug, info, notice, warning, error or critical; default notice, for the demonstration warning.")
+        help: "The lowest level that is logged. The default is notice for `serve`, and warning for `demo`.")
     var logLevel: Logger.Level?
 
     func validate() throws {
-        guard (0...65_535).contains(port) else { throw ValidationError("--port is from 0 to 65535") }
+        guard (0...65_535).contains(port) else { throw ValidationError("--port must be from 0 to 65535") }
         guard prefix.wholeMatch(of: /[A-Za-z0-9_.:-]{1,64}/) != nil else {
-            throw ValidationError("--prefix has 1 to 64 letters, digits and the signs _ . : -, such as shop2:")
+            throw ValidationError(
+                "--prefix must consist of 1 to 64 letters, digits and the characters _ . : -, as in shop2:")
         }
-        guard (1...1_024).contains(linePartitions) else { throw ValidationError("--line-partitions is from 1 to 1024") }
+        guard (1...1_024).contains(linePartitions) else {
+            throw ValidationError("--line-partitions must be from 1 to 1024")
+        }
         guard trustedProxies ?? 0 >= 0 else { throw ValidationError("--trusted-proxies must be at least 0") }
         guard maximumRequests >= 1 else { throw ValidationError("--maximum-requests must be at least 1") }
         guard maximumWait ?? .seconds(1) >= .milliseconds(1) else {

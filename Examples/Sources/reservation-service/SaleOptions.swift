@@ -10,28 +10,43 @@ struct SaleOptions: ParsableArguments {
         case reject, rehold
     }
 
-    @Option(help: ArgumentHelp("How long a hold lasts; default 3m.", valueName: "duration"), transform: duration)
+    @Option(help: ArgumentHelp("How long a hold lasts. The default is 3m.", valueName: "duration"), transform: duration)
     var hold: Duration?
 
     @Option(
         help: ArgumentHelp(
-            "The longest hold, with all its extensions: up to 30d. Default: 1h, and 2h with extensions.",
+            """
+            The maximum length of a hold, including all its extensions, up to 30d. By default, a request may ask for \
+            1h, and a hold can be extended to 2h.
+            """,
             valueName: "duration"),
         transform: duration)
     var maximumHold: Duration?
 
-    @Option(help: ArgumentHelp("How many seats, nights and items a cart may have: 1 to 128.", valueName: "n"))
+    @Option(
+        help: ArgumentHelp("The maximum number of seats, nights and items in a cart, from 1 to 128.", valueName: "n"))
     var cartLines = ServiceSettings.Limits().cartLines
 
-    @Option(help: "A confirmation after the hold has ended is refused, or takes the units again if they are free.")
+    @Option(
+        help: """
+            What to do with a confirmation that arrives after the hold has expired: `reject` refuses it, and \
+            `rehold` takes the units again if they are still free.
+            """)
     var lateConfirmation = LateConfirmation.reject
 
-    @Flag(help: "Buyers cannot confirm or return: only the backend (RESERVATION_BACKEND_TOKEN) and the operator.")
+    @Flag(
+        help: """
+            Allow only your backend (RESERVATION_BACKEND_TOKEN) and the operator to confirm and return reservations. \
+            Buyers who try get 403.
+            """)
     var backendConfirms = false
 
     @Option(
         help: ArgumentHelp(
-            "With --backend-confirms: the address at which buyers pay. The page adds reservation=ID to its query.",
+            """
+            The URL at which buyers pay. The page adds reservation=ID to its query. This option requires \
+            --backend-confirms.
+            """,
             valueName: "url"))
     var checkoutUrl: String?
 
@@ -39,13 +54,14 @@ struct SaleOptions: ParsableArguments {
 
     func validate() throws {
         guard longest >= .seconds(1), longest <= .seconds(30 * 86_400) else {
-            throw ValidationError("--maximum-hold is from 1 s to 30 days")
+            throw ValidationError("--maximum-hold must be from 1 s to 30 days")
         }
         if let hold, hold < .seconds(1) || hold > longest {
-            throw ValidationError("--hold is from 1 s to \(longest.forPeople), which --maximum-hold changes")
+            throw ValidationError(
+                "--hold must be from 1 s to \(longest.forPeople). To allow longer holds, raise --maximum-hold")
         }
         // One lock covers no more names.
-        guard (1...128).contains(cartLines) else { throw ValidationError("--cart-lines is from 1 to 128") }
+        guard (1...128).contains(cartLines) else { throw ValidationError("--cart-lines must be from 1 to 128") }
         guard let checkoutUrl else { return }
         guard backendConfirms else { throw ValidationError("--checkout-url needs --backend-confirms") }
         let parts = URLComponents(string: checkoutUrl)
@@ -54,7 +70,8 @@ struct SaleOptions: ParsableArguments {
         guard isWeb || parts?.scheme == nil && parts?.host == nil && checkoutUrl.hasPrefix("/"), parts?.user == nil
         else {
             throw ValidationError(
-                "--checkout-url is like https://shop.example/checkout or /checkout, without a user or a password")
+                "--checkout-url must be a URL such as https://shop.example/checkout or a path such as "
+                    + "/checkout, without a user name or a password")
         }
     }
 
@@ -68,10 +85,14 @@ struct SaleOptions: ParsableArguments {
         settings.checkoutURL = checkoutUrl
         settings.backendToken = Console.environment("RESERVATION_BACKEND_TOKEN")
         if let token = settings.backendToken, token == settings.adminToken {
-            throw Failure(.usage, "RESERVATION_BACKEND_TOKEN is the operator's token: give the backend one of its own")
+            throw Failure(
+                .usage, "RESERVATION_BACKEND_TOKEN is the same as the operator's token: use two different tokens")
         }
         if backendConfirms, settings.backendToken == nil, settings.adminToken == nil {
-            throw Failure(.usage, "with --backend-confirms nobody could confirm: set RESERVATION_BACKEND_TOKEN")
+            throw Failure(
+                .usage,
+                "--backend-confirms needs a backend or an operator who can confirm: set "
+                    + "RESERVATION_BACKEND_TOKEN or RESERVATION_ADMIN_TOKEN")
         }
     }
 }

@@ -117,7 +117,7 @@ struct CommandTests {
         settings.host = "203.0.113.5"
         let failure = Server.explained(IOError(errnoCode: code, reason: "bind"), settings) as? Failure
         #expect(failure?.status == .usage)
-        #expect(failure?.sentence.contains("cannot listen at 203.0.113.5") == true)
+        #expect(failure?.sentence.contains("cannot listen on 203.0.113.5") == true)
     }
 
     #if os(Linux)
@@ -131,7 +131,7 @@ struct CommandTests {
                 "serve", "--host", host, "--port", "0", "--store", "sqlite:\(folder)/r.sqlite",
             ])
             #expect(result.status == .exited(64))
-            #expect(result.errors.contains("cannot listen at \(host)"), "\(result.errors)")
+            #expect(result.errors.contains("cannot listen on \(host)"), "\(result.errors)")
         }
 
         /// Not the default, so that the demonstration must follow `--host`, and go past the proxy there too.
@@ -242,7 +242,7 @@ struct CommandTests {
             for _ in 0..<5 {
                 let result = try await run(["serve", "--store", "sqlite:\(folder)/r.sqlite", "--port", "\(port)"])
                 #expect(result.status == .exited(69))
-                #expect(result.errors.contains("listens on port \(port)"), "\(result.errors)")
+                #expect(result.errors.contains("port \(port) is already in use"), "\(result.errors)")
             }
         }
     }
@@ -252,18 +252,18 @@ struct CommandTests {
         arguments: [
             (["serve", "--port", "0", "--store", "mysql://127.0.0.1:1"], Int32(64), "--store"),
             (["serve", "--port", "70000"], 64, "--port"),
-            (["serve", "--port", "0", "--hold", "0s"], 64, "--hold is from 1 s to 60 min"),
-            (["serve", "--port", "0", "--hold", "400h"], 64, "--hold is from 1 s to 60 min"),
+            (["serve", "--port", "0", "--hold", "0s"], 64, "--hold must be from 1 s to 60 min"),
+            (["serve", "--port", "0", "--hold", "400h"], 64, "--hold must be from 1 s to 60 min"),
             (["audit", "--store", "sqlite:/nowhere/at/all.sqlite"], 78, "reservation-service:"),
             (["rush", "--url", "http://127.0.0.1:1", "--units", "0"], 69, "cannot be reached"),
             (["serve", "--port", "0", "--store", "postgres://u@127.0.0.1:1/x"], 69, "connect"),
             // With the address given, what libpq takes for the host is never looked up.
             (["audit", "--store", "postgres://u:p@ss@127.0.0.1:1/x?hostaddr=127.0.0.1"], 78, "write it as %40"),
-            (["serve", "--port", "0", "--maximum-hold", "31d"], 64, "--maximum-hold is from"),
-            (["serve", "--port", "0", "--maximum-hold", "1m", "--hold", "2m"], 64, "--hold is from"),
-            (["serve", "--port", "0", "--cart-lines", "129"], 64, "--cart-lines is from"),
+            (["serve", "--port", "0", "--maximum-hold", "31d"], 64, "--maximum-hold must be from"),
+            (["serve", "--port", "0", "--maximum-hold", "1m", "--hold", "2m"], 64, "--hold must be from"),
+            (["serve", "--port", "0", "--cart-lines", "129"], 64, "--cart-lines must be from"),
             (["serve", "--port", "0", "--backend-confirms"], 64, "RESERVATION_BACKEND_TOKEN"),
-            (["audit", "--schema", "shop"], 64, "--schema is for PostgreSQL"),
+            (["audit", "--schema", "shop"], 64, "--schema is only for PostgreSQL"),
             (["serve", "--port", "0", "--rate", "1e-300"], 64, "--rate"),
         ])
     func mistakes(arguments: [String], status: Int32, word: String) async throws {

@@ -35,7 +35,7 @@ final class ServiceProcess: Sendable {
                 if try readText("\(supervisor.folder)/log").contains("Listening on ") { return true }
             }
             let log = try readText("\(supervisor.folder)/log")
-            guard log.contains("somebody else listens") else { throw TestSupportError("The service ended:\n\(log)") }
+            guard log.contains("choose another port") else { throw TestSupportError("The service ended:\n\(log)") }
             return false
         }
     }

@@ -36,7 +36,8 @@ package struct StaleFenceDrill: Sendable {
 
     package func run() async throws -> Report {
         guard let program = program ?? Bundle.main.executablePath else {
-            throw RushFailure("this program does not know its path")
+            throw RushFailure(
+                "cannot start the paused holder, because the path of this program's executable is unknown")
         }
         let schema = shop.settings.schema.map { ["--schema=\($0)"] } ?? []
         // To a process that does not know it, a restarted node is forgetful: it would keep it from voting, for everybody.
@@ -56,7 +57,7 @@ package struct StaleFenceDrill: Sendable {
         ) { execution in
             var staleToken: Int64 = 0
             var winningToken: Int64 = 0
-            var lastWords = "it said nothing"
+            var lastWords = "(no output)"
             for try await line in execution.standardOutput.strings() {
                 let words = line.split(whereSeparator: \.isWhitespace)
                 switch words.first {
@@ -73,7 +74,7 @@ package struct StaleFenceDrill: Sendable {
                 default: lastWords = line.trimmingCharacters(in: .whitespacesAndNewlines)
                 }
             }
-            throw RushFailure("the paused holder ended before it was done: \(lastWords)")
+            throw RushFailure("the paused holder exited before it had finished. Its last output was: \(lastWords)")
         }.closureResult
         // The holder is a process of this service: what its rows refused is counted with ours.
         Counter(label: "reservations_stale_fences_total").increment(by: report.refused)

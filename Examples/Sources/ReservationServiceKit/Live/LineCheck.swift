@@ -39,8 +39,8 @@ actor LineCheck: Service {
     var isClear: Bool { foreign.isEmpty }
 
     private var advice: String {
-        "a service with another store uses this Redis with the prefix \(settings.prefix), so our waiting lines cannot move: "
-            + "give each store its own --prefix"
+        "the waiting lines are blocked, because a service with a different store uses the prefix "
+            + "\(settings.prefix) on the same Redis server: give each store its own --prefix"
     }
 
     /// Before the line runs, which would take the locks that are free.

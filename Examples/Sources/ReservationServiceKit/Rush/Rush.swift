@@ -21,8 +21,8 @@ package struct Rush: Sendable {
         try await RushClient.with(plan) { client in
             guard try await client.item(plan.item).demo != false else {
                 throw RushFailure(
-                    "\(plan.item) is real stock, and what virtual buyers confirm stays sold: "
-                        + "run the load test on a service whose store has no import")
+                    "\(plan.item) is real stock, and units that virtual buyers confirm would stay sold: run "
+                        + "the load test on a service whose store has no imported stock")
             }
             if plan.units > 0 { try await stock(client) }
             let count = try await RushCount(plan: plan, client: client, book: book)
@@ -56,13 +56,17 @@ package struct Rush: Sendable {
 
     private func stock(_ client: RushClient) async throws {
         guard let token = plan.adminToken else {
-            throw RushFailure("--units needs --admin-token: only an operator adds units")
+            throw RushFailure(
+                "adding units needs the operator's token: set RESERVATION_ADMIN_TOKEN or --admin-token, or "
+                    + "pass --units 0")
         }
         let answer = try await client.ask(
             .POST, RushClient.path(of: plan.item, under: "/v1/admin") + "/stock", token: token,
             key: "rush-stock-\(UUID().uuidString)",
             body: "{\"delta\":\(plan.units),\"reason\":\"rush\"}")
-        guard answer.status == 200 else { throw RushFailure("the units were not added: \(answer.code)") }
+        guard answer.status == 200 else {
+            throw RushFailure("the service did not add the units: it responded with \(answer.code)")
+        }
     }
 
     private func letBuyersIn(_ client: RushClient, from start: ContinuousClock.Instant) async {

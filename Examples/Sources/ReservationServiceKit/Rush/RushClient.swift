@@ -157,7 +157,9 @@ struct RushClient: Sendable {
     func item(_ id: String) async throws -> Item {
         let answer = try await ask(.GET, Self.path(of: id))
         guard answer.status == 200, let item = answer.decode(Item.self) else {
-            throw RushFailure("there is no item \(id) at \(urls.joined(separator: ", ")): \(answer.code)")
+            throw RushFailure(
+                "cannot read the item \(id) at \(urls.joined(separator: ", ")) (\(answer.code)): check --item "
+                    + "and --url")
         }
         return item
     }
@@ -171,7 +173,7 @@ struct RushClient: Sendable {
                 .GET, Self.path(of: item, under: "/v1/admin") + "/ledger?after=\(after)&limit=\(Self.page)",
                 token: token)
             guard answer.status == 200, let page = answer.decode(Ledger.self) else {
-                throw RushFailure("the totals of \(item) cannot be read: \(answer.code)")
+                throw RushFailure("cannot read the ledger of \(item): the service responded with \(answer.code)")
             }
             entries += page.entries
             guard page.entries.count == Self.page else { return entries }

@@ -34,7 +34,7 @@ struct RushCount: Sendable {
             try await compareWithBook(&result, token)
             let answer = try await client.ask(.GET, "/v1/admin/invariants", token: token)
             guard let audit = answer.decode(RushClient.Audit.self) else {
-                throw RushFailure("the guarantee check failed: \(answer.code)")
+                throw RushFailure("cannot run the audit: the service responded with \(answer.code)")
             }
             result.findings = audit.findings.count
         }

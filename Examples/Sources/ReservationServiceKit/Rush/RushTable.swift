@@ -24,11 +24,12 @@ extension RushResult {
         rows.append(("sold out for", "\(soldOut)"))
         let others = gaveUp.sorted { $0.key < $1.key }.map { "\($0.value) \($0.key)" }.joined(separator: ", ")
         rows.append(("gave up", others.isEmpty ? "0" : others))
-        rows.append(("tried again", "\(retries) times; \(answeredLate) got their answer only when all was over"))
+        rows.append(("tried again", "\(retries) times; \(answeredLate) buyers got a response only after the rush"))
         rows.append(
             (
                 "sent twice",
-                "\(sentTwice), \(repeated) of them had the same reservation both times; in the end: \(confirmedByRepetition)"
+                "\(sentTwice), of which \(repeated) got the same reservation both times; "
+                    + "\(confirmedByRepetition) requests that were resent after the rush got the same reservation"
             ))
         rows.append(("accepted", latency(accepted)))
         rows.append(("rejected", latency(rejected)))

@@ -16,7 +16,7 @@ package enum StoreChoice {
         _ argument: String, schema: String? = nil, createsFile: Bool = true
     ) async throws(Failure) -> any ShopStore {
         if schema != nil, argument.hasPrefix("sqlite:") {
-            throw Failure(.usage, "--schema is for PostgreSQL; on SQLite, give each shop a file of its own")
+            throw Failure(.usage, "--schema is only for PostgreSQL: with SQLite, use a separate file for each shop")
         }
         if !createsFile, argument.hasPrefix("sqlite:") { _ = try existingFile(of: argument) }
         do throws(StoreError) {
@@ -35,7 +35,7 @@ package enum StoreChoice {
         } catch {
             throw Failure(error)
         }
-        throw Failure(.usage, "--store is sqlite:PATH or postgres://..., and not what was given")
+        throw Failure(.usage, "--store (or RESERVATION_STORE) must have the form sqlite:PATH or postgres://...")
     }
 
     /// Opening a SQLite file may have to wait for a writer too, so it gets as much time as the migration.
@@ -78,7 +78,9 @@ package enum StoreChoice {
 
     private static func file(of argument: String) throws(Failure) -> String {
         guard argument.hasPrefix("sqlite:") else {
-            throw Failure(.usage, "this is for --store sqlite:PATH; for PostgreSQL use pg_dump and pg_restore")
+            throw Failure(
+                .usage,
+                "backup and restore work only with --store sqlite:PATH: for PostgreSQL, use pg_dump and pg_restore")
         }
         return String(argument.dropFirst("sqlite:".count))
     }

@@ -41,6 +41,8 @@ run_thread_sanitizer() {
     # Databases' plans for 100,000 reservations have no races to show, nor have 27,000 round trips or what repeats other tests.
     local alone="\.PlanTests/|^IntegrationTests\.((Queue)?Conformance|BatchComparison)Tests/|$pooler|$torture|$1"
     shift
+    # The store in memory runs these for each strategy as well, and the databases keep their other checks.
+    ((tier >= FULL)) || alone+='|^Reservations(SQLite|PostgreSQL)Tests\.ConformanceTests/(catalogue|seating|histories)\('
     # One test after the other: under the sanitizer, many at once queue for a lock inside the Swift runtime, each for
     # minutes. What a test itself does at once is what is looked at.
     local how=(--no-parallel --skip "$alone") options="suppressions='$ROOT/scripts/tsan/suppressions'"

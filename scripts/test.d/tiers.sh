@@ -66,7 +66,6 @@ first_phases() {
 }
 
 ci_phases() {
-    $phase reservations root 'the store behind a pooler' run_tests --filter "$pooler"
     local examples=10
     ((tier < FULL)) || examples=40
     $phase service examples openapi.json limited 600 env OPENAPI_EXAMPLES=$examples scripts/test.d/openapi.sh
@@ -86,6 +85,7 @@ ci_phases() {
 }
 
 full_phases() {
+    $phase reservations root 'the store behind a pooler' run_tests --filter "$pooler"
     $phase locks,reservations address_sanitizer 'address sanitizer' address_sanitizer --skip "$real_time"
     for version in $(older_releases); do
         $phase reservations older_fleets "a shop beside $version" limited 600 Tests/Compatibility/mixed-fleet "$version" --shop
@@ -110,7 +110,10 @@ ci_phases_in_real_time() {
     ((tier < FULL)) || short=()
     $phase locks,cli examples 'beside redis-py' limited 900 Tests/Locks/Interop/run ${short[@]+"${short[@]}"}
     $phase locks root 'torture of locks' run_tests --filter "^IntegrationTests\..*$torture"
-    $phase reservations root 'torture of reservations' run_tests --filter "^$torture"
+    # These check the torture itself, with stores that are broken on purpose.
+    local mutants=(--skip '/(withoutFence|lineWithoutFence|lineDecidesTwice|failing)\(')
+    ((tier < FULL)) || mutants=()
+    $phase reservations root 'torture of reservations' run_tests --filter "^$torture" ${mutants[@]+"${mutants[@]}"}
     $phase service examples chaos debug Examples scripts/chaos-service --seconds 10 --buyers 10
 }
 

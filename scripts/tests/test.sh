@@ -49,8 +49,9 @@ spared() { ! called "$1"; }
 REDISLOCK_NODES=exported PGSSLMODE=require check 'without an area it runs' answers 0
 for call in '^(ATests|BTests)' '^(CTests)' RedislockTests check-docs; do check "with $call" called "$call"; done
 ci=(simulate some.sh '--traits TLS' sanitize=thread browser.sh openapi.sh 'mixed-fleet --shop' 'mixed-fleet  [' chaos-service
-    'package-path Benchmarks' '--filter ^TortureTests' '--filter \.ProviderTests')
-full=(sanitize=address 'mixed-fleet 0.1.0 [' 'mixed-fleet 0.1.0 --shop' 'simulate --check [' '-c release' 'install  [' 'torture --failovers')
+    'package-path Benchmarks' '--filter ^TortureTests')
+full=(sanitize=address 'mixed-fleet 0.1.0 [' 'mixed-fleet 0.1.0 --shop' 'simulate --check [' '-c release' 'install  [' 'torture --failovers'
+    '--filter \.ProviderTests')
 for call in "${ci[@]}" "${full[@]}"; do check "and without $call" spared "$call"; done
 check 'tests get a closed port for an exported server' called 'TortureTests[./] [redis://127.0.0.1:1 ]'
 check 'the time of a build is printed' said ' s  build examples'

@@ -12,6 +12,7 @@ from pathlib import Path
 from urllib.parse import unquote
 
 FENCED = re.compile(r"^ *```(\w*)\n(.*?)^ *```$", re.M | re.S)
+EXCERPT = re.compile(r"// (Examples/\S+)\n")
 SKIPPED = re.compile(r"^\.build|^\.git$|^node_modules$")
 
 
@@ -53,7 +54,7 @@ def links():
         for link in re.finditer(r"\]\((?!\w+:)([^)\s]+)", prose(page)):
             yield place(page, link), follow(link[1], page)
     # Documentation comments name pages from the root.
-    for source in files(Path("Sources"), ".swift"):
+    for source in [*files(Path("Sources"), ".swift"), *files(Path("Sources"), ".md")]:
         for link in re.finditer(r"`(docs/[^`]+)`", source.read_text(encoding="utf-8")):
             yield place(source, link), follow(link[1], Path("README.md"))
 
@@ -63,7 +64,20 @@ def run(*command):
     return None if result.returncode == 0 else result.stdout or f"status {result.returncode}"
 
 
+def compare_excerpt(source, code):
+    """The build of Examples compiles the file, so the excerpt only has to match it."""
+
+    def unindented(text):
+        return re.sub(r"^ +", "", f"\n{text}", flags=re.M)
+
+    if source.is_file() and unindented(code) in unindented(source.read_text(encoding="utf-8")):
+        return None
+    return f"the block is not an excerpt of {source}"
+
+
 def compile_block(code, folder, swiftc):
+    if excerpt := EXCERPT.match(code):
+        return compare_excerpt(Path(excerpt[1]), code[excerpt.end() :])
     folder.mkdir()
     if code.startswith("// swift-tools-version"):
         (folder / "Package.swift").write_text(code, encoding="utf-8")

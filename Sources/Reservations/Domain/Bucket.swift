@@ -1,28 +1,42 @@
 import RedisLocks
 
-/// The unit of contention: a counted stock, one seat, or one kind of room in one night.
+/// A thing that buyers can reserve: a counted stock, one seat, or one room type for one night.
 ///
-/// They differ in what a person calls them, not in how they are reserved: each has a capacity, and of that some is held and
-/// some is sold. A cart of four seats and a stay of three nights are four and three lines, under one rule.
+/// ```swift
+/// let shirts = Bucket.counted("shirt")
+/// let seat = Bucket.seat("concert", "A12")
+/// let rooms = Bucket.night("double-room", "2026-12-24")
+/// try await service.restock(shirts, by: 500, actor: "warehouse", key: "delivery-1")
+/// ```
+///
+/// All three kinds are reserved in the same way. A bucket has a capacity, of which some units are held and some are
+/// sold. A cart of four seats has four lines, and a stay of three nights has three. Requests compete with each other
+/// when they need the same bucket.
+///
+/// A `Bucket` value only identifies the bucket; ``BucketState`` has its counters. Creating the value neither validates
+/// it nor adds stock. If you pass an invalid bucket to ``ReservationService``, the call throws
+/// ``ReservationError/Code/invalidRequest(_:)``.
 public struct Bucket: Hashable, Sendable, Codable {
-    /// What a bucket stands for.
+    /// The kind of inventory that a bucket represents.
     public enum Kind: String, Hashable, Sendable, Codable, CaseIterable {
-        /// So many pieces that are all alike.
+        /// A stock of interchangeable units, such as shirts or general admission tickets.
         case counted
-        /// One seat, whose capacity is 1.
+        /// A single labelled seat, whose capacity is at most 1.
         case seat
-        /// So many rooms of one kind, in one night.
+        /// The rooms of one type for one night.
         case night
     }
 
-    /// The article, event or kind of room: 1 to 128 bytes of UTF-8 without control characters and braces, not ending in
-    /// `:fence`. So is a seat's ``label``.
+    /// The name of the product, event or room type that the bucket belongs to.
+    ///
+    /// The name must have 1 to 128 bytes of UTF-8, without control characters or braces. It must not end in `:fence` or
+    /// be `redis-locks:boot`, because the locks reserve those names. The same rules apply to a seat's ``label``.
     public let item: String
-    /// What the bucket stands for.
+    /// The kind of inventory that this bucket represents.
     public let kind: Kind
-    /// The seat's label; empty for anything else.
+    /// The seat's label, such as `A12`. It is empty if the bucket is not a seat.
     public let label: String
-    /// The night as an ISO 8601 date, that of the evening; empty for anything else.
+    /// The ISO 8601 date on which the night begins, such as `2026-12-24`. It is empty if the bucket is not a night.
     public let night: String
 
     private init(item: String, kind: Kind, label: String = "", night: String = "") {
@@ -32,29 +46,40 @@ public struct Bucket: Hashable, Sendable, Codable {
         self.night = night
     }
 
-    /// A stock of pieces that are all alike.
+    /// Creates the bucket for a stock of interchangeable units.
+    ///
+    /// - Parameter item: The name of the product. See ``Bucket/item`` for the rules on names.
+    /// - Returns: A bucket of the kind ``Bucket/Kind/counted``.
     public static func counted(_ item: String) -> Bucket {
         Bucket(item: item, kind: .counted)
     }
 
-    /// One seat of an event.
+    /// Creates the bucket for one seat of an event.
+    ///
+    /// - Parameters:
+    ///   - item: The name of the event. See ``Bucket/item`` for the rules on names.
+    ///   - label: The seat's label, such as `A12`. It must follow the same rules.
+    /// - Returns: A bucket of the kind ``Bucket/Kind/seat``.
     public static func seat(_ item: String, _ label: String) -> Bucket {
         Bucket(item: item, kind: .seat, label: label)
     }
 
-    /// The rooms of one kind in one night.
+    /// Creates the bucket for the rooms of one type on one night.
+    ///
+    /// To reserve several nights in a row, use ``Line/stay(_:arrival:nights:rooms:)``.
     ///
     /// - Parameters:
-    ///   - item: the kind of room.
-    ///   - night: an ISO 8601 date, such as `2026-12-24`, that of the evening.
+    ///   - item: The name of the room type. See ``Bucket/item`` for the rules on names.
+    ///   - night: The date on which the night begins, in the ISO 8601 form `yyyy-mm-dd`, such as `2026-12-24`.
+    /// - Returns: A bucket of the kind ``Bucket/Kind/night``.
     public static func night(_ item: String, _ night: String) -> Bucket {
         Bucket(item: item, kind: .night, night: night)
     }
 
-    /// The longest item and label, in bytes of UTF-8.
+    /// The maximum length of an item's name or a seat's label, in bytes of UTF-8.
     public static let maximumLength = 128
 
-    /// The greatest capacity: 1 for a seat, else 1,000,000,000.
+    /// The largest capacity that this bucket can have: 1 for a seat, and 1,000,000,000 for the other kinds.
     public var maximumCapacity: Int { kind == .seat ? 1 : 1_000_000_000 }
 
     /// Why this cannot be a bucket; `nil` when it can.
@@ -101,7 +126,9 @@ public struct Bucket: Hashable, Sendable, Codable {
 }
 
 extension Bucket: CustomStringConvertible {
-    /// `shirt`, `concert seat A12`, `double-room night 2026-12-24`: for logs and sentences.
+    /// The bucket's name as it appears in logs and error messages.
+    ///
+    /// Examples are `shirt`, `concert seat A12` and `double-room night 2026-12-24`.
     public var description: String {
         switch kind {
         case .counted: item
@@ -116,7 +143,9 @@ extension Bucket {
         case kind, item, label, night
     }
 
-    /// Reads only the fields that a bucket of this kind has. It ignores others: they would make a different bucket.
+    /// Decodes a bucket from `kind` and `item`, plus `label` for a seat or `night` for a night.
+    ///
+    /// Fields that do not belong to the bucket's kind are ignored, because they would identify a different bucket.
     public init(from decoder: any Decoder) throws {
         let values = try decoder.container(keyedBy: CodingKeys.self)
         let item = try values.decode(String.self, forKey: .item)
@@ -127,7 +156,7 @@ extension Bucket {
         }
     }
 
-    /// Writes `kind` and `item`, the `label` of a seat, and the `night` of a room.
+    /// Encodes `kind` and `item`, plus `label` for a seat or `night` for a night.
     public func encode(to encoder: any Encoder) throws {
         var values = encoder.container(keyedBy: CodingKeys.self)
         try values.encode(kind, forKey: .kind)
@@ -141,13 +170,16 @@ extension Bucket {
 }
 
 extension Bucket {
-    /// By bytes, as databases compare: `String` would merge what they keep apart, such as the two spellings of "é".
+    /// Returns whether two buckets have the same kind, item, label and night.
+    ///
+    /// Texts are compared byte by byte, as the databases compare them. So the two Unicode spellings of "é" name
+    /// different buckets, although `String` treats them as equal.
     public static func == (left: Bucket, right: Bucket) -> Bool {
         left.kind == right.kind && left.item.hasSameBytes(as: right.item) && left.label.hasSameBytes(as: right.label)
             && left.night.hasSameBytes(as: right.night)
     }
 
-    /// By bytes.
+    /// Hashes the kind and the UTF-8 bytes of the item, the label and the night.
     public func hash(into hasher: inout Hasher) {
         hasher.combine(kind)
         for text in [item, label, night] { hasher.combine(bytesOf: text) }
@@ -155,7 +187,9 @@ extension Bucket {
 }
 
 extension Bucket: Comparable {
-    /// The order in which lines are written. By bytes, as databases compare with the `C` collation.
+    /// Orders buckets by item, label, night and kind, which is the order in which lines are written.
+    ///
+    /// Texts are compared byte by byte, as databases compare them with the `C` collation.
     public static func < (left: Bucket, right: Bucket) -> Bool {
         for (a, b) in [(left.item, right.item), (left.label, right.label), (left.night, right.night)]
         where !a.hasSameBytes(as: b) {
@@ -209,26 +243,30 @@ package struct CalendarDate: Hashable, Sendable {
     }
 }
 
-/// What a bucket holds at one moment.
+/// A snapshot of a bucket's capacity and of how many of its units are held and sold.
 public struct BucketState: Hashable, Sendable, Codable {
-    /// Which bucket.
+    /// The bucket that this snapshot describes.
     public let bucket: Bucket
-    /// How many there are.
+    /// The total number of units, including those that are held or sold.
     public let capacity: Int
-    /// How many are held: by live reservations, or by expired ones that nobody has ended yet. The sweeper will, or the
-    /// next claim that finds too few units.
+    /// The number of units in holds that are not confirmed yet.
+    ///
+    /// This includes expired holds whose units have not been released yet. The sweeper releases them, and so does the
+    /// next request that finds too few units.
     public let held: Int
-    /// How many are sold.
+    /// The number of units in confirmed reservations.
     public let sold: Int
-    /// Rises with every change.
+    /// A number that increases with every change to the bucket.
     public let version: Int64
-    /// The greatest fencing token that has claimed the bucket; 0 for none.
+    /// The greatest fencing token under which units of the bucket were held, or 0 if no request has used a token.
     public let fence: Int64
 
-    /// How many may be reserved. Clamped to the range of `Int`, which no store exceeds.
+    /// The number of units that can be reserved: `capacity - held - sold`.
+    ///
+    /// The result is clamped to the range of `Int`. The counters of a store never exceed that range.
     public var available: Int { capacity.subtractingClamped(held).subtractingClamped(sold) }
 
-    /// For stores.
+    /// Creates a snapshot from a bucket's counters. You need this initializer only to implement a store.
     public init(bucket: Bucket, capacity: Int, held: Int, sold: Int, version: Int64, fence: Int64) {
         self.bucket = bucket
         self.capacity = capacity

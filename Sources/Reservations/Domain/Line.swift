@@ -1,26 +1,50 @@
-/// So many of one bucket.
+/// One line of a cart: a bucket and the number of units to reserve from it.
+///
+/// ```swift
+/// let cart = [Line(.seat("concert", "A12")), Line(.counted("programme"), quantity: 2)]
+/// let hold = try await service.reserve(cart, for: "buyer-7", key: "click-1")
+/// ```
+///
+/// The service holds all lines of a cart or none of them. If several lines name the same bucket, it adds up their
+/// quantities.
 public struct Line: Hashable, Sendable, Codable {
-    /// Of what.
+    /// The bucket from which the units are reserved.
     public let bucket: Bucket
-    /// How many: at least 1.
+    /// The number of units, from 1 to ``ReservationLimits/quantityPerLine``. For a seat it must be 1.
     public let quantity: Int
 
-    /// Makes a line.
+    /// Creates a line of a cart.
+    ///
+    /// The arguments are not validated until you pass the line to ``ReservationService``.
+    ///
+    /// - Parameters:
+    ///   - bucket: The bucket from which to reserve.
+    ///   - quantity: The number of units. The default is 1.
     public init(_ bucket: Bucket, quantity: Int = 1) {
         self.bucket = bucket
         self.quantity = quantity
     }
 
-    /// One line for each night of a stay.
+    /// Creates the lines for a stay of consecutive nights, one line for each night.
+    ///
+    /// ```swift
+    /// let stay = Line.stay("double-room", arrival: "2026-12-24", nights: 3)
+    /// let hold = try await service.reserve(stay, for: "guest-7", key: "click-1")
+    /// ```
+    ///
+    /// Each night counts towards ``ReservationLimits/linesPerRequest``.
+    ///
+    /// This method does not throw. If `arrival` is not a valid date or `nights` is less than 1, it returns a single
+    /// invalid line. ``ReservationService`` then refuses the whole cart, so the rest of the cart is not booked without
+    /// the room.
     ///
     /// - Parameters:
-    ///   - item: the kind of room.
-    ///   - arrival: an ISO 8601 date, such as `2026-12-24`.
-    ///   - nights: how many: at least 1.
-    ///   - rooms: how many rooms.
-    /// - Returns: at most 1,001 lines, which is more than ``ReservationService`` ever takes. When `arrival` is no date,
-    ///   or `nights` less than 1, one line that it refuses, so that nothing else in the cart is booked without the
-    ///   room.
+    ///   - item: The name of the room type.
+    ///   - arrival: The date of the first night, in the ISO 8601 form `yyyy-mm-dd`, such as `2026-12-24`.
+    ///   - nights: The number of nights, at least 1.
+    ///   - rooms: The number of rooms for each night. The default is 1.
+    /// - Returns: The lines in the order of their dates. The list is cut off after 1,001 lines, which is more than the
+    ///   service accepts under any limits.
     public static func stay(_ item: String, arrival: String, nights: Int, rooms: Int = 1) -> [Line] {
         guard var date = CalendarDate(arrival) else { return [Line(.night(item, arrival), quantity: rooms)] }
         guard nights > 0 else { return [Line(.night(item, arrival), quantity: 0)] }
@@ -33,23 +57,30 @@ public struct Line: Hashable, Sendable, Codable {
     }
 }
 
-/// The lines of a reservation, checked: one for each bucket, in the order of buckets.
+/// The validated lines of a request, merged into one line for each bucket and sorted by bucket.
 ///
-/// Merged first, so that the same bucket twice in a cart is asked for once and in full. Sorted, so that no two carts
-/// ever wait for each other.
+/// You need this type only to implement a store or a strategy. Applications pass an array of ``Line`` values.
+///
+/// Merging ensures that a bucket which appears twice in a request is checked once, for the total quantity. Sorting
+/// ensures that two carts cannot deadlock.
 public struct Cart: Hashable, Sendable {
-    /// At least one; no two with the same bucket; sorted by bucket.
+    /// The lines, sorted by bucket. There is at least one line, and no two lines have the same bucket.
     public let lines: [Line]
 
-    /// The buckets, sorted.
+    /// The buckets of the lines, in sorted order.
     public var buckets: [Bucket] { lines.map(\.bucket) }
 
     var seats: [Bucket] { buckets.filter { $0.kind == .seat } }
 
-    /// Checks lines, adds up those for the same bucket, and sorts them. ``ReservationService`` does it with each request.
+    /// Creates a cart by validating the lines, adding up those for the same bucket, and sorting them.
     ///
-    /// - Throws: ``ReservationError/Code/invalidRequest(_:)`` for no lines, an invalid bucket, and for more than the
-    ///   limits allow.
+    /// ``ReservationService`` does this for each request.
+    ///
+    /// - Parameters:
+    ///   - lines: The requested lines, in any order.
+    ///   - limits: The limits on the number of lines and on the quantity of each bucket.
+    /// - Throws: ``ReservationError/Code/invalidRequest(_:)`` if there are no lines or too many, if a bucket is
+    ///   invalid, if a quantity is less than 1 or above the limit, or if a seat is requested more than once.
     public init(merging lines: [Line], limits: ReservationLimits) throws(ReservationError) {
         guard !lines.isEmpty else {
             throw .invalid(

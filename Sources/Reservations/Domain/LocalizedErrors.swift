@@ -9,27 +9,27 @@ import RedisLocks
 // Without these, `localizedDescription` is "The operation could not be completed".
 
 extension ReservationError: LocalizedError {
-    /// The same as `description`.
+    /// The error's `description`, which Foundation then uses as its `localizedDescription`.
     public var errorDescription: String? { description }
 }
 
 extension StoreError: LocalizedError {
-    /// The same as `description`.
+    /// The error's `description`, which Foundation then uses as its `localizedDescription`.
     public var errorDescription: String? { description }
 }
 
 extension QueueError: LocalizedError {
-    /// The same as `description`.
+    /// The error's `description`, which Foundation then uses as its `localizedDescription`.
     public var errorDescription: String? { description }
 }
 
 extension StaleFence: LocalizedError {
-    /// The same as `description`.
+    /// The error's `description`, which Foundation then uses as its `localizedDescription`.
     public var errorDescription: String? { description }
 }
 
 // Here, for the lock library does not import Foundation.
 extension LockError: LocalizedError {
-    /// The same as `description`.
+    /// The error's `description`, which Foundation then uses as its `localizedDescription`.
     public var errorDescription: String? { description }
 }

@@ -4,23 +4,37 @@
     import Foundation
 #endif
 
-/// Names a reservation. Made by the client of a store, so that a request whose answer got lost can be repeated.
+/// The unique identifier of a reservation.
+///
+/// The service generates the id before it calls the store. If the store's response is lost, the service can therefore
+/// repeat the request without creating a second reservation.
 public struct ReservationID: Hashable, Sendable, Codable, CustomStringConvertible {
-    /// A UUID of version 7 (RFC 9562), whose beginning is the time: near in time is near in the index.
+    /// The id as a UUID.
+    ///
+    /// Generated ids are version 7 UUIDs (RFC 9562). They begin with a timestamp, so ids that are created at about the
+    /// same time are close together in the database's index.
     public let uuid: UUID
 
-    /// A given one.
+    /// Creates an id from an existing UUID.
+    ///
+    /// - Parameter uuid: The UUID, which may be of any version.
     public init(_ uuid: UUID) {
         self.uuid = uuid
     }
 
-    /// The id in its usual form; `nil` for anything that is none.
+    /// Parses an id from its text form, or returns `nil` if the text is not a UUID.
+    ///
+    /// - Parameter text: A UUID with dashes, in upper or lower case, such as the ``description`` of an id.
     public init?(_ text: String) {
         guard let uuid = UUID(uuidString: text) else { return nil }
         self.uuid = uuid
     }
 
-    /// A new one.
+    /// Generates a new id.
+    ///
+    /// The service generates the ids of its reservations itself, so you need this method mainly in tests.
+    ///
+    /// - Returns: An id whose UUID consists of the current time and random bits.
     public static func make() -> ReservationID {
         var generator = SystemRandomNumberGenerator()
         return make(at: Date(), using: &generator)
@@ -62,71 +76,93 @@ public struct ReservationID: Hashable, Sendable, Codable, CustomStringConvertibl
             ))
     }
 
-    /// Lower-case, with dashes.
+    /// The UUID in lower case, with dashes.
     public var description: String {
         // `lowercased()` knows all of Unicode, and takes long. This bit is set in digits and dashes already.
         String(decoding: uuid.uuidString.utf8.map { $0 | 0x20 }, as: UTF8.self)
     }
 
-    /// Written as its text.
+    /// Decodes an id from a single UUID string.
     public init(from decoder: any Decoder) throws {
         uuid = try decoder.singleValueContainer().decode(UUID.self)
     }
 
-    /// Written as its text.
+    /// Encodes the id as a single UUID string in lower case.
     public func encode(to encoder: any Encoder) throws {
         var container = encoder.singleValueContainer()
         try container.encode(description)
     }
 }
 
-/// So many units of some buckets, held for somebody until they are confirmed, given back or expire.
+/// Units of one or more buckets that are held for a buyer, or were held or sold earlier.
+///
+/// ```swift
+/// let hold = try await service.reserve([Line(.counted("shirt"))], for: "buyer-7", key: "click-1")
+/// print(hold.state, hold.expiresAt)  // held, for five minutes by default
+///
+/// let sold = try await service.confirm(hold.id, for: "buyer-7", key: "payment-123")
+/// print(sold.state)  // confirmed
+/// ```
+///
+/// A reservation begins as a hold, which lasts until it is confirmed, is cancelled or expires:
 ///
 /// ```
 /// held --confirm--> confirmed --return--> returned
-/// held --extend, until the hard deadline--> held
+/// held --extend, up to the hard deadline--> held
 /// held --cancel--> cancelled
-/// held --its time is up--> expired
+/// held --expire--> expired
 /// ```
+///
+/// A `Reservation` value is a snapshot. To get the current state, call ``ReservationService/status(_:for:)``.
 public struct Reservation: Hashable, Sendable, Codable {
-    /// Where a reservation stands. Only ``held`` may change, and ``confirmed`` may be returned.
+    /// The stage of a reservation's life cycle.
+    ///
+    /// A ``held`` reservation can be confirmed, be cancelled or expire, and a ``confirmed`` one can be returned. The
+    /// other states are final.
     public enum State: String, Hashable, Sendable, Codable, CaseIterable {
         /// The units are set aside until ``Reservation/expiresAt``.
         case held
-        /// The units are sold.
+        /// The reservation was confirmed, so its units are sold.
         case confirmed
-        /// Given back before it was confirmed.
+        /// The hold was cancelled before it was confirmed, or a change replaced it with another hold.
         case cancelled
-        /// Its time ran out.
+        /// The hold was not confirmed in time.
         case expired
-        /// Given back after it was confirmed.
+        /// The units were given back after the confirmation, or a partial return or an exchange replaced the
+        /// reservation.
         case returned
     }
 
-    /// Its name.
+    /// The unique identifier of the reservation.
     public let id: ReservationID
-    /// Whose it is: whatever identifies a buyer to the application.
+    /// The buyer who owns the reservation, as your application identifies them.
     public let holder: String
-    /// What it covers: one line for each bucket.
+    /// The reserved units, with one line for each bucket.
     public let lines: [Line]
-    /// Where it stands.
+    /// The reservation's state at the time when it was read.
     public let state: State
-    /// Until when it is held, by the database's clock.
+    /// The time at which the hold expires unless it is confirmed or extended first, by the store's clock.
     public let expiresAt: Date
-    /// How far it can be extended, by the database's clock.
+    /// The latest time to which the hold can be extended, by the store's clock.
     public let hardDeadline: Date
-    /// When it was made, by the database's clock.
+    /// The time at which the reservation was created, by the store's clock.
     public let createdAt: Date
-    /// When it came to its present state, by the database's clock; `nil` while it is held.
+    /// The time at which the reservation entered its current state, by the store's clock, or `nil` while it is held.
     public let resolvedAt: Date?
-    /// The key of its confirmation, such as the id of a payment or an order. Kept for ever, and by the rest of a partial return.
+    /// The idempotency key of the reservation's confirmation, such as the id of a payment or an order.
+    ///
+    /// It is `nil` if the reservation was not confirmed with a key. The reference is kept permanently, and the
+    /// reservation that results from a partial return or an exchange inherits it.
     public var reference: String?
-    /// The reservation whose place it took: by a change, a partial return, an exchange or a late confirmation.
+    /// The id of the earlier reservation that this one replaced, or `nil` if it replaced none.
+    ///
+    /// A change, a partial return, an exchange and a late confirmation each create a new reservation in place of the
+    /// old one.
     public var replaces: ReservationID?
-    /// The reservation that took its place.
+    /// The id of the reservation that replaced this one, or `nil` if it was not replaced.
     public var replacedBy: ReservationID?
 
-    /// Whether the buyer got it in exchange for the confirmed reservation that it ``replaces``.
+    /// Whether the buyer got this reservation in exchange for the confirmed reservation that it ``replaces``.
     public var isExchange: Bool {
         get { exchange == true }
         set { exchange = newValue ? true : nil }
@@ -140,7 +176,10 @@ public struct Reservation: Hashable, Sendable, Codable {
     /// Whether it has its units.
     var isLive: Bool { state == .held || state == .confirmed }
 
-    /// For stores.
+    /// Creates a reservation from stored values. You need this initializer only to implement a store.
+    ///
+    /// ``reference``, ``replaces`` and ``replacedBy`` start as `nil`, and ``isExchange`` as `false`. Set them
+    /// afterwards if they apply.
     public init(
         id: ReservationID, holder: String, lines: [Line], state: State, expiresAt: Date, hardDeadline: Date,
         createdAt: Date, resolvedAt: Date?
@@ -155,8 +194,14 @@ public struct Reservation: Hashable, Sendable, Codable {
         self.resolvedAt = resolvedAt
     }
 
-    /// The reservation as it counts at this time of the store's clock: a hold whose time is up is over, although nobody may
-    /// have written that down yet.
+    /// Returns the reservation with the state that it has at the given time.
+    ///
+    /// A hold counts as expired from ``expiresAt`` on, even if the sweeper has not recorded that yet. Stores apply this
+    /// rule to every reservation that they return.
+    ///
+    /// - Parameter now: The time by the store's clock.
+    /// - Returns: If the reservation is held and `now` has reached ``expiresAt``, a copy that is expired and whose
+    ///   ``resolvedAt`` is the time of expiry. Otherwise, the unchanged reservation.
     public func seen(at now: Date) -> Reservation {
         guard state == .held, expiresAt <= now else { return self }
         return with(.expired, at: expiresAt)
@@ -194,21 +239,24 @@ public struct Reservation: Hashable, Sendable, Codable {
     }
 }
 
-/// One line of the book: what happened to one bucket, and why. Written once, never changed.
+/// An entry in the ledger, which records one change to one bucket and its cause.
+///
+/// The ledger is append-only. Read it with ``ReservationService/ledger(ofItem:after:limit:)``.
 public struct LedgerEntry: Hashable, Sendable, Codable {
-    /// What happened.
+    /// The kind of change that a ledger entry records.
     public enum Kind: String, Hashable, Sendable, Codable, CaseIterable {
-        /// Capacity was added or taken away.
+        /// The bucket's capacity was changed. Closing or reopening an item also writes such an entry, with a change of
+        /// 0.
         case stock
-        /// A reservation was made.
+        /// A reservation was created, and its units became held.
         case hold
-        /// It was confirmed.
+        /// A hold was confirmed, and its units moved from held to sold.
         case confirm
-        /// It was given back.
+        /// A hold was cancelled, and its units were released.
         case cancel
-        /// Its time ran out.
+        /// A hold expired, and its units were released.
         case expire
-        /// It was given back after it had been confirmed.
+        /// A confirmed reservation was returned, and its units became available again.
         case `return`
 
         /// A reservation has one entry for each bucket and phase: it is resolved once, whoever tries.
@@ -222,29 +270,31 @@ public struct LedgerEntry: Hashable, Sendable, Codable {
         }
     }
 
-    /// Its number: later entries have greater ones. But on PostgreSQL, an entry may appear after one with a greater number:
-    /// see ``ReservationService/ledger(ofItem:after:limit:)``.
+    /// The entry's sequence number, which is greater for entries that were written later.
+    ///
+    /// On PostgreSQL, an entry may become visible after one with a greater number. See
+    /// ``ReservationService/ledger(ofItem:after:limit:)``.
     public let sequence: Int64
-    /// Of which bucket.
+    /// The bucket that was changed.
     public let bucket: Bucket
-    /// By which reservation; `nil` for ``Kind/stock``.
+    /// The reservation that caused the change, or `nil` for an entry of the kind ``Kind/stock``.
     public let reservation: ReservationID?
-    /// What happened.
+    /// The kind of change that this entry records.
     public let kind: Kind
-    /// Added to the capacity.
+    /// The number of units added to the bucket's capacity, which is negative if units were removed.
     public let capacityDelta: Int
-    /// Added to what is held.
+    /// The number of units added to the bucket's held count, which is negative if units were released or sold.
     public let heldDelta: Int
-    /// Added to what is sold.
+    /// The number of units added to the bucket's sold count, which is negative if units were returned.
     public let soldDelta: Int
-    /// The fencing token under which it was written; 0 without a lock.
+    /// The fencing token under which the entry was written, or 0 if it was written without a distributed lock.
     public let fence: Int64
-    /// Who did it: the holder, `sweeper`, or whoever restocked.
+    /// Who made the change: the holder, `sweeper` for an expiry, or the actor of a stock change or an operator's call.
     public let actor: String
-    /// When, by the database's clock.
+    /// The time of the change, by the store's clock.
     public let at: Date
 
-    /// For stores.
+    /// Creates an entry from stored values. You need this initializer only to implement a store.
     public init(
         sequence: Int64, bucket: Bucket, reservation: ReservationID?, kind: Kind, capacityDelta: Int, heldDelta: Int,
         soldDelta: Int, fence: Int64, actor: String, at: Date

@@ -4,107 +4,221 @@
     import Foundation
 #endif
 
-/// Why a reservation did not come about, or could not be changed.
+/// The error that is thrown when a reservation call is refused or fails.
+///
+/// ```swift
+/// do {
+///     let hold = try await service.reserve([Line(.counted("shirt"))], for: "buyer-7", key: "click-1")
+///     print(hold.id)
+/// } catch {
+///     switch error.code {
+///     case .outOfStock(let shortfalls): print("Available:", shortfalls.map(\.available))
+///     case _ where error.isRetryable: print("Retry with the same key in", error.retryAfter ?? .seconds(1))
+///     default: print(error.sentence(in: .english))
+///     }
+/// }
+/// ```
+///
+/// Use ``code`` to decide what to do, and ``isRetryable`` and ``retryAfter`` to decide whether and when to retry. Show
+/// `sentence(in:)` to the buyer, and write ``message`` to your log.
 public struct ReservationError: Error, Sendable {
-    /// What kind of failure it is. New cases may come: always have a `default`.
+    /// The reason why a call was refused or failed.
+    ///
+    /// New cases may come: always have a `default`.
     public enum Code: Hashable, Sendable {
-        /// Too few are left of these buckets: at least one. What others hold may become free.
+        /// At least one bucket has fewer units available than were requested.
+        ///
+        /// The associated value has a ``ReservationError/Shortfall`` for each such bucket. Offer the buyer a smaller
+        /// quantity. If ``ReservationError/isRetryable`` is `true`, other buyers' holds would cover the request if they
+        /// were released, so you can also retry after ``ReservationError/retryAfter``.
         case outOfStock([Shortfall])
-        /// These seats are taken; `alternatives` are free seats of the same item, the nearest first. `yours` are those of the
-        /// conflicts that whoever asked holds himself: nobody else has taken them.
+        /// Some of the requested seats are not available.
+        ///
+        /// - `conflicts` lists the requested seats that are not available.
+        /// - `yours` lists those of the conflicts that the same holder is holding already, so no other buyer has them.
+        /// - `alternatives` lists up to five free seats of the same item, nearest first. It may be empty.
+        ///
+        /// Let the buyer choose other seats. If the cart also lacks units that are not seats, the error is
+        /// ``ReservationError/Code/outOfStock(_:)`` instead.
         case seatUnavailable(conflicts: [Bucket], yours: [Bucket], alternatives: [Bucket])
-        /// Nobody has ever stocked it.
+        /// The request names a bucket or an item that has never been stocked.
+        ///
+        /// The associated value is that bucket; an unknown item is reported as a counted bucket. Check the name, or
+        /// create the bucket with ``ReservationService/restock(_:by:actor:key:)``.
         case unknownBucket(Bucket)
-        /// Too many want the same at this moment. Nothing was changed; the same request may be sent again, with the same
-        /// idempotency key.
+        /// The request was given up because too many requests competed at the same time, or because it timed out.
+        ///
+        /// Nothing was changed. Retry with the same idempotency key after ``ReservationError/retryAfter``.
         case busy
-        /// The store is away, or the servers of the lock are. Nothing was changed; the same request may be sent again, with
-        /// the same idempotency key.
+        /// The store is unreachable, or the Redis servers that the strategy needs are unreachable.
+        ///
+        /// Nothing was changed. Retry with the same idempotency key after ``ReservationError/retryAfter``.
         case unavailable
-        /// Whether the request took effect is not known: the connection broke at the commit. Send it again with the same
-        /// idempotency key, or ask for the reservation's status.
+        /// The request may or may not have taken effect, for example because the connection broke during the commit.
+        ///
+        /// Do not treat this as a refusal. Retry with the same idempotency key after ``ReservationError/retryAfter``,
+        /// or look the reservation up with ``ReservationService/status(_:for:)``.
         case outcomeUnknown
-        /// The hold is over.
+        /// The hold expired before this call, at the time `at`.
+        ///
+        /// The buyer has to reserve again. If `confirm` throws this error, refund the payment. To accept late payments
+        /// while the units are still available, set ``ReservationService/Configuration/lateConfirmation``.
         case holdExpired(at: Date)
-        /// It is confirmed already. If `confirm` throws this, refund the new payment: an earlier one has been accepted.
+        /// The reservation was already confirmed, at the time `at`.
+        ///
+        /// If `confirm` throws this error, refund the new payment, because an earlier one has been accepted. If you
+        /// wanted to cancel the reservation, call ``ReservationService/giveBack(_:for:key:)`` instead.
         case alreadyConfirmed(at: Date)
-        /// It was cancelled before.
+        /// The reservation was already cancelled, at the time `at`.
+        ///
+        /// The buyer has to reserve again. If `confirm` throws this error, refund the payment.
         case alreadyCancelled(at: Date)
-        /// It was returned before.
+        /// The reservation was already returned, at the time `at`.
+        ///
+        /// If `confirm` throws this error, refund the payment. If a partial return throws it, another return came
+        /// first, so do not refund the units again.
         case alreadyReturned(at: Date)
-        /// Only what is confirmed can be returned.
+        /// The call tried to return or exchange a reservation that is held but not confirmed.
+        ///
+        /// To release a hold, call ``ReservationService/cancel(_:for:key:)``. To give it other lines, call
+        /// ``Orders/change(_:to:for:key:)``.
         case notConfirmed
-        /// It cannot be extended beyond `hardDeadline`.
+        /// The hold cannot be extended, because it already lasts until `hardDeadline`, its latest possible expiry.
+        ///
+        /// The hold is still valid. Confirm it before that time.
         case extensionLimit(hardDeadline: Date)
-        /// There is none with this id, or it is somebody else's.
+        /// The reservation or ticket does not exist, or it belongs to another holder.
+        ///
+        /// Check the holder, and the reservation's id or the ticket's key.
         case notFound
-        /// The idempotency key belongs to an earlier request of the same kind, which had other parameters.
+        /// The idempotency key was already used for an earlier request of the same kind with different parameters.
+        ///
+        /// Use a new key for a new request. To retry the earlier request, send it with its original parameters.
         case idempotencyKeyReused
-        /// A request with this idempotency key is being worked on.
+        /// Another request with the same idempotency key is still being processed.
+        ///
+        /// Retry with the same key after ``ReservationError/retryAfter`` to get the result.
         case idempotencyInProgress
-        /// The holder has this many unconfirmed reservations, and may have no more.
+        /// The holder already has the maximum number of unconfirmed reservations.
+        ///
+        /// `limit` is ``ReservationLimits/liveHoldsPerHolder``, and `current` is the number of holds that the holder
+        /// has. Ask the buyer to confirm or cancel one of them first.
         case holdLimit(limit: Int, current: Int)
-        /// So many wait in the line that this one would wait for too long.
+        /// The waiting line refused the request, because its queue is full or the estimated wait is too long.
+        ///
+        /// `waiting` is the number of requests in the queue. Nothing was changed. Retry after
+        /// ``ReservationError/retryAfter``. The limits are ``WaitingLine/Configuration/maximumWaiting`` and
+        /// ``WaitingLine/Configuration/maximumWait``.
         case queueFull(waiting: Int)
-        /// The line takes nobody in this process: ``WaitingLine/run()`` has not begun yet, or has ended. The same request may
-        /// be sent again, with the same idempotency key, here in a moment or to another process at once.
+        /// The waiting line is not running in this process.
+        ///
+        /// Either ``WaitingLine/run()`` has not opened it yet or has returned, or the request is queued in a waiting
+        /// line that this process does not have. Retry with the same idempotency key, either in this process after
+        /// ``ReservationError/retryAfter`` or in another process immediately.
         case lineClosed
-        /// The holder has this many requests in lines, and may have no more.
+        /// The holder already has the maximum number of queued requests.
+        ///
+        /// `limit` is ``WaitingLine/Configuration/maximumWaitingPerCaller``, and `current` is the number of requests
+        /// that the holder has queued. Wait until one of them is decided, or withdraw one.
         case queueLimit(limit: Int, current: Int)
-        /// The holder took the request out of its line.
+        /// The holder withdrew the request from the queue before its turn.
+        ///
+        /// Nothing was reserved. If you send the request again, it joins the end of the queue.
         case withdrawn
-        /// Nobody waited for the request when its turn came: it has to be sent again, and goes to the end of the line.
+        /// The queued request was skipped, because no caller was waiting for it when its turn came.
+        ///
+        /// Nothing was reserved. Send the request again, and it joins the end of the queue.
+        /// ``WaitingLine/Configuration/silence`` sets how long a caller may be absent.
         case turnMissed
-        /// The capacity cannot fall below what is held and sold.
+        /// A stock change would reduce a bucket's capacity below the number of units that are held or sold.
+        ///
+        /// The associated values are the bucket and that number, which is 0 if the change only tried to remove more
+        /// units than exist. Nothing was changed. Keep a capacity of at least `committed`, or cancel or return
+        /// reservations first.
         case capacityBelowCommitments(Bucket, committed: Int)
-        /// The request makes no sense: each flaw with a JSON pointer to its place.
+        /// An argument or a configuration value is invalid.
+        ///
+        /// Each ``ReservationError/Flaw`` in the associated value describes a problem and has a JSON pointer to the
+        /// invalid value. Correct that value before you try again.
         case invalidRequest([Flaw])
-        /// The task was cancelled before anything was changed.
+        /// The calling task was cancelled before anything was changed.
+        ///
+        /// If you still need the result, send the request again from another task, with the same idempotency key. If
+        /// the task was waiting in ``Ticket/reservation()``, the ticket keeps its place in the queue.
         case cancelled
-        /// The store was closed.
+        /// The store has been closed, usually because the process is shutting down.
+        ///
+        /// Send the request to another process, with the same idempotency key.
         case closed
-        /// The store refuses to work until somebody changes a setting: the message says what.
+        /// The call cannot succeed until an operator corrects the setup.
+        ///
+        /// Typical causes are a wrong password, a missing permission, or a schema that has not been migrated.
+        /// ``ReservationError/message`` says what to change.
         case misconfigured
-        /// The store failed in a way that only its message tells. Nothing was changed.
+        /// The store failed for a reason that has no code of its own.
+        ///
+        /// Nothing was changed. Log ``ReservationError/message``, which describes the failure, and alert an operator.
         case failed
-        /// The holder has `current` units of the item, held or sold, and would have more than ``ItemTerms/limitPerBuyer``.
+        /// The request would give the holder more units of an item than one buyer may have.
+        ///
+        /// `limit` is the ``ItemTerms/limitPerBuyer`` of `item`, and `current` is the number of its units that the
+        /// holder already holds or has bought. Offer the buyer a smaller quantity if `current` is below the limit.
         case buyerLimit(item: String, limit: Int, current: Int)
-        /// The item is offered no more: it was closed, or its ``SaleWindow`` has ended.
+        /// The item is no longer on sale, because it was closed or its ``SaleWindow`` has ended.
+        ///
+        /// The associated value is the item's name. Remove the item from the cart. Existing holds can still be
+        /// confirmed.
         case itemClosed(String)
-        /// A change or a partial return has put another reservation in its place. If `confirm` throws this, the payment was
-        /// for other lines, and has bought nothing.
+        /// A change, a partial return or an exchange has replaced the reservation.
+        ///
+        /// `to` is the id of the reservation that replaced it; continue with that one. If `confirm` throws this error,
+        /// refund the payment: it was made for the old lines and has bought nothing.
         case alreadyChanged(to: ReservationID)
-        /// The holder cannot be erased, because they have this many live holds and waiting requests.
+        /// The holder cannot be erased, because they still have live holds or queued requests.
+        ///
+        /// `holds` is the number of live holds, and `waiting` is the number of queued requests. Wait until they have
+        /// ended, or cancel and withdraw them. Then call ``ReservationService/eraseHolder(_:)`` again.
         case holderActive(holds: Int, waiting: Int)
-        /// The item's ``SaleWindow`` has yet to open. ``ReservationError/retryAfter`` is the time until then, by the store's clock.
+        /// The item is not on sale yet, because its ``SaleWindow`` has not opened.
+        ///
+        /// The associated values are the item's name and the time at which the sale opens. Retry after
+        /// ``ReservationError/retryAfter``, which is the time until then by the store's clock.
         case itemNotOpen(String, opensAt: Date)
-        /// No block of `requested` adjacent seats is free. `largestBlock` is the size of the largest that is, and `available`
-        /// the number of all free seats. Both count only the section that was asked for.
+        /// A request for the best seats found no free block of `requested` adjacent seats in `item`.
+        ///
+        /// `largestBlock` is the size of the largest free block, and `available` is the total number of free seats. If
+        /// the request named a section, both count only that section. Offer the buyer fewer seats, another section, or
+        /// seats that are not adjacent.
         case noSeatsTogether(item: String, requested: Int, largestBlock: Int, available: Int)
     }
 
-    /// A bucket that has less than was asked for.
+    /// The details of a bucket that has fewer units available than were requested.
     public struct Shortfall: Hashable, Sendable, Codable {
-        /// Which bucket.
+        /// The bucket that has too few units.
         public let bucket: Bucket
-        /// How many were asked for.
+        /// The number of units that were requested.
         public let requested: Int
-        /// How many are left: fewer.
+        /// The number of units that are available, which is less than ``requested``.
         public let available: Int
-        /// How many others hold unconfirmed, and may still give back.
+        /// The number of units in other buyers' unconfirmed holds. These units may still be released.
         public let heldByOthers: Int
-        /// How many the caller holds unconfirmed. They may confirm these, or cancel them and ask again.
+        /// The number of units in the caller's own unconfirmed holds.
+        ///
+        /// The buyer can confirm those holds, or cancel them and reserve again.
         public let heldByHolder: Int
-        /// When the first hold of somebody else ends, by the store's clock; `nil` when there is none. It may be extended or
-        /// confirmed before.
+        /// The time at which the first hold of another buyer expires, by the store's clock, or `nil` if there is none.
+        ///
+        /// The units may not become available then, because that hold can still be extended or confirmed.
         public let nextReleaseAt: Date?
-        /// How long that was from the moment at which the store looked: right also where clocks differ.
+        /// The time from the store's check until ``nextReleaseAt``, or `nil` if no other buyer has a hold.
+        ///
+        /// Use this value for a countdown, because it is correct even if your clock differs from the store's.
         public let nextReleaseIn: Duration?
 
-        /// Whether there would be enough if others gave back what they hold.
+        /// Whether there would be enough units if the other buyers' holds were released.
         public var mayBecomeAvailable: Bool { heldByOthers > 0 && available.addingClamped(heldByOthers) >= requested }
 
-        /// For tests of code that handles errors.
+        /// Creates a shortfall from the values of its properties, for example to test your error handling.
         public init(
             bucket: Bucket, requested: Int, available: Int, heldByOthers: Int = 0, heldByHolder: Int = 0,
             nextReleaseAt: Date? = nil, nextReleaseIn: Duration? = nil
@@ -119,11 +233,11 @@ public struct ReservationError: Error, Sendable {
         }
     }
 
-    /// One thing that is wrong with a request.
+    /// A description of one invalid value in a request or a configuration.
     public struct Flaw: Hashable, Sendable, Codable {
-        /// Where: a JSON pointer (RFC 6901) into the request.
+        /// The location of the invalid value as a JSON pointer (RFC 6901), such as `/lines/0/quantity`.
         public let pointer: String
-        /// What, in English.
+        /// An English sentence that says what is wrong with the value.
         public let detail: String
         /// What, in Korean.
         let korean: String
@@ -139,7 +253,9 @@ public struct ReservationError: Error, Sendable {
             case pointer, detail
         }
 
-        /// Reads pointer and detail, which is all that is written.
+        /// Decodes a flaw from `pointer` and `detail`, the only fields that are encoded.
+        ///
+        /// The Korean sentence of a decoded flaw is a generic one that names the pointer.
         public init(from decoder: any Decoder) throws {
             let values = try decoder.container(keyedBy: CodingKeys.self)
             self.init(
@@ -147,7 +263,11 @@ public struct ReservationError: Error, Sendable {
                 detail: try values.decode(String.self, forKey: .detail))
         }
 
-        /// What, in this language.
+        /// Returns a sentence that says what is wrong with the value.
+        ///
+        /// - Parameter language: The language of the sentence.
+        /// - Returns: ``detail`` for English, or its Korean counterpart. A flaw without a translation, such as one in a
+        ///   configuration, has a generic Korean sentence that names the pointer.
         public func sentence(in language: Language) -> String {
             switch language {
             case .english: detail
@@ -156,18 +276,30 @@ public struct ReservationError: Error, Sendable {
         }
     }
 
-    /// What kind of failure it is.
+    /// The reason why the call was refused or failed.
     public let code: Code
-    /// One sentence for whoever operates the service. Holds no secret.
+    /// An English description of the error for operators and logs. It contains no secrets.
+    ///
+    /// For a text that you can show to buyers, call `sentence(in:)`.
     public let message: String
-    /// When it may be worth trying again; `nil` when nothing is known, or when it never is.
+    /// How long to wait before a retry, or `nil` if there is no estimate or a retry cannot succeed.
+    ///
+    /// Most waits include random jitter, so that callers who were refused together do not all retry together.
     public let retryAfter: Duration?
-    /// How often the store was asked, the store's own repetitions included; 0 when it was not.
+    /// The number of attempts that were made on the store, including the store's own retries.
+    ///
+    /// It is 0 if the call failed before it reached the store.
     public let attempts: Int
     /// Whether the call ended and its request stayed in a line, for another task that waits for it.
     var keepsPlace = false
 
-    /// For tests of code that handles errors.
+    /// Creates an error, for example to test your error handling.
+    ///
+    /// - Parameters:
+    ///   - code: The reason for the error.
+    ///   - message: The description for operators and logs.
+    ///   - retryAfter: How long to wait before a retry. The default, `nil`, gives no advice.
+    ///   - attempts: The number of attempts that were made on the store. The default is 0.
     public init(_ code: Code, _ message: String, retryAfter: Duration? = nil, attempts: Int = 0) {
         self.code = code
         self.message = message
@@ -175,11 +307,15 @@ public struct ReservationError: Error, Sendable {
         self.attempts = attempts
     }
 
-    /// Whether the same request may succeed later without anybody changing anything. Never for seats alone, although one that
-    /// is only held may become free.
+    /// Whether the same request may succeed later, without a change to the request or the setup.
     ///
-    /// Also true for ``Code/cancelled`` and ``Code/closed``: the caller may send the request again, with the same idempotency
-    /// key, to another process if this one ends. So a loop that repeats requests must itself stop when its task is cancelled.
+    /// It is `true` for `busy`, `unavailable`, `outcomeUnknown`, `idempotencyInProgress`, `queueFull`, `lineClosed` and
+    /// `itemNotOpen`. For `outOfStock`, it is `true` if other buyers' holds would cover every shortfall. It is never
+    /// `true` for `seatUnavailable`, although a seat that is only held may become free.
+    ///
+    /// It is also `true` for ``Code/cancelled`` and ``Code/closed``, because you can send the request again with the
+    /// same idempotency key, to another process if this one is shutting down. A retry loop must therefore check for
+    /// itself whether its task was cancelled.
     public var isRetryable: Bool {
         switch code {
         case .busy, .unavailable, .outcomeUnknown, .idempotencyInProgress, .queueFull, .lineClosed, .cancelled, .closed:
@@ -192,12 +328,15 @@ public struct ReservationError: Error, Sendable {
 }
 
 extension ReservationError: CustomStringConvertible {
-    /// The message.
+    /// The same text as the error's ``message``.
     public var description: String { message }
 }
 
 extension ReservationError.Code {
-    /// The code's name, constant over versions: fit for a metric's label and for the type of a problem document.
+    /// The code's name without its associated values, such as `out-of-stock`.
+    ///
+    /// Names do not change between versions, so you can use them as metric labels or as the type of an HTTP problem
+    /// document.
     public var name: String {
         switch self {
         case .outOfStock: "out-of-stock"

@@ -1,23 +1,40 @@
-/// What one request, and one holder, may ask for. Everything beyond is refused with a sentence.
+/// The limits on what one request, and one holder, may ask for.
+///
+/// Set them in ``ReservationService/Configuration/limits``. A request that exceeds a limit fails with
+/// ``ReservationError/Code/invalidRequest(_:)``, unless the property names another error. The service's initializer
+/// throws the same error if a limit is outside its own range.
 public struct ReservationLimits: Sendable, Hashable {
-    /// How many lines a request may have, before they are merged: 1 ... 1,000. Default 50.
-    public var linesPerRequest = 50
-    /// How many of one bucket: 1 ... 1,000,000. Default 1,000.
-    public var quantityPerLine = 1_000
-    /// How many reservations one holder may hold unconfirmed at the same time: at least 1; `nil` for no limit. Default 10.
+    /// The maximum number of lines in a request, from 1 to 1,000. The default is 50.
     ///
-    /// Without a limit one caller can hold everything and pay for nothing. Counted in the transaction that makes the next.
+    /// Lines are counted before those for the same bucket are merged.
+    public var linesPerRequest = 50
+    /// The maximum number of units of one bucket in a request, from 1 to 1,000,000. The default is 1,000.
+    public var quantityPerLine = 1_000
+    /// The maximum number of unconfirmed reservations that one holder may have at the same time. The default is 10.
+    ///
+    /// The value must be at least 1, or `nil` for no limit. Without a limit, one caller can hold the entire stock and
+    /// pay for nothing.
+    ///
+    /// A request beyond the limit fails with ``ReservationError/Code/holdLimit(limit:current:)``. The store counts the
+    /// holds in the same transaction that creates the next one, and does not count expired holds.
     public var liveHoldsPerHolder: Int? = 10
-    /// The shortest hold that may be asked for: at least 1 s. Default 10 s.
+    /// The shortest `ttl` that a request may ask for. It must be at least 1 second, and the default is 10 seconds.
     public var minimumHold: Duration = .seconds(10)
-    /// The longest hold that may be asked for, and the longest step of an extension: at most 30 days. Default 1 h.
+    /// The longest `ttl` that a new hold or one extension may ask for.
+    ///
+    /// It must be between ``minimumHold`` and 30 days. The default is 1 hour.
     public var maximumHold: Duration = .seconds(3600)
-    /// How long a hold may last with all its extensions: at least ``maximumHold``. Default 2 h.
+    /// The longest time that a hold may last, including all its extensions.
+    ///
+    /// It must be between ``maximumHold`` and 366 days. The default is 2 hours. An extension ends at this limit at the
+    /// latest, and a further one fails with ``ReservationError/Code/extensionLimit(hardDeadline:)``.
     public var maximumTotalHold: Duration = .seconds(7200)
-    /// The longest holder's name and idempotency key, in bytes of UTF-8: 16 ... 1,024. Default 256.
+    /// The maximum length of a holder, an idempotency key, a reference, an actor or a reason, in bytes of UTF-8.
+    ///
+    /// It must be from 16 to 1,024. The default is 256.
     public var textLength = 256
 
-    /// The defaults.
+    /// Creates limits with the default values.
     public init() {}
 
     func check() throws(ReservationError) {

@@ -1,9 +1,17 @@
 extension ReservationError {
-    /// What a buyer can read, with items called by their titles.
+    /// Returns an explanation of the error for a buyer, with display titles in place of the items' names.
+    ///
+    /// ```swift
+    /// let titles = ["shirt-blue-m": "Blue shirt, size M"]
+    /// let text = error.sentence(in: .english) { item in titles[item] }
+    /// ```
+    ///
+    /// The sentences of ``ReservationError/Code/invalidRequest(_:)`` keep the items' names.
     ///
     /// - Parameters:
-    ///   - language: in which language.
-    ///   - title: how an item is called in that language; `nil` for one that has no title, which is called by its name.
+    ///   - language: The buyer's language.
+    ///   - title: A closure that returns an item's title in that language, or `nil` to use the item's name.
+    /// - Returns: One or more sentences of plain text.
     public func sentence(in language: Language, titles title: (_ item: String) -> String?) -> String {
         let named = ReservationError(
             code.renaming { item in title(item) ?? item }, message, retryAfter: retryAfter, attempts: attempts)

@@ -1,21 +1,29 @@
 extension ReservationError {
-    /// A language in which a buyer is told what happened.
+    /// A language in which an error can be explained to a buyer.
     public enum Language: String, Hashable, Sendable, CaseIterable {
-        /// `en`
+        /// English, with the language tag `en`.
         case english = "en"
-        /// `ko`
+        /// Korean, with the language tag `ko`.
         case korean = "ko"
 
-        /// The language of a BCP 47 tag such as `ko-KR`; English for a language that is not among them.
+        /// Creates the language that a BCP 47 tag names, or English if that language is not supported.
+        ///
+        /// - Parameter tag: A single language tag, such as `ko-KR`. Only the part before the first `-` or `_` is used,
+        ///   and case is ignored.
         public init(tag: String) {
             let primary = tag.lowercased().prefix { $0 != "-" && $0 != "_" }
             self = Language(rawValue: String(primary)) ?? .english
         }
     }
 
-    /// What a buyer can read: what happened, with the numbers, and what to do next.
+    /// Returns an explanation of the error that you can show to a buyer.
     ///
-    /// The other members of the error are for programs and for operators; ``message`` is English and may name internals.
+    /// The text says what happened, with the relevant numbers, and what the buyer can do next. The error's other
+    /// members are meant for programs and operators. In particular, ``message`` is always in English and may mention
+    /// internals.
+    ///
+    /// - Parameter language: The buyer's language.
+    /// - Returns: One or more sentences of plain text, which refer to items by their names.
     public func sentence(in language: Language) -> String {
         switch language {
         case .english: EnglishSentences.sentence(for: self)
@@ -23,8 +31,11 @@ extension ReservationError {
         }
     }
 
-    /// What a buyer can read, in the language of a BCP 47 tag such as `ko-KR`; in English when it is not among
-    /// ``Language``.
+    /// Returns an explanation of the error for a buyer, in the language that a BCP 47 tag names.
+    ///
+    /// - Parameter tag: A single language tag, such as `ko-KR`. If ``Language`` does not have that language, the text
+    ///   is in English.
+    /// - Returns: One or more sentences of plain text, which refer to items by their names.
     public func sentence(in tag: String) -> String {
         sentence(in: Language(tag: tag))
     }

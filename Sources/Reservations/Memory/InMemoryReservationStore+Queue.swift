@@ -5,29 +5,31 @@
 #endif
 
 extension InMemoryReservationStore: QueueingReservationStore {
-    /// See ``QueueingReservationStore/preparePartitions(_:)``.
+    /// Creates the partitions of a waiting line unless they exist. See
+    /// ``QueueingReservationStore/preparePartitions(_:)``.
     public func preparePartitions(_ count: Int) async throws(StoreError) -> [Int64] {
         try await transaction(.queue) { (book, _) throws(StoreError) in try book.preparePartitions(count) }
     }
 
-    /// See ``QueueingReservationStore/enqueue(_:in:limits:)``.
+    /// Records requests as queued in a partition. See ``QueueingReservationStore/enqueue(_:in:limits:)``.
     public func enqueue(
         _ claims: [Claim], in partition: Int, limits: IntakeLimits
     ) async throws(StoreError) -> [IntakeOutcome] {
         try await withRows(.enqueue) { try LineRules($0).enqueue(claims, in: partition, limits: limits) }
     }
 
-    /// See ``QueueingReservationStore/takePartition(_:token:)``.
+    /// Makes the holder of a fencing token the owner of a partition. See
+    /// ``QueueingReservationStore/takePartition(_:token:)``.
     public func takePartition(_ partition: Int, token: Int64) async throws(StoreError) -> TakeoverOutcome {
         try await withRows(.queue) { try LineRules($0).takePartition(partition, token: token) }
     }
 
-    /// See ``QueueingReservationStore/rewind(_:token:)``.
+    /// Resets a partition's position to the start of its queue. See ``QueueingReservationStore/rewind(_:token:)``.
     public func rewind(_ partition: Int, token: Int64) async throws(StoreError) -> Bool {
         try await withRows(.queue) { try LineRules($0).rewind(partition, token: token) }
     }
 
-    /// See ``QueueingReservationStore/decide(_:)``.
+    /// Decides a batch of queued requests in one transaction. See ``QueueingReservationStore/decide(_:)``.
     public func decide(_ batch: QueueBatch) async throws(StoreError) -> BatchOutcome {
         try await transaction(.decide) { (book, now) throws(StoreError) in
             // Tried on a copy: all of it or nothing.
@@ -38,7 +40,8 @@ extension InMemoryReservationStore: QueueingReservationStore {
         }
     }
 
-    /// See ``QueueingReservationStore/waiting(in:after:through:longerThan:limit:)``.
+    /// Reads the requests that have been queued for longer than a given time. See
+    /// ``QueueingReservationStore/waiting(in:after:through:longerThan:limit:)``.
     public func waiting(
         in partition: Int, after number: Int64, through last: Int64, longerThan age: Duration, limit: Int
     ) async throws(StoreError) -> [WaitingRequest] {
@@ -48,17 +51,17 @@ extension InMemoryReservationStore: QueueingReservationStore {
         }
     }
 
-    /// See ``QueueingReservationStore/withdraw(_:asker:)``.
+    /// Removes a request from its queue if it is still waiting. See ``QueueingReservationStore/withdraw(_:asker:)``.
     public func withdraw(_ request: RequestName, asker: Int64?) async throws(StoreError) -> QueuedRequest? {
         try await withRows(.withdraw) { try LineRules($0).withdraw(request, asker: asker) }
     }
 
-    /// See ``QueueingReservationStore/lag()``.
+    /// Reads the backlog of each partition. See ``QueueingReservationStore/lag()``.
     public func lag() async throws(StoreError) -> [LineLag] {
         try await transaction(.read) { (book, now) in book.lag(now: now) }
     }
 
-    /// See ``QueueingReservationStore/requests(_:)``.
+    /// Reads the current state of requests that were queued. See ``QueueingReservationStore/requests(_:)``.
     public func requests(_ names: [RequestName]) async throws(StoreError) -> [QueuedRequest?] {
         try await withRows(.read) { try names.map(LineRules($0).request) }
     }

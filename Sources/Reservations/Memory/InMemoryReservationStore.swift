@@ -5,22 +5,33 @@
 #endif
 import Synchronization
 
-/// A store that lives and ends with the process: for tests, and as the simplest implementation of ``ReservationStore``.
+/// A store that keeps all its data in memory, for tests.
 ///
 /// ```swift
 /// let clock = Mutex(Date())
 /// let store = InMemoryReservationStore(now: { clock.withLock { $0 } })
+/// let service = try ReservationService(store: store)
+/// try await service.restock(.counted("shirt"), by: 1, actor: "test", key: "opening")
+/// _ = try await service.reserve([Line(.counted("shirt"))], for: "ann", key: "click-1")
+///
+/// clock.withLock { $0 += 301 }  // The hold has expired.
+/// store.inject(.outage)  // Calls fail as `unavailable` until you call `heal()`.
 /// ```
 ///
-/// One lock around each method makes it a transaction. Nothing is written to a disk. ``inject(_:times:)`` makes it fail: see
-/// `docs/testing.md#reservations`.
+/// This is the simplest implementation of ``ReservationStore``. Each method runs under one lock, which makes it a
+/// transaction. Nothing is written to disk, so the data is lost when the process exits. Use ``inject(_:times:)`` to
+/// simulate failures; see `docs/testing.md#reservations`.
 public final class InMemoryReservationStore: ReservationStore {
-    /// How calls fail, for tests. The error is a ``StoreError`` with the code ``StoreError/Code/unavailable``.
+    /// A failure that a test can inject into the store.
+    ///
+    /// An affected call throws a ``StoreError`` with the code ``StoreError/Code/unavailable``.
     public enum Fault: Sendable, Hashable {
-        /// The store cannot be reached. Nothing is changed.
+        /// The store is unreachable, so the call fails and changes nothing.
         case outage
-        /// The store does what it is asked for, but the connection breaks before it can say so. This happens only to calls
-        /// that change something for somebody, such as a claim, a confirmation or a restock, not to reads and sweeps.
+        /// The call takes effect, but its response is lost, so it throws an error whose effect is unknown.
+        ///
+        /// This fault affects only calls that make a requested change, such as a claim, a confirmation or a restock. It
+        /// does not affect reads or sweeps.
         case lostAnswer
     }
 
@@ -63,23 +74,27 @@ public final class InMemoryReservationStore: ReservationStore {
     private let now: @Sendable () -> Date
     private let state = Mutex(State())
 
-    /// Makes an empty store.
+    /// Creates an empty store.
     ///
-    /// - Parameter now: the store's clock. It is asked once in each transaction, and should not run backwards.
+    /// - Parameter now: The store's clock, which is the system clock by default. The store reads it once in each
+    ///   transaction. It should not run backwards.
     public init(now: @escaping @Sendable () -> Date = { Date() }) {
         self.now = now
     }
 
-    /// Makes the next calls fail. Replaces what was injected before.
+    /// Makes the next calls to the store fail, replacing any fault that was injected earlier.
+    ///
+    /// The service retries some calls by itself, so a fault that affects only a few calls may never reach your code.
     ///
     /// - Parameters:
-    ///   - fault: how.
-    ///   - times: how many calls, at least 1; all until ``heal()`` by default. The service repeats some calls by itself.
+    ///   - fault: The way in which the calls fail.
+    ///   - times: The number of calls that fail; a number below 1 counts as 1. With the default, `nil`, calls fail
+    ///     until you call ``heal()``.
     public func inject(_ fault: Fault, times: Int? = nil) {
         state.withLock { $0.fault = (fault, max(times ?? .max, 1)) }
     }
 
-    /// Ends what ``inject(_:times:)`` began.
+    /// Removes the fault that ``inject(_:times:)`` set, so that calls succeed again.
     public func heal() {
         state.withLock { $0.fault = nil }
     }
@@ -123,68 +138,70 @@ public final class InMemoryReservationStore: ReservationStore {
 
     // MARK: ReservationStore
 
-    /// Nothing to do: there is no schema.
+    /// Does nothing, because this store has no schema.
     public func migrate() async throws(StoreError) {}
 
-    /// See ``ReservationStore/restock(_:)``.
+    /// Increases or reduces a bucket's capacity. See ``ReservationStore/restock(_:)``.
     public func restock(_ change: StockChange) async throws(StoreError) -> StockOutcome {
         try await withRows(.restock) { try Rules($0).restock(change) }
     }
 
-    /// See ``ReservationStore/claim(_:by:)``.
+    /// Holds all lines of a cart, or none of them. See ``ReservationStore/claim(_:by:)``.
     public func claim(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimOutcome {
         try await withRows(.claim) { try Rules($0).claim(claim, by: rule) }
     }
 
-    /// See ``ReservationStore/shortages(for:)``.
+    /// Finds the shortages with which each claim would be refused. See ``ReservationStore/shortages(for:)``.
     public func shortages(for claims: [Claim]) async throws(StoreError) -> [[Shortage]] {
         try await withRows(.read) { try Rules($0).shortages(for: claims) }
     }
 
-    /// See ``ReservationStore/hasRequest(_:)``.
+    /// Checks whether a request with this caller and idempotency key is stored. See
+    /// ``ReservationStore/hasRequest(_:)``.
     public func hasRequest(_ name: RequestName) async throws(StoreError) -> Bool {
         try await withRows(.read) { try $0.request(name) != nil }
     }
 
-    /// None: nothing goes on when a call is over.
+    /// Always zero, because no transaction outlives its call. See ``ReservationStore/settlingTime``.
     public var settlingTime: Duration { .zero }
 
-    /// See ``ReservationStore/resolve(_:)``.
+    /// Confirms, cancels or returns a reservation. See ``ReservationStore/resolve(_:)``.
     public func resolve(_ resolution: Resolution) async throws(StoreError) -> ResolutionOutcome {
         try await withRows(.resolve) { try Rules($0).resolve(resolution) }
     }
 
-    /// See ``ReservationStore/extend(_:)``.
+    /// Extends a hold, at most to its hard deadline. See ``ReservationStore/extend(_:)``.
     public func extend(_ change: HoldExtension) async throws(StoreError) -> ResolutionOutcome {
         try await withRows(.extend) { try Rules($0).extend(change) }
     }
 
-    /// See ``ReservationStore/expire(_:limit:)``.
+    /// Releases the units of holds that are past their expiry. See ``ReservationStore/expire(_:limit:)``.
     public func expire(_ buckets: [Bucket]?, limit: Int) async throws(StoreError) -> [Reservation] {
         try await withRows(.expire) { try Rules($0).expire(buckets, limit: limit) }
     }
 
-    /// See ``ReservationStore/reservation(_:holder:)``.
+    /// Reads one reservation by its id. See ``ReservationStore/reservation(_:holder:)``.
     public func reservation(_ id: ReservationID, holder: String?) async throws(StoreError) -> Reservation? {
         try await withRows(.read) { try $0.reservation(id, holder: holder) }
     }
 
-    /// See ``ReservationStore/states(of:)``.
+    /// Reads the current counters of the given buckets. See ``ReservationStore/states(of:)``.
     public func states(of buckets: [Bucket]) async throws(StoreError) -> [BucketState] {
         try await transaction(.read) { (book, _) in buckets.sorted().compactMap { book.state(of: $0) } }
     }
 
-    /// See ``ReservationStore/neighbours(of:limit:)``.
+    /// Reads the buckets just before and after a bucket in sorted order. See
+    /// ``ReservationStore/neighbours(of:limit:)``.
     public func neighbours(of bucket: Bucket, limit: Int) async throws(StoreError) -> [BucketState] {
         try await transaction(.read) { (book, _) in book.neighbours(of: bucket, limit: limit) }
     }
 
-    /// See ``ReservationStore/states(ofItem:after:limit:)``.
+    /// Reads one page of an item's buckets. See ``ReservationStore/states(ofItem:after:limit:)``.
     public func states(ofItem item: String, after last: Bucket?, limit: Int) async throws(StoreError) -> [BucketState] {
         try await withRows(.read) { try $0.states(ofItem: item, after: last, limit: limit) }
     }
 
-    /// See ``ReservationStore/items(after:limit:)``.
+    /// Reads one page of the names of the items that have buckets. See ``ReservationStore/items(after:limit:)``.
     public func items(after last: String?, limit: Int) async throws(StoreError) -> [String] {
         try await transaction(.read) { (book, _) in
             let items = Set(book.rows.keys.map { Bucket.counted($0.item) }).filter { $0 > .counted(last ?? "") }
@@ -192,7 +209,7 @@ public final class InMemoryReservationStore: ReservationStore {
         }
     }
 
-    /// See ``ReservationStore/ledger(ofItem:after:limit:)``.
+    /// Reads one page of the ledger, oldest first. See ``ReservationStore/ledger(ofItem:after:limit:)``.
     public func ledger(ofItem item: String?, after sequence: Int64, limit: Int) async throws(StoreError)
         -> [LedgerEntry]
     {
@@ -204,19 +221,19 @@ public final class InMemoryReservationStore: ReservationStore {
         }
     }
 
-    /// See ``ReservationStore/audit(grace:)``.
+    /// Checks that buckets, reservations and the ledger agree. See ``ReservationStore/audit(grace:)``.
     public func audit(grace: Duration) async throws(StoreError) -> AuditReport {
         try await transaction(.audit) { (book, now) in book.audit(grace: grace, now: now) }
     }
 
-    /// See ``ReservationStore/forgetRequests(olderThan:limit:)``.
+    /// Deletes old idempotency keys and their results. See ``ReservationStore/forgetRequests(olderThan:limit:)``.
     public func forgetRequests(olderThan age: Duration, limit: Int) async throws(StoreError) -> Int {
         try await transaction(.forget) { (book, now) in
             book.forgetRequests(olderThan: now.addingTimeInterval(-(age / .seconds(1))), count: limit)
         }
     }
 
-    /// Later calls throw ``StoreError/Code/closed``.
+    /// Closes the store, so that later calls throw ``StoreError/Code/closed``. See ``ReservationStore/close()``.
     public func close() async {
         state.withLock { $0.isClosed = true }
     }
@@ -242,29 +259,30 @@ extension InMemoryReservationStore: BatchingStore {
 }
 
 extension InMemoryReservationStore: OrderStore, InventoryStore, SeatingStore {
-    /// See ``OrderStore/exchange(_:)``.
+    /// Replaces a confirmed reservation with one for other units. See ``OrderStore/exchange(_:)``.
     public func exchange(_ replacement: Replacement) async throws(StoreError) -> ResolutionOutcome {
         try await withRows(.resolve) { try Rules($0).replace(replacement, isExchange: true) }
     }
 
-    /// See ``SeatingStore/seats(ofItem:)``.
+    /// Reads all seats of an item, with their locations. See ``SeatingStore/seats(ofItem:)``.
     public func seats(ofItem item: String) async throws(StoreError) -> [Seat] {
         try await transaction(.read) { (book, _) in
             book.seats(ofItem: item).map { Seat($0.label, location: book.locations[$0]) }
         }
     }
 
-    /// See ``SeatingStore/availability(ofSeats:since:)``.
+    /// Reads which seats of an item are free, always as a complete list. See
+    /// ``SeatingStore/availability(ofSeats:since:)``.
     public func availability(ofSeats item: String, since cursor: Int64?) async throws(StoreError) -> SeatAvailability {
         try await transaction(.read) { (book, now) in book.availability(ofSeats: item, now: now) }
     }
 
-    /// See ``OrderStore/replace(_:)``.
+    /// Ends a reservation and creates a linked one with other lines. See ``OrderStore/replace(_:)``.
     public func replace(_ replacement: Replacement) async throws(StoreError) -> ResolutionOutcome {
         try await withRows(.resolve) { try Rules($0).replace(replacement) }
     }
 
-    /// See ``OrderStore/reservations(matching:after:limit:)``.
+    /// Reads one page of the reservations that match a query. See ``OrderStore/reservations(matching:after:limit:)``.
     public func reservations(
         matching query: ReservationQuery, after last: ReservationID?, limit: Int
     ) async throws(StoreError) -> [Reservation] {
@@ -276,34 +294,36 @@ extension InMemoryReservationStore: OrderStore, InventoryStore, SeatingStore {
         }
     }
 
-    /// See ``OrderStore/events(after:limit:)``.
+    /// Reads one page of the event feed. See ``OrderStore/events(after:limit:)``.
     public func events(after cursor: Int64, limit: Int) async throws(StoreError) -> EventPage {
         try await transaction(.read) { (book, now) in book.events(after: cursor, limit: limit, now: now) }
     }
 
-    /// See ``OrderStore/erase(holder:pseudonym:)``.
+    /// Replaces a holder with a pseudonym in reservations and the ledger. See ``OrderStore/erase(holder:pseudonym:)``.
     public func erase(holder: String, pseudonym: String) async throws(StoreError) -> ErasureOutcome {
         try await withRows(.resolve) { try Rules($0).erase(holder: holder, pseudonym: pseudonym) }
     }
 
-    /// See ``InventoryStore/count(_:)``.
+    /// Sets capacities from a count of the units on hand. See ``InventoryStore/count(_:)``.
     public func count(_ stocktake: Stocktake) async throws(StoreError) -> StocktakeOutcome {
         try await withRows(.restock) { try InventoryRules($0).count(stocktake) }
     }
 
-    /// See ``InventoryStore/setStock(_:terms:actor:dryRun:)``.
+    /// Sets capacities and the terms of items in one transaction. See
+    /// ``InventoryStore/setStock(_:terms:actor:dryRun:)``.
     public func setStock(
         _ levels: [StockLevel], terms: [ItemTerms], actor: String, dryRun: Bool
     ) async throws(StoreError) -> StockLevelOutcome {
         try await withRows(.restock) { try InventoryRules($0).set(levels, terms: terms, actor: actor, dryRun: dryRun) }
     }
 
-    /// See ``InventoryStore/setClosed(_:item:actor:)``.
+    /// Closes or reopens the sale of an item. See ``InventoryStore/setClosed(_:item:actor:)``.
     public func setClosed(_ isClosed: Bool, item: String, actor: String) async throws(StoreError) -> Bool {
         try await withRows(.restock) { try InventoryRules($0).setClosed(isClosed, item: item, actor: actor) }
     }
 
-    /// See ``InventoryStore/itemStates(after:limit:)``.
+    /// Reads one page of the items that have terms or were ever closed. See
+    /// ``InventoryStore/itemStates(after:limit:)``.
     public func itemStates(after last: String?, limit: Int) async throws(StoreError) -> [ItemState] {
         try await transaction(.read) { (book, _) in
             book.items.filter { $0.key > .counted(last ?? "") }.sorted { $0.key < $1.key }.prefix(max(limit, 0))

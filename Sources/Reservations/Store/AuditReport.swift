@@ -1,69 +1,83 @@
-/// What the guarantee check found. It reports and never repairs: a deviation is a bug, and evidence.
+/// The result of an audit, which checks that buckets, reservations and the ledger agree with each other.
+///
+/// ``ReservationService/audit()`` returns this report. The audit repairs nothing, because each finding is evidence of
+/// an error.
 public struct AuditReport: Sendable, Hashable, Codable {
-    /// Something that must never be.
+    /// An inconsistency that the audit found.
     public struct Finding: Sendable, Hashable, Codable {
-        /// Which rule is broken.
+        /// A consistency rule that the audit checks. Each case describes how the rule is violated.
         public enum Rule: String, Sendable, Hashable, Codable, CaseIterable {
-            /// A bucket's `held` is not the sum of its live lines.
+            /// A bucket's `held` count differs from the sum of its lines in held reservations.
             case heldByLines
-            /// A bucket's `sold` is not the sum of its confirmed lines.
+            /// A bucket's `sold` count differs from the sum of its lines in confirmed reservations.
             case soldByLines
-            /// A bucket's `capacity`, `held` or `sold` is not the sum of its ledger.
+            /// A bucket's `capacity`, `held` or `sold` count differs from the sum of its ledger entries.
             case ledger
-            /// More is held and sold than there is.
+            /// A bucket has more units held and sold than its capacity, or one of those counts is negative.
             case oversell
-            /// A live line of a reservation that is over, or a reservation that lives without lines.
+            /// A reservation and its lines disagree.
+            ///
+            /// For example, a reservation has ended but one of its lines is still live, or a live reservation has no
+            /// lines.
             case lines
-            /// A hold that is overdue by more than the grace: the sweeper does not run.
+            /// A hold expired more than the grace period ago and was not released. Check that the sweeper is running.
             case overdue
-            /// A request that is done and has no answer.
+            /// A request is recorded as completed, but the reservation or bucket that is its result does not exist.
             case request
         }
 
-        /// Which rule is broken.
+        /// The rule that is violated.
         public let rule: Rule
-        /// One sentence with the numbers.
+        /// An English sentence that describes the inconsistency, with the numbers involved.
         public let detail: String
 
-        /// For stores.
+        /// Creates a finding. You need this initializer only to implement a store.
         public init(_ rule: Rule, _ detail: String) {
             self.rule = rule
             self.detail = detail
         }
     }
 
-    /// Nothing, when all is well. At most ``maximumFindings``.
+    /// The findings about counters, lines, the ledger and requests, up to ``maximumFindings``.
+    ///
+    /// The array is empty if the audit found no such problem. Use ``isClean`` to check ``orderFindings`` as well.
     public let findings: [Finding]
-    /// How many buckets were looked at.
+    /// The number of buckets that the audit examined.
     public let buckets: Int
-    /// How many reservations were looked at.
+    /// The number of reservations that the audit examined.
     public let reservations: Int
 
     /// Optional, so that a report which was encoded without it can be decoded.
     private var orders: [OrderFinding]?
 
-    /// Those about changes and buyers' limits. Nothing, when all is well. At most ``maximumFindings``.
+    /// The findings about changes, exchanges, buyers' limits, sale windows and seat locations.
+    ///
+    /// The array has at most ``maximumFindings`` elements, and is empty if the audit found no such problem.
     public var orderFindings: [OrderFinding] { orders ?? [] }
 
-    /// How many findings a report has at most.
+    /// The maximum number of elements in ``findings``, and also in ``orderFindings``.
     public static let maximumFindings = 100
 
-    /// For stores. Findings beyond ``maximumFindings`` are left out.
+    /// Creates a report without order findings. You need this initializer only to implement a store.
+    ///
+    /// Findings beyond ``maximumFindings`` are dropped.
     public init(findings: [Finding], buckets: Int, reservations: Int) {
         self.findings = Array(findings.prefix(Self.maximumFindings))
         self.buckets = buckets
         self.reservations = reservations
     }
 
-    /// For stores that have changes and limits.
+    /// Creates a report for a store that also supports changes and buyers' limits.
+    ///
+    /// You need this initializer only to implement a store. Each array is cut off at ``maximumFindings``.
     public init(findings: [Finding], orderFindings: [OrderFinding], buckets: Int, reservations: Int) {
         self.init(findings: findings, buckets: buckets, reservations: reservations)
         orders = orderFindings.isEmpty ? nil : Array(orderFindings.prefix(Self.maximumFindings))
     }
 
-    /// Whether the report is full, so that there may be more findings than it has.
+    /// Whether either list has reached ``maximumFindings``, so that the store may have further problems.
     public var mayHaveMore: Bool { max(findings.count, orderFindings.count) >= Self.maximumFindings }
 
-    /// Whether every rule holds.
+    /// Whether the audit found no problems, which means that both ``findings`` and ``orderFindings`` are empty.
     public var isClean: Bool { findings.isEmpty && orderFindings.isEmpty }
 }

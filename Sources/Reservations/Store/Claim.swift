@@ -4,28 +4,40 @@
     import Foundation
 #endif
 
-/// A cart that somebody wants held.
+/// A request to hold a cart, in the form in which strategies and stores receive it.
+///
+/// You need this type only to implement a store, a strategy or a ``ReservationObserver``. ``ReservationService``
+/// validates each request and creates its claim.
 public struct Claim: Sendable, Hashable {
-    /// Chosen by the caller: a second claim with the same id finds what the first has done.
+    /// The id that the new reservation will have.
+    ///
+    /// The sender chooses the id, which makes a claim safe to repeat: if the holder already has a reservation with this
+    /// id, the store returns that reservation.
     public let id: ReservationID
-    /// Whose the reservation will be.
+    /// The buyer who will own the reservation.
     public let holder: String
-    /// What is wanted.
+    /// The lines to hold. The store holds all of them or none.
     public let cart: Cart
-    /// How long it is held.
+    /// How long the hold lasts, from the time at which the store creates it.
     public let ttl: Duration
-    /// How long it may be held in total, with all extensions.
+    /// How long the hold may last with all its extensions. This determines its ``Reservation/hardDeadline``.
     public let totalHold: Duration
-    /// How many live holds the holder may have, this one included; `nil` for no limit. Holds whose time is up do not count.
-    /// Exact also when the holder sends many claims at once: they are made one after the other.
+    /// The maximum number of live holds that the holder may have, including this one, or `nil` for no limit.
+    ///
+    /// Expired holds do not count. The limit is exact even if the holder sends many claims at once, because the store
+    /// decides them one after the other.
     public let maximumLiveHolds: Int?
-    /// The request that this is. Each of the service's has one; a store also holds what has none.
+    /// The idempotency key of the request, or `nil` if it has none.
+    ///
+    /// Every claim from the service has a key, but a store must also accept a claim without one.
     public let request: RequestKey?
-    /// Identifies who waits for a request in a line: a random number that tells processes apart, or 0 for a request
-    /// that stays in its line although nobody waits. See ``QueueingReservationStore/withdraw(_:asker:)``.
+    /// Identifies the process that waits for this claim while it is queued in a waiting line.
+    ///
+    /// The value is a random number that distinguishes processes. The default, 0, marks a request that stays queued
+    /// even if no caller waits for it. See ``QueueingReservationStore/withdraw(_:asker:)``.
     public var asker: Int64 = 0
 
-    /// For stores' tests: the service makes them.
+    /// Creates a claim, for example to test a store or a strategy. In an application, the service creates the claims.
     public init(
         id: ReservationID, holder: String, cart: Cart, ttl: Duration, totalHold: Duration, maximumLiveHolds: Int?,
         request: RequestKey?
@@ -40,74 +52,103 @@ public struct Claim: Sendable, Hashable {
     }
 }
 
-/// How a store makes sure that a claim does not take more than there is. Every rule is safe with every other at the same
-/// time: the constraint of the row is below them all.
+/// The concurrency control that a store applies to a claim, so that it takes no more units than are available.
+///
+/// You need this type only to implement a store or a strategy. Claims under different rules can safely run at the same
+/// time, because the constraint on the bucket's row applies to all of them.
 public enum ClaimRule: Sendable, Hashable {
-    /// Checked and written in one transaction, which waits for the rows as long as the store's settings allow.
+    /// The store checks and writes in one transaction, and waits for locked rows as long as its settings allow.
     case atomic
-    /// Rows are locked first, for at most this long a wait, then read, decided upon and written.
+    /// The store locks the rows first, and then reads, decides and writes. Each wait for a lock is limited to
+    /// `lockTimeout`.
     case pessimistic(lockTimeout: Duration)
-    /// Written only where the bucket still has the version that was read before.
+    /// The store writes only if every bucket still has the version that `versions` gives for it.
+    ///
+    /// Otherwise the outcome is ``ClaimOutcome/versionConflict``.
     case optimistic(versions: [Bucket: Int64])
-    /// The rows' fence is raised to the token first; a row that has seen a greater one refuses.
+    /// The store raises the fence of every bucket to the fencing token `token` before it takes the units.
+    ///
+    /// If a bucket has already seen a greater token, the outcome is ``ClaimOutcome/staleFence(_:seen:)``.
     case fenced(token: Int64)
 }
 
-/// What came of a claim.
+/// A store's decision on a claim.
+///
+/// You need this type only to implement a store, a strategy or a ``ReservationObserver``. The service turns it into a
+/// ``Reservation`` or a ``ReservationError``.
 public enum ClaimOutcome: Sendable, Hashable {
-    /// All lines are held.
+    /// The store held all lines. The associated value is the new reservation.
     case held(Reservation)
-    /// The key had been used for the same request, or the holder has a reservation with this id: this is it, as it stands now.
+    /// The claim repeats an earlier one, and the associated value is that claim's reservation in its current state.
+    ///
+    /// Either the idempotency key was used for the same request, or the holder has a reservation with the claim's id.
     case replayed(Reservation)
-    /// Too few are left in at least one bucket: all that are short.
+    /// At least one bucket has too few units. The associated value has a shortage for every such bucket.
+    ///
+    /// A refusal by an item's terms is also reported this way, with a ``Shortage/restriction``.
     case short([Shortage])
-    /// The holder has this many live holds: as many as allowed, or more.
+    /// The holder already has `current` live holds, which reaches or exceeds ``Claim/maximumLiveHolds``.
     case holdLimit(current: Int)
-    /// ``ClaimRule/optimistic(versions:)``: a bucket has changed since it was read.
+    /// Under ``ClaimRule/optimistic(versions:)``, a bucket has changed since its version was read.
     case versionConflict
-    /// ``ClaimRule/fenced(token:)``: the bucket has already seen this greater token.
+    /// Under ``ClaimRule/fenced(token:)``, the given bucket has already seen the greater fencing token `seen`.
     case staleFence(Bucket, seen: Int64)
-    /// The key cannot be used.
+    /// The claim's idempotency key cannot be used. The associated value gives the reason.
     case key(KeyProblem)
 }
 
-/// What came of a claim, and at which price.
+/// A store's decision on a claim, together with the number of attempts that it took.
+///
+/// You need this type only to implement a store or a strategy.
 public struct ClaimAnswer: Sendable, Hashable {
-    /// What came of it.
+    /// The store's decision on the claim.
     public let outcome: ClaimOutcome
-    /// How often the database was asked until it answered: more than once when others were faster, or had it locked.
+    /// The number of times that the store sent the claim to the database.
+    ///
+    /// It is more than 1 if the store retried because of a conflict or a lock.
     public let attempts: Int
 
-    /// For stores.
+    /// Creates an answer from a decision and its number of attempts. A negative number is stored as 0.
     public init(_ outcome: ClaimOutcome, attempts: Int) {
         self.outcome = outcome
         self.attempts = max(attempts, 0)
     }
 }
 
-/// A bucket that has less than was asked for.
+/// A store's report that a bucket cannot supply the requested units.
+///
+/// You need this type only to implement a store or a strategy. Applications receive a ``ReservationError`` instead.
 public struct Shortage: Sendable, Hashable {
-    /// Which bucket.
+    /// The bucket that cannot supply the units.
     public let bucket: Bucket
-    /// How many were asked for.
+    /// The number of units that were requested.
     public let requested: Int
-    /// What it holds; `nil` when there is no such bucket.
+    /// The bucket's counters, or `nil` if the bucket does not exist.
     public let state: BucketState?
-    /// How many the holder has in live holds. ``heldByOthers`` does not include them.
+    /// The number of units in the requesting holder's own live holds. ``heldByOthers`` does not include them.
     public let heldByHolder: Int
-    /// How many others have in live holds. Expired holds belong to nobody, although ``BucketState/held`` may have them.
+    /// The number of units in the live holds of other holders.
+    ///
+    /// Expired holds count neither here nor in ``heldByHolder``, although ``BucketState/held`` may still include them.
     public let heldByOthers: Int
-    /// When the first live hold of somebody else on it ends, if there is one.
+    /// The time at which the first live hold of another holder on this bucket expires, or `nil` if there is none.
     public let nextReleaseAt: Date?
-    /// The time by the store's clock when it looked.
+    /// The time at which the store read the bucket, by the store's clock.
     public let asOf: Date
-    /// Set where the item's terms refuse, and not its stock. Then ``state`` has only what this holder could still get, so that
-    /// programs which know no terms say something true.
+    /// The reason why the item's terms refuse the claim, or `nil` if the stock is too low.
+    ///
+    /// If it is set, ``state`` shows only the units that this holder could still get. A program that does not know
+    /// about terms then still reports a correct number.
     public var restriction: ItemRestriction?
-    /// Set beside ``ItemRestriction/closed`` if the sale has yet to open. It is no case of its own, which older processes could not read.
+    /// The time at which the item's sale opens if it has not opened yet, and otherwise `nil`.
+    ///
+    /// It is set together with ``ItemRestriction/closed``. A sale that has not opened has no restriction of its own,
+    /// because processes with an older version of the library could not decode one.
     public var opensAt: Date?
 
-    /// For stores.
+    /// Creates a shortage that is caused by low stock.
+    ///
+    /// For a refusal by the item's terms, set ``restriction`` afterwards.
     public init(
         bucket: Bucket, requested: Int, state: BucketState?, heldByHolder: Int, heldByOthers: Int,
         nextReleaseAt: Date?, asOf: Date

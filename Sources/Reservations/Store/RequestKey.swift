@@ -1,15 +1,21 @@
-/// Which request of a caller this is: the key of idempotency.
+/// An idempotency key, together with the caller and a fingerprint of the request that it was used for.
+///
+/// You need this type only to implement a store. A store saves it in the same transaction as the request's effect, and
+/// looks it up by ``caller`` and ``key``. If ``operation`` and ``fingerprint`` match too, the request is a repetition.
+/// If they differ, the store reports ``KeyProblem/reused``.
 public struct RequestKey: Hashable, Sendable {
-    /// Who asks. Keys of different callers have nothing to do with each other.
+    /// The holder or actor who sent the request. The keys of different callers are independent of each other.
     public let caller: String
-    /// The caller's key for the request. Except for `reserve`, a prefix says which operation on what it is for.
+    /// The caller's idempotency key.
+    ///
+    /// For every operation except `reserve`, the service adds a prefix that names the operation and what it acts on.
     public let key: String
-    /// What is asked: `reserve`, `confirm`...
+    /// The name of the requested operation, such as `reserve` or `confirm`.
     public let operation: String
-    /// A digest of the request: the same key with another fingerprint is a mistake.
+    /// A digest of the request's parameters. Using the same key with a different fingerprint is an error.
     public let fingerprint: String
 
-    /// For stores' tests.
+    /// Creates a request key, for example to test a store. In an application, the service creates the request keys.
     public init(caller: String, key: String, operation: String, fingerprint: String) {
         self.caller = caller
         self.key = key
@@ -37,13 +43,13 @@ public struct RequestKey: Hashable, Sendable {
 }
 
 extension RequestKey {
-    /// By bytes, as databases compare.
+    /// Returns whether all four properties are equal, comparing them byte by byte as the databases do.
     public static func == (left: RequestKey, right: RequestKey) -> Bool {
         left.caller.hasSameBytes(as: right.caller) && left.key.hasSameBytes(as: right.key)
             && left.isSameRequest(as: right)
     }
 
-    /// By bytes.
+    /// Hashes the UTF-8 bytes of all four properties.
     public func hash(into hasher: inout Hasher) {
         for text in [caller, key, operation, fingerprint] { hasher.combine(bytesOf: text) }
     }
@@ -54,10 +60,16 @@ extension RequestKey {
     }
 }
 
-/// Why an idempotency key could not be used.
+/// The reason why a store could not accept an idempotency key.
+///
+/// You need this type only to implement a store or a strategy. Applications receive
+/// ``ReservationError/Code/idempotencyKeyReused`` or ``ReservationError/Code/idempotencyInProgress`` instead.
 public enum KeyProblem: Sendable, Hashable {
-    /// For another request.
+    /// The caller has already used the key for another operation, or with another fingerprint.
     case reused
-    /// Another transaction with it was still going on after the store's bounded wait, or its request waits in a line.
+    /// A request with this key has not finished yet.
+    ///
+    /// Either its transaction was still running after the store had waited for a limited time, or it is queued in a
+    /// waiting line.
     case inProgress
 }

@@ -1,109 +1,210 @@
 import ServiceLifecycle
 
-/// Where inventory and reservations live. The store's rules are what makes an oversell impossible; strategies, locks and
-/// queues only shape the traffic.
+/// The storage for buckets, reservations, idempotency keys and the ledger.
 ///
-/// What every store promises, and ``InMemoryReservationStore`` shows:
+/// An application creates a store, calls ``migrate()``, passes the store to ``ReservationService``, and calls
+/// ``close()`` at shutdown. You need the other requirements only to implement a store or a strategy.
 ///
-/// - **One method is one transaction.** It takes effect as a whole or not at all, also when its task is cancelled or its
-///   process dies, and what it returned is durable. A method that throws an error whose ``StoreError/effect`` is
-///   ``StoreError/Effect/unknown`` may have taken effect: to call it again with the same arguments is safe.
-/// - **`0 <= held`, `0 <= sold`, `held + sold <= capacity`** hold for every bucket after every statement, by constraints of
-///   the schema and not by the care of the code. So do: a seat in at most one live line; a reservation resolved at most
-///   once; a ledger that is only added to.
-/// - **Time is the store's.** Deadlines are set and compared by its clock only.
-/// - **Lock order.** Reservation rows before bucket rows; bucket rows in one order that is the same for every method.
-///   So no two methods can deadlock.
-/// - **A hold whose time is up is over**, whether or not ``expire(_:limit:)`` has seen it. Whatever a store answers shows it
-///   as ``Reservation/State/expired``, resolved when its time was up; it counts for no limit; only the bucket's `held` still
-///   has it. See ``Reservation/seen(at:)``.
-/// - **Answers are stored with their effect.** A method that gets a ``RequestKey`` writes it, with the id of the reservation
-///   or the bucket that it answers, in the same transaction, and answers a repeated key with that reservation or bucket as it
-///   stands now. A key belongs to its caller: the same key of the same caller for another operation or with another
-///   fingerprint is ``KeyProblem/reused``. What had no effect is not stored: its key may be used again.
-/// - Methods may be called from any number of tasks at once, and do not block the thread that calls them.
+/// The store is what makes overselling impossible. Strategies, locks and queues only control how requests reach it.
+/// Every store must keep the following contract, of which ``InMemoryReservationStore`` is the simplest implementation:
+///
+/// - **Each method is one transaction.** It takes effect completely or not at all, even if its task is cancelled or its
+///   process dies, and a result that it has returned is durable. If a method throws an error whose
+///   ``StoreError/effect`` is ``StoreError/Effect/unknown``, it may have taken effect, and it is safe to call it again
+///   with the same arguments. The exception is ``restock(_:)`` without an idempotency key.
+/// - **Constraints protect the stock.** `0 <= held`, `0 <= sold` and `held + sold <= capacity` are true for every
+///   bucket after every statement. The schema's constraints must enforce this, so that it does not depend on correct
+///   code. They must also ensure that a seat is in at most one live line, that a reservation is resolved at most once,
+///   and that the ledger is append-only.
+/// - **Only the store's clock counts.** The store sets and compares all deadlines by its own clock.
+/// - **Rows are locked in a fixed order.** Every method locks reservation rows before bucket rows, and all methods lock
+///   bucket rows in the same order. So two methods cannot deadlock.
+/// - **A hold expires at its deadline**, whether or not ``expire(_:limit:)`` has processed it. From then on, every
+///   result shows it as ``Reservation/State/expired``, resolved at the time of its expiry, and it counts towards no
+///   limit. Only the bucket's `held` count still includes it. See ``Reservation/seen(at:)``.
+/// - **An idempotency key is stored with its effect.** A method that receives a ``RequestKey`` writes it in the same
+///   transaction as the effect, together with the resulting reservation's id or bucket. If the key is repeated, the
+///   method returns that reservation or bucket in its current state. Keys are separate for each caller. If the same
+///   caller uses a key for another operation or with another fingerprint, the outcome is ``KeyProblem/reused``. A
+///   request that had no effect is not stored, so its key can be used again.
+/// - **Methods are safe to call concurrently**, from any number of tasks, and do not block the calling thread.
 public protocol ReservationStore: Service, Sendable {
-    /// Brings the schema up to date. Any number of processes may do it at once.
+    /// Creates the store's schema, or upgrades it to the current version.
+    ///
+    /// Call this method at every start, before you use the store. Any number of processes may call it at the same time.
+    /// See `docs/stores.md` for details of upgrades.
+    ///
+    /// - Throws: ``StoreError/Code/misconfigured`` if the credentials or permissions are wrong or this version of the
+    ///   library cannot use the schema, ``StoreError/Code/busy`` if other work blocks the migration for too long, and
+    ///   ``StoreError/Code/unavailable`` if the database is unreachable.
     func migrate() async throws(StoreError)
 
-    /// Adds to the capacity of a bucket, or takes away from it; makes the bucket if there is none (with a delta of 0 or more).
+    /// Increases or reduces a bucket's capacity.
     ///
-    /// The only method that may not be repeated without a ``StockChange/request``.
+    /// If the bucket does not exist and the delta is 0 or more, the store creates the bucket. This is the only method
+    /// that is not safe to repeat unless it has an idempotency key, in ``StockChange/request``.
+    ///
+    /// - Parameter change: The bucket, and the number of units to add or remove.
+    /// - Returns: The bucket's state, or the reason why the change was refused.
     func restock(_ change: StockChange) async throws(StoreError) -> StockOutcome
 
-    /// Holds all lines of a cart, or none.
+    /// Holds all lines of a cart, or none of them.
     ///
-    /// What can prevent a hold is checked in this order: a key that was used, an id that exists already, the holder's
-    /// limit, a stale fence, a version conflict, shortages. A claim that is refused leaves nothing behind, not even a
-    /// raised fence.
+    /// The store checks in this order for anything that prevents a new hold:
+    ///
+    /// 1. The idempotency key has already been used.
+    /// 2. A reservation with the claim's id already exists.
+    /// 3. The holder has reached the limit on live holds.
+    /// 4. The fencing token is stale.
+    /// 5. A bucket's version has changed.
+    /// 6. A bucket has too few units.
+    ///
+    /// A refused claim changes nothing. In particular, it does not raise a bucket's fence.
+    ///
+    /// - Parameters:
+    ///   - claim: The cart to hold, with its holder, duration and idempotency key.
+    ///   - rule: The concurrency control to apply.
+    /// - Returns: The reservation, or the reason why the claim was refused.
     func claim(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimOutcome
 
-    /// Like ``claim(_:by:)``, but also tells how often the database was asked: for stores that retry by themselves. The
-    /// default implementation asks once.
+    /// Does the same as ``claim(_:by:)``, and also reports how many attempts that took.
+    ///
+    /// Implement this method if your store retries by itself. The default implementation makes one attempt.
+    ///
+    /// - Parameters:
+    ///   - claim: The cart to hold, with its holder, duration and idempotency key.
+    ///   - rule: The concurrency control to apply.
+    /// - Returns: The claim's outcome, and the number of times that the claim was sent to the database.
     func attempt(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimAnswer
 
-    /// For each claim, the shortages that it would be refused with under ``ClaimRule/atomic``. One read for all, which writes and
-    /// locks nothing: the service tells buyers by it that a cart is sold out.
+    /// Finds the shortages with which each claim would be refused under ``ClaimRule/atomic``.
     ///
-    /// None for a claim that might come to anything else, such as one whose key has its hold, even if that took the last unit just
-    /// now. None is always safe: the claim is then made. It is all that the default implementation answers.
+    /// The store uses one read for all claims, and neither writes nor locks anything. The service calls this method to
+    /// tell buyers that a cart is sold out.
+    ///
+    /// Return an empty list for a claim that might have any other outcome. For example, a claim whose idempotency key
+    /// already has a hold must get an empty list, even if that hold has just taken the last unit. An empty list is
+    /// always safe, because the service then makes the claim. The default implementation returns only empty lists.
+    ///
+    /// - Parameter claims: The claims to check.
+    /// - Returns: One list of shortages for each claim, in the order of the claims.
     func shortages(for claims: [Claim]) async throws(StoreError) -> [[Shortage]]
 
-    /// Whether the store remembers a request with this caller and key, whatever it asked for. Changes nothing.
+    /// Checks whether the store has a request with this caller and idempotency key, without changing anything.
     ///
-    /// The default implementation sends ``restock(_:)`` a change that no store can make, and sees whether the key is refused first.
+    /// The default implementation sends ``restock(_:)`` a change that every store must refuse, and checks whether the
+    /// store objects to the key first.
+    ///
+    /// - Parameter name: The caller and the idempotency key.
+    /// - Returns: `true` if such a request is stored, whatever its operation and parameters were.
     func hasRequest(_ name: RequestName) async throws(StoreError) -> Bool
 
-    /// How long a transaction may go on in the database after its call has thrown an error whose effect is unknown.
+    /// The longest time that a transaction can keep running after its call has thrown an error with an unknown effect.
     ///
-    /// The service treats a refusal as final only if it asked for it later than that: an earlier one may be outdated as
-    /// soon as such a transaction commits. A store that wraps another one returns the other's time.
+    /// Such a transaction may still commit, and so invalidate a refusal that a retry has received in the meantime. The
+    /// service therefore accepts a refusal as final only from an attempt that began after this time had passed. A store
+    /// that wraps another store must return the wrapped store's value.
     var settlingTime: Duration { get }
 
-    /// Ends a reservation: confirm, cancel, or return.
+    /// Confirms, cancels or returns a reservation.
     ///
-    /// If the reservation is in that state already, the answer is ``ResolutionOutcome/repeated(_:)``, with or without a
-    /// key; but ``ResolutionOutcome/conflict(_:)`` for a confirmation with a key that was not used before: it is another
-    /// payment.
+    /// If the reservation is already in the requested state, the outcome is ``ResolutionOutcome/repeated(_:)``, with or
+    /// without an idempotency key. The exception is a confirmation with a key that has not been used before. That is a
+    /// second payment, so its outcome is ``ResolutionOutcome/conflict(_:)``.
+    ///
+    /// - Parameter resolution: The reservation, and the change of state to make.
+    /// - Returns: The resulting reservation, or the reason why the request was refused.
     func resolve(_ resolution: Resolution) async throws(StoreError) -> ResolutionOutcome
 
-    /// Sets the end of a hold to `ttl` from now, but not beyond its hard deadline, and never to an earlier time than before.
+    /// Moves a hold's expiry to the current time plus `ttl`.
+    ///
+    /// The new expiry is never later than the hold's hard deadline, and never earlier than its previous expiry.
+    ///
+    /// - Parameter change: The hold to extend, and its new `ttl`.
+    /// - Returns: The extended hold, or the reason why the request was refused.
     func extend(_ change: HoldExtension) async throws(StoreError) -> ResolutionOutcome
 
-    /// Ends at most `limit` holds whose time is up, the oldest first: of these buckets, or of all.
+    /// Marks holds that are past their expiry as expired and releases their units, oldest first.
     ///
-    /// Holds that another call is ending at the same time are passed over.
+    /// The store skips holds that another call is ending at the same time.
+    ///
+    /// - Parameters:
+    ///   - buckets: The buckets whose holds to process, or `nil` for all buckets.
+    ///   - limit: The maximum number of holds to process.
+    /// - Returns: The reservations that this call marked as expired.
     func expire(_ buckets: [Bucket]?, limit: Int) async throws(StoreError) -> [Reservation]
 
-    /// One reservation; `nil` when there is none, or it is not `holder`'s. Anybody's when `holder` is `nil`.
+    /// Reads one reservation by its id.
+    ///
+    /// - Parameters:
+    ///   - id: The id of the reservation.
+    ///   - holder: The holder who must own the reservation, or `nil` to accept any holder.
+    /// - Returns: The reservation, or `nil` if it does not exist or belongs to another holder.
     func reservation(_ id: ReservationID, holder: String?) async throws(StoreError) -> Reservation?
 
-    /// Those of these buckets that exist, sorted.
+    /// Reads the current counters of the given buckets.
+    ///
+    /// - Parameter buckets: The buckets to read.
+    /// - Returns: Their states, sorted by bucket. Buckets that do not exist are left out.
     func states(of buckets: [Bucket]) async throws(StoreError) -> [BucketState]
 
-    /// The buckets of the same item and kind next to this one in the order of buckets, free or not, sorted and without itself:
-    /// at most `limit` before it and at most `limit` after it. It need not exist.
+    /// Reads the buckets of the same item and kind that come just before and after a bucket in sorted order.
+    ///
+    /// The service uses them to suggest alternatives to a seat that is taken.
+    ///
+    /// - Parameters:
+    ///   - bucket: The bucket whose neighbours to read. It does not have to exist.
+    ///   - limit: The maximum number of buckets to read on each side.
+    /// - Returns: The neighbours' states, sorted by bucket, whether or not they have units available. The result does
+    ///   not include `bucket` itself.
     func neighbours(of bucket: Bucket, limit: Int) async throws(StoreError) -> [BucketState]
 
-    /// All buckets of an item, sorted, at most `limit` after `last`.
+    /// Reads one page of an item's buckets.
+    ///
+    /// - Parameters:
+    ///   - item: The name of the item.
+    ///   - last: The last bucket of the previous page, or `nil` for the first page.
+    ///   - limit: The maximum number of buckets to return.
+    /// - Returns: The states of the buckets that come after `last`, sorted by bucket.
     func states(ofItem item: String, after last: Bucket?, limit: Int) async throws(StoreError) -> [BucketState]
 
-    /// The items that have buckets, sorted by their bytes, at most `limit` after `last`. The default implementation answers none:
-    /// then a new item may be another spelling of an old one.
+    /// Reads one page of the names of the items that have buckets.
+    ///
+    /// The default implementation returns no names. With it, the service cannot detect that a new item's name is
+    /// another Unicode spelling of an existing one.
+    ///
+    /// - Parameters:
+    ///   - last: The last name of the previous page, or `nil` for the first page.
+    ///   - limit: The maximum number of names to return.
+    /// - Returns: The names that come after `last`, sorted by their UTF-8 bytes.
     func items(after last: String?, limit: Int) async throws(StoreError) -> [String]
 
-    /// The ledger, oldest first: of one item or of all, at most `limit` entries after `sequence`.
+    /// Reads one page of the ledger.
+    ///
+    /// - Parameters:
+    ///   - item: The item whose entries to read, or `nil` for all items.
+    ///   - sequence: The sequence number after which the page begins. Pass 0 for the first page.
+    ///   - limit: The maximum number of entries to return.
+    /// - Returns: The entries with a greater sequence number, oldest first.
     func ledger(ofItem item: String?, after sequence: Int64, limit: Int) async throws(StoreError) -> [LedgerEntry]
 
-    /// Checks that buckets, reservations and ledger agree: see ``AuditReport``. Changes nothing.
+    /// Checks that buckets, reservations and the ledger agree with each other, without changing anything.
     ///
-    /// - Parameter grace: how long a hold may be overdue before that is a finding.
+    /// - Parameter grace: How long an expired hold may stay unreleased before the audit reports it.
+    /// - Returns: A report of the inconsistencies that were found.
     func audit(grace: Duration) async throws(StoreError) -> AuditReport
 
-    /// Forgets stored answers that are older, at most `limit` of them. Returns how many.
+    /// Deletes old idempotency keys and their stored results.
+    ///
+    /// - Parameters:
+    ///   - age: How old a stored request must be to be deleted.
+    ///   - limit: The maximum number of requests to delete.
+    /// - Returns: The number of requests that were deleted.
     func forgetRequests(olderThan age: Duration, limit: Int) async throws(StoreError) -> Int
 
-    /// Ends it: calls under way are finished, later ones throw ``StoreError/Code/closed``.
+    /// Closes the store.
+    ///
+    /// Calls that are in progress run to completion, and later calls throw ``StoreError/Code/closed``.
     func close() async
 }
 
@@ -117,15 +218,15 @@ extension ReservationStore {
         await close()
     }
 
-    /// Asks once.
+    /// Calls ``ReservationStore/claim(_:by:)`` once, and reports its outcome with one attempt.
     public func attempt(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimAnswer {
         ClaimAnswer(try await self.claim(claim, by: rule), attempts: 1)
     }
 
-    /// None.
+    /// Returns an empty list for each claim, so that the service makes every claim in full.
     public func shortages(for claims: [Claim]) async throws(StoreError) -> [[Shortage]] { claims.map { _ in [] } }
 
-    /// Asks by a change that no store can make.
+    /// Checks for a stored request by sending ``ReservationStore/restock(_:)`` an impossible change with its key.
     public func hasRequest(_ name: RequestName) async throws(StoreError) -> Bool {
         let bucket = Bucket.counted("key probe")
         let request = RequestKey(caller: name.caller, key: name.key, operation: "restock", fingerprint: "none")
@@ -135,6 +236,6 @@ extension ReservationStore {
         return false
     }
 
-    /// None.
+    /// Returns no names, so the service does not compare the spelling of a new item with those of existing items.
     public func items(after last: String?, limit: Int) async throws(StoreError) -> [String] { [] }
 }

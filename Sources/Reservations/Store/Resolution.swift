@@ -1,33 +1,39 @@
-/// The end of a reservation.
+/// A request to a store to confirm, cancel or return a reservation.
+///
+/// You need this type only to implement a store. See ``ReservationStore/resolve(_:)``.
 public struct Resolution: Sendable, Hashable {
-    /// How it ends.
+    /// The change of state that a resolution asks for.
     public enum Kind: String, Sendable, Hashable {
-        /// What is held is sold.
+        /// Confirms a hold, so that its units are sold.
         case confirm
-        /// What is held is given back.
+        /// Cancels a hold, so that its units are released.
         case cancel
-        /// What was sold is given back.
+        /// Returns a confirmed reservation, so that its units are available again.
         case `return`
     }
 
-    /// Which reservation.
+    /// The id of the reservation to resolve.
     public let id: ReservationID
-    /// Whose it must be; `nil` for an operator, who may end anybody's.
+    /// The holder who must own the reservation, or `nil` for an operator, who may resolve any reservation.
     public let holder: String?
-    /// How it ends.
+    /// Whether to confirm, cancel or return the reservation.
     public let kind: Kind
-    /// For ``Kind/confirm`` of a hold that has expired: takes the units again, if they are there, as a new reservation with
-    /// this id that is confirmed at once, of the same holder and lines, in one transaction with the end of the old one.
-    /// `nil`: too late is too late. When there is a reservation with this id already, it is the answer:
-    /// ``ResolutionOutcome/repeated(_:)`` if it is confirmed and there is no new key, else ``ResolutionOutcome/conflict(_:)``.
-    /// The new one has two ledger entries for each bucket, of the kinds `hold` and `confirm`.
+    /// The id for a new reservation if a confirmation finds the hold expired, or `nil` to refuse a late confirmation.
+    ///
+    /// With an id, the store takes the units again if they are still available. It creates a confirmed reservation with
+    /// this id and the same holder and lines, in the same transaction that ends the expired hold. The new reservation
+    /// gets two ledger entries for each bucket, of the kinds `hold` and `confirm`.
+    ///
+    /// If a reservation with this id already exists, the outcome contains that reservation. The outcome is
+    /// ``ResolutionOutcome/repeated(_:)`` if the reservation is confirmed and the request has no new idempotency key,
+    /// and ``ResolutionOutcome/conflict(_:)`` otherwise.
     public let replacement: ReservationID?
-    /// Who does it: for the ledger.
+    /// Who makes the change. The store records this text in the ledger.
     public let actor: String
-    /// The caller's idempotency key, if there is one.
+    /// The idempotency key of the request, or `nil` if the caller gave none.
     public let request: RequestKey?
 
-    /// For stores' tests: the service makes them.
+    /// Creates a resolution, for example to test a store. In an application, the service creates the resolutions.
     public init(
         id: ReservationID, holder: String?, kind: Kind, replacement: ReservationID? = nil, actor: String,
         request: RequestKey? = nil
@@ -40,7 +46,10 @@ public struct Resolution: Sendable, Hashable {
         self.request = request
     }
 
-    /// Of a confirmation, the key as its caller gave it: see ``Reservation/reference``.
+    /// The idempotency key of a confirmation as the caller gave it, without the service's prefix.
+    ///
+    /// It becomes the reservation's ``Reservation/reference``. It is `nil` for a confirmation without a key, and for
+    /// the other kinds.
     public var reference: String? {
         guard kind == .confirm, let key = request?.key.utf8.split(separator: 0x1F).last else { return nil }
         return String(decoding: key, as: UTF8.self)
@@ -60,18 +69,20 @@ public struct Resolution: Sendable, Hashable {
     }
 }
 
-/// A longer hold.
+/// A request to a store to extend a hold.
+///
+/// You need this type only to implement a store. See ``ReservationStore/extend(_:)``.
 public struct HoldExtension: Sendable, Hashable {
-    /// Which reservation.
+    /// The id of the hold to extend.
     public let id: ReservationID
-    /// Whose it must be; `nil` for an operator.
+    /// The holder who must own the hold, or `nil` for an operator, who may extend any hold.
     public let holder: String?
-    /// How long it is held from now.
+    /// How long the hold should last, counted from the store's current time.
     public let ttl: Duration
-    /// The caller's idempotency key, if there is one.
+    /// The idempotency key of the request, or `nil` if the caller gave none.
     public let request: RequestKey?
 
-    /// For stores' tests: the service makes them.
+    /// Creates an extension, for example to test a store. In an application, the service creates the extensions.
     public init(id: ReservationID, holder: String?, ttl: Duration, request: RequestKey? = nil) {
         self.id = id
         self.holder = holder
@@ -80,20 +91,30 @@ public struct HoldExtension: Sendable, Hashable {
     }
 }
 
-/// What came of ending or extending a reservation.
+/// A store's decision on a request to confirm, cancel, return, extend or replace a reservation.
+///
+/// You need this type only to implement a store. The service turns it into a ``Reservation`` or a ``ReservationError``.
 public enum ResolutionOutcome: Sendable, Hashable {
-    /// It was done now.
+    /// This call made the change. The associated value is the resulting reservation.
     case done(Reservation)
-    /// It had been done before: by this request's key, or it was in that state already.
+    /// The change had already been made. The associated value is the reservation in its current state.
+    ///
+    /// Either an earlier request with the same idempotency key made it, or the reservation was already in the requested
+    /// state.
     case repeated(Reservation)
-    /// The reservation's state does not allow it, or it is confirmed and this confirmation has another key.
+    /// The reservation's state does not allow the change. The associated value is the reservation in that state.
+    ///
+    /// This is also the outcome of a confirmation with a new idempotency key if the reservation is already confirmed.
     case conflict(Reservation)
-    /// ``HoldExtension``: it is held until its hard deadline already.
+    /// A ``HoldExtension`` was refused, because the given hold already lasts until its hard deadline.
     case extensionLimit(Reservation)
-    /// ``Resolution/replacement``: the units are gone. The old hold may have been marked as expired nonetheless.
+    /// A late confirmation or a replacement needs units that are not available, as the shortages describe.
+    ///
+    /// After a late confirmation (see ``Resolution/replacement``), the store may still have marked the old hold as
+    /// expired.
     case short([Shortage])
-    /// There is none with this id and holder.
+    /// No reservation has this id and belongs to this holder.
     case notFound
-    /// The key cannot be used.
+    /// The request's idempotency key cannot be used. The associated value gives the reason.
     case key(KeyProblem)
 }

@@ -1,15 +1,19 @@
-/// A change of capacity.
+/// A request to a store to increase or reduce a bucket's capacity.
+///
+/// You need this type only to implement a store. See ``ReservationStore/restock(_:)``.
 public struct StockChange: Sendable, Hashable {
-    /// Of which bucket; it is made if there is none.
+    /// The bucket to change. The store creates it if it does not exist.
     public let bucket: Bucket
-    /// How many are added; fewer than 0 to take away.
+    /// The number of units to add to the capacity. A negative number removes units.
     public let delta: Int
-    /// Who did it, and why: for the ledger.
+    /// Who makes the change, and why. The store records this text in the ledger.
     public let actor: String
-    /// The request that this is; `nil` for one that is not repeated when its answer gets lost.
+    /// The idempotency key of the request.
+    ///
+    /// If it is `nil`, the change must not be repeated after a lost response, because it could be applied twice.
     public let request: RequestKey?
 
-    /// For stores' tests: the service makes them.
+    /// Creates a stock change, for example to test a store. In an application, the service creates the stock changes.
     public init(bucket: Bucket, delta: Int, actor: String, request: RequestKey? = nil) {
         self.bucket = bucket
         self.delta = delta
@@ -18,16 +22,20 @@ public struct StockChange: Sendable, Hashable {
     }
 }
 
-/// What came of a change of capacity.
+/// A store's decision on a ``StockChange``.
+///
+/// You need this type only to implement a store. The service turns it into a ``BucketState`` or a ``ReservationError``.
 public enum StockOutcome: Sendable, Hashable {
-    /// It was made: the bucket afterwards.
+    /// This call made the change. The associated value is the bucket's state after the change.
     case done(BucketState)
-    /// The key had been used for the same change: this is the bucket as it stands now.
+    /// The idempotency key was already used for the same change. The associated value is the bucket's current state.
     case replayed(BucketState)
-    /// So many are held and sold; the capacity stays. Also for a bucket that does not exist, of which nothing can be taken.
+    /// The change was refused, because the capacity would fall below the `committed` units that are held or sold.
+    ///
+    /// This is also the outcome of removing units from a bucket that does not exist.
     case belowCommitments(committed: Int)
-    /// More than ``Bucket/maximumCapacity``; the capacity stays.
+    /// The change was refused, because the capacity would exceed ``Bucket/maximumCapacity``.
     case aboveMaximum
-    /// The key cannot be used.
+    /// The request's idempotency key cannot be used. The associated value gives the reason.
     case key(KeyProblem)
 }

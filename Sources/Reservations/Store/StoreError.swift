@@ -1,42 +1,61 @@
-/// What a store could not do. Expected outcomes are values; this is everything else.
+/// The error that a store throws when it cannot carry out a call.
+///
+/// A store reports expected refusals, such as too little stock, as return values, and throws this error for everything
+/// else. An application receives it only from direct calls to a store, such as ``ReservationStore/migrate()``.
+/// ``ReservationService`` converts it to a ``ReservationError``.
 public struct StoreError: Error, Sendable, CustomStringConvertible {
-    /// What kind of failure it is.
+    /// The reason why a call to a store failed.
     public enum Code: String, Hashable, Sendable {
-        /// A row was locked for too long, a deadlock, a conflict, or no connection within the time for it.
+        /// The call failed because of contention, so a retry may succeed.
+        ///
+        /// A row stayed locked for too long, the transaction met a deadlock or a conflict, or no connection became free
+        /// in time.
         case busy
-        /// The database cannot be reached, or broke off.
+        /// The database is unreachable, or the connection to it broke.
         case unavailable
-        /// A constraint of the schema refused a write. That is a bug, but the constraint has prevented any damage.
+        /// A constraint of the schema refused a write. This indicates a bug, but the constraint has prevented any
+        /// damage.
         case refusedByConstraint
-        /// A wrong password, a missing permission, a schema of another version: the message says what to change.
+        /// The setup is wrong, and the error's message says what to change.
+        ///
+        /// Examples are a wrong password, a missing permission, and a schema of another version.
         case misconfigured
-        /// The task was cancelled.
+        /// The calling task was cancelled.
         case cancelled
-        /// The store was closed.
+        /// The store has been closed and accepts no more calls.
         case closed
-        /// Anything else that a database may say.
+        /// The database reported an error that fits no other code. The error's message describes it.
         case failed
     }
 
-    /// What is known about the effect of the call.
+    /// What is known about whether a failed call changed the store.
     public enum Effect: Hashable, Sendable {
-        /// Nothing was changed.
+        /// The call changed nothing in the store.
         case none
-        /// It may have been: the connection broke after the commit was sent.
+        /// The call may have taken effect, for example because the connection broke after the commit was sent.
         case unknown
     }
 
-    /// What kind of failure it is.
+    /// The reason why the call failed.
     public let code: Code
-    /// What is known about the effect.
+    /// Whether the call is known to have changed nothing, or may have taken effect.
     public let effect: Effect
-    /// One sentence, without secrets and without values of rows.
+    /// An English description of the failure. It contains no secrets and no values from the database's rows.
     public let message: String
-    /// How often the database was asked before the store gave up: 0 when it was not, for the store was closed or too many
-    /// waited already.
+    /// The number of times that the store sent the call to the database before it gave up.
+    ///
+    /// It is 0 if the call was never sent, for example because the store was closed or too many calls were waiting.
     public let attempts: Int
 
-    /// For stores.
+    /// Creates an error. You need this initializer only to implement a store or a strategy.
+    ///
+    /// - Parameters:
+    ///   - code: The reason for the failure.
+    ///   - message: A description for operators, without secrets or values from rows.
+    ///   - effect: Whether the call may have taken effect. The default states that it changed nothing, so you must pass
+    ///     ``StoreError/Effect/unknown`` whenever you cannot be sure of that.
+    ///   - attempts: The number of times that the call was sent to the database. The default is 1, and a negative
+    ///     number is stored as 0.
     public init(_ code: Code, _ message: String, effect: Effect = .none, attempts: Int = 1) {
         self.code = code
         self.effect = effect
@@ -49,6 +68,6 @@ public struct StoreError: Error, Sendable, CustomStringConvertible {
         StoreError(code, message, effect: effect, attempts: attempts)
     }
 
-    /// The message.
+    /// The same text as the error's ``message``.
     public var description: String { message }
 }

@@ -1,52 +1,77 @@
-/// How a claim is brought to the store: what is read before, what is locked, how often it is tried.
+/// A way to send claims to the store, which determines what is read first, what is locked, and when to retry.
 ///
-/// No strategy can oversell, and all may be used on the same buckets at the same time: the store's rows decide. They differ
-/// in what they cost and whom they serve first; see `docs/reservations.md#strategies`. A strategy of your own gets one claim at a
-/// time, in the caller's task.
+/// You need this protocol only to write a strategy of your own. ``Strategy`` has the built-in ones, and also wraps
+/// yours for the service's configuration.
+///
+/// No strategy can oversell, and different strategies can work on the same buckets at the same time, because the store
+/// makes the final decision. Strategies differ in their cost and in the order in which they serve requests; see
+/// `docs/reservations.md#strategies`.
+///
+/// A strategy of your own receives each claim separately, in the caller's task, without group commit.
 public protocol ReservationStrategy: Sendable {
-    /// A constant word: for metrics, errors and operators.
+    /// A short, constant name that identifies the strategy in metrics, logs and error messages.
     var name: String { get }
 
-    /// How many buckets a cart may have, if there is a limit: larger ones are refused as
-    /// ``ReservationError/Code/invalidRequest(_:)`` before anything is asked. No limit by default.
+    /// The maximum number of different buckets in a cart, or `nil` for no limit, which is the default.
+    ///
+    /// The service refuses a larger cart with ``ReservationError/Code/invalidRequest(_:)`` before it calls the strategy
+    /// or the store.
     var maximumBuckets: Int? { get }
 
-    /// The line in which its requests wait, if any. The service then puts them there itself, gives tickets, and does not call
-    /// ``claim(_:in:)``. None by default.
+    /// The waiting line in which this strategy's requests are queued, or `nil` for none, which is the default.
+    ///
+    /// If there is a waiting line, the service queues the requests and issues their tickets itself, and does not call
+    /// ``claim(_:in:)``.
     var waitingLine: WaitingLine? { get }
 
-    /// Brings the claim to the store.
+    /// Sends a claim to the store and reports the result.
     ///
-    /// Its result must report every effect that it has. After an error whose effect is unknown, a claim may be tried
-    /// again with the same ``Claim/id``, and finds what the first has done.
+    /// The result must report every effect that the call has had. After an error whose effect is unknown, the claim may
+    /// be retried with the same ``Claim/id``. If the first attempt created a reservation, the retry finds it.
+    ///
+    /// - Parameters:
+    ///   - claim: The validated request for a hold.
+    ///   - store: The store of the service that received the request.
+    /// - Returns: The store's decision or the error that prevented one, with the number of attempts.
     func claim(_ claim: Claim, in store: any ReservationStore) async -> StrategyResult
 }
 
 extension ReservationStrategy {
-    /// No limit.
+    /// Returns `nil`, so the strategy does not limit the number of buckets in a cart.
     public var maximumBuckets: Int? { nil }
 
-    /// None.
+    /// Returns `nil`, so the strategy's requests are not queued in a waiting line.
     public var waitingLine: WaitingLine? { nil }
 }
 
-/// What a strategy came to.
+/// The result of sending one claim to the store through a strategy.
+///
+/// You need this type only to implement a strategy or a ``ReservationObserver``.
 public struct StrategyResult: Sendable {
-    /// The store's last answer, or why there is none.
+    /// The store's last decision on the claim, or the error that prevented a decision.
     public let outcome: Result<ClaimOutcome, StoreError>
-    /// How often a database was asked to claim, by the strategy or by the store itself: the sum of
-    /// ``ClaimAnswer/attempts`` and ``StoreError/attempts``. 0 when it never came to that.
+    /// The number of times that the claim was sent to the database, including the store's own retries.
+    ///
+    /// This is the sum of ``ClaimAnswer/attempts`` and ``StoreError/attempts`` over all calls to the store. It is 0 if
+    /// the claim never reached the database.
     public var attempts: Int
-    /// How many of them a row refused because a holder with a greater fencing token had been there. Worth an alarm.
+    /// The number of attempts that a bucket refused because it had seen a greater fencing token. The default is 0.
+    ///
+    /// Set an alarm on any other value. It means that a process was paused past its lease, or that Redis lost its
+    /// tokens.
     public var staleFences = 0
-    /// Whether it went on without the distributed lock, because Redis was away.
+    /// Whether the claim was made without the distributed lock because Redis was unreachable. The default is `false`.
     public var fellBack = false
-    /// The fencing token under which the store gave its last answer; `nil` without a distributed lock.
+    /// The fencing token under which the store made its last decision, or `nil` if no distributed lock was used.
     public var fencingToken: Int64?
     /// Whether one try has used up all the time, or all the repetitions, that the claim has.
     var isExhausted = false
 
-    /// Makes a result.
+    /// Creates a result without stale fences, a fallback or a fencing token.
+    ///
+    /// - Parameters:
+    ///   - outcome: The store's last decision, or the error that prevented a decision.
+    ///   - attempts: The number of times that the claim was sent to the database.
     public init(_ outcome: Result<ClaimOutcome, StoreError>, attempts: Int) {
         self.outcome = outcome
         self.attempts = attempts

@@ -1,8 +1,19 @@
 import RedisLocks
 
-/// One of the strategies that come with the module, or one of your own.
+/// The way in which the service handles concurrent requests for the same stock.
+///
+/// ```swift
+/// var configuration = ReservationService.Configuration()
+/// configuration.strategy = .locked(locks)
+/// configuration.strategies["room"] = .pessimistic(lockTimeout: .milliseconds(500))
+/// let service = try ReservationService(store: store, configuration: configuration)
+/// ```
+///
+/// No strategy can oversell, and different strategies can work on the same buckets at the same time. The default,
+/// ``Strategy/atomic``, needs only the database. For a comparison, see `docs/reservations.md#strategies`. To write a
+/// strategy of your own, conform to ``ReservationStrategy``.
 public struct Strategy: Sendable {
-    /// What it does.
+    /// The underlying strategy that sends claims to the store.
     public let implementation: any ReservationStrategy
     /// How long it was told to wait for one thing; `nil` if that is not known.
     let longestWait: Duration?
@@ -11,7 +22,9 @@ public struct Strategy: Sendable {
     /// The implementation, if it takes batches.
     let batching: (any BatchingStrategy)?
 
-    /// A strategy of your own.
+    /// Wraps a strategy of your own, so that you can use it in the service's configuration.
+    ///
+    /// - Parameter implementation: Your strategy. It receives each claim separately, without group commit.
     public init(_ implementation: any ReservationStrategy) {
         self.init(implementation, longestWait: implementation.waitingLine?.configuration.maximumWait)
     }
@@ -25,69 +38,102 @@ public struct Strategy: Sendable {
 
     var line: WaitingLine? { implementation.waitingLine }
 
-    /// Its constant name.
+    /// The constant name that identifies the strategy in metrics, logs and error messages, such as `atomic`.
     public var name: String { implementation.name }
 
-    /// Checks and takes the units in one transaction, which waits for the rows in the database: the default.
+    /// The default strategy, which checks and takes the units in one transaction.
+    ///
+    /// The transaction waits in the database for rows that are locked, for as long as the store's settings allow. After
+    /// three tries that find the store busy, the request fails with ``ReservationError/Code/busy``.
     public static var atomic: Strategy { Strategy(AtomicStrategy(), longestWait: .zero) }
 
-    /// Reads versions, and writes only where nothing has changed since. Claims of this process for one bucket take turns.
+    /// Creates a strategy that reads the buckets' versions, and writes only if they have not changed since.
     ///
-    /// - Parameter attempts: how often it is tried when others are faster: 1 ... 100.
+    /// Within one process, the requests for a bucket take turns. Choose this strategy if each item is sold mostly by
+    /// one process.
+    ///
+    /// - Parameter attempts: How many times to try if other writers change a bucket first. After that, the request
+    ///   fails with ``ReservationError/Code/busy``. The value is clamped to the range from 1 to 100, and the default is
+    ///   8.
+    /// - Returns: The strategy named `optimistic`.
     public static func optimistic(attempts: Int = 8) -> Strategy {
         Strategy(OptimisticStrategy(maximumAttempts: min(max(attempts, 1), 100)), longestWait: .zero)
     }
 
-    /// Locks the rows, reads, decides, writes.
+    /// Creates a strategy that locks the buckets' rows, with a timeout of its own, before it reads and writes them.
     ///
-    /// - Parameter lockTimeout: how long to wait for a row, 1 ms ... 1 d; then ``ReservationError/Code/busy``.
+    /// Choose this strategy if the wait for a row needs a different limit than the one in the store's settings. After
+    /// three tries that time out, the request fails with ``ReservationError/Code/busy``.
+    ///
+    /// - Parameter lockTimeout: How long each try waits for a locked row. The value is clamped to the range from 1
+    ///   millisecond to 1 day, and the default is 2 seconds.
+    /// - Returns: The strategy named `pessimistic`.
     public static func pessimistic(lockTimeout: Duration = .seconds(2)) -> Strategy {
         let lockTimeout = min(max(lockTimeout, .milliseconds(1)), .seconds(86_400))
         return Strategy(PessimisticStrategy(lockTimeout: lockTimeout), longestWait: lockTimeout)
     }
 
-    /// Takes the distributed locks of all buckets, then writes under their fencing token.
+    /// Creates a strategy that takes a distributed lock on all buckets of a cart, and writes under its fencing token.
     ///
-    /// A cart may have as many buckets as `RedisLocks.Configuration.maximumNamesPerLock` allows (16 by default); larger ones
-    /// are refused with ``ReservationError/Code/invalidRequest(_:)``.
+    /// Choose this strategy if many processes share few database connections, because a request does not occupy a
+    /// connection while it waits for the lock. If a process is paused past its lease and another one writes in the
+    /// meantime, the store refuses the stale token, and the strategy retries under a new lease.
+    ///
+    /// A cart may have as many buckets as `RedisLocks.Configuration.maximumNamesPerLock` allows (16 by default). A
+    /// larger cart is refused with ``ReservationError/Code/invalidRequest(_:)``.
     ///
     /// - Parameters:
-    ///   - locks: the lock client.
-    ///   - options: how long to hold and to wait, and what to do without Redis.
+    ///   - locks: The client that takes the locks on Redis.
+    ///   - options: The lease's duration, the time to wait for the lock, and what to do if Redis is unreachable.
+    /// - Returns: The strategy named `locked`.
     public static func locked(_ locks: RedisLocks, options: LockOptions = LockOptions()) -> Strategy {
         Strategy(LockedStrategy(locks: locks, options: options), longestWait: options.wait.budget, readsFirst: true)
     }
 
-    /// How ``locked(_:options:)`` uses the lock.
+    /// The settings for the distributed lock that ``locked(_:options:)`` takes.
     public struct LockOptions: Sendable {
-        /// What to do when the lock cannot be had because Redis is away. A lock that somebody else has, or a name or a setting
-        /// that Redis locks refuse, is no such case: the claim fails whatever stands here.
+        /// What happens to a request if the lock cannot be acquired because Redis is unreachable.
+        ///
+        /// This choice does not apply if another holder has the lock, or if the lock client rejects a name or a
+        /// setting. In those cases the request always fails.
         public enum Unavailability: Sendable, Hashable {
-            /// The claim fails with ``ReservationError/Code/unavailable`` and advice when to try again.
+            /// The request fails with ``ReservationError/Code/unavailable``, and the error says when to retry.
             case failClosed
-            /// The claim goes to the store with ``Strategy/atomic``. Still no oversell: the lock was for efficiency and
-            /// order. The first claims wait for ``Strategy/LockOptions/wait``. Once one of them has found Redis away,
-            /// only one claim at a time tries the lock, and the others do not wait.
+            /// The request goes to the store without the lock, as it would under ``Strategy/atomic``.
+            ///
+            /// This cannot oversell, because the lock only provides efficiency and ordering. The first requests of an
+            /// outage wait for ``Strategy/LockOptions/wait``. Once one of them has found Redis unreachable, only one
+            /// request at a time tries the lock, and the others go to the store without waiting.
             case fallback
         }
 
-        /// How long a crashed process blocks the buckets. Default 5 s.
+        /// The duration of the lock's lease, which is how long a crashed process can block the buckets.
+        ///
+        /// The default is 5 seconds.
         public var ttl: Duration = .seconds(5)
-        /// How long to wait for the locks. Default 5 s.
+        /// How long a request waits for the lock. The default is up to 5 seconds.
+        ///
+        /// If another holder still has the lock after that time, the request fails with ``ReservationError/Code/busy``.
         public var wait: Wait = .upTo(.seconds(5))
-        /// What to do without Redis. Default ``Unavailability/failClosed``.
+        /// What happens to a request if Redis is unreachable. The default is ``Unavailability/failClosed``.
         public var whenUnavailable: Unavailability = .failClosed
-        /// Put before the name of each bucket's lock. Default `rsv:`.
+        /// The prefix of each bucket's lock name. The default is `rsv:`, so the lock for `shirt` is `rsv:shirt`.
         public var prefix = "rsv:"
 
-        /// The defaults.
+        /// Creates options with the default values.
         public init() {}
     }
 }
 
 extension Strategy {
-    /// Lets requests wait for their turn in a line; see ``WaitingLine``, which must run beside the service and have the same
-    /// store.
+    /// Creates a strategy that queues requests in a waiting line and decides them in order of arrival.
+    ///
+    /// Choose this strategy if buyers must be served in order and should see their position. See
+    /// `docs/waiting-lines.md`.
+    ///
+    /// - Parameter line: The ``WaitingLine`` for the requests. It must use the same store as the service, and you must
+    ///   run it alongside the service.
+    /// - Returns: The strategy named `queued`.
     public static func queued(_ line: WaitingLine) -> Strategy {
         Strategy(QueuedStrategy(line: line))
     }

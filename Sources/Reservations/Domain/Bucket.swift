@@ -92,7 +92,7 @@ public struct Bucket: Hashable, Sendable, Codable {
         case .night:
             guard CalendarDate(night) == nil else { return nil }
             return Wording(
-                "\"\(night.prefix(32))\" is no date like 2026-12-24.",
+                "\"\(night.prefix(32))\" is not a valid date. Use the form yyyy-mm-dd, such as 2026-12-24.",
                 korean: "'\(night.prefix(32))' 날짜를 2026-12-24 같은 형식으로 적어 주세요.")
         }
     }
@@ -117,7 +117,8 @@ public struct Bucket: Hashable, Sendable, Codable {
             || text.hasSameBytes(as: Keyspace.bootKey)
         {
             return name.appending(
-                " \"\(text)\" is kept for fencing tokens of locks.", korean: " '\(text)' 값은 쓸 수 없습니다.")
+                " \"\(text)\" is reserved for internal use by locks. Choose another name.",
+                korean: " '\(text)' 값은 쓸 수 없습니다.")
         }
         return nil
     }

@@ -88,7 +88,7 @@ public struct Cart: Hashable, Sendable {
         }
         guard lines.count <= limits.linesPerRequest else {
             throw .invalid(
-                "/lines", "\(lines.count) lines were asked for; at most \(limits.linesPerRequest) are allowed.",
+                "/lines", "The request has \(lines.count) lines; at most \(limits.linesPerRequest) are allowed.",
                 korean: "한 번에 \(limits.linesPerRequest)건까지 요청할 수 있는데 \(lines.count)건을 요청하셨습니다.")
         }
         var quantities: [Bucket: Int] = [:]
@@ -104,12 +104,12 @@ public struct Cart: Hashable, Sendable {
             guard total <= limits.quantityPerLine else {
                 throw .invalid(
                     "/lines/\(index)/quantity",
-                    "All lines for \(line.bucket) together ask for \(total); at most \(limits.quantityPerLine) are allowed.",
+                    "The lines for \(line.bucket) add up to \(total) units; at most \(limits.quantityPerLine) are allowed.",
                     korean: "'\(line.bucket)' 수량은 모두 합쳐 \(limits.quantityPerLine)개까지 가능한데 \(total)개를 요청하셨습니다.")
             }
             guard line.bucket.kind != .seat || total == 1 else {
                 throw .invalid(
-                    "/lines/\(index)", "\(line.bucket) was asked for twice; there is one of each seat.",
+                    "/lines/\(index)", "\(line.bucket) was requested more than once; request each seat only once.",
                     korean: "같은 좌석을 두 번 요청하셨습니다: \(line.bucket.label).")
             }
             quantities[line.bucket] = total

@@ -32,14 +32,14 @@ extension ReservationError {
     static func tooManyBuckets(_ count: Int, maximum: Int, strategy: String) -> ReservationError {
         .invalid(
             "/lines",
-            "The cart has \(count) different things; with the strategy \"\(strategy)\" there can be \(maximum) at most.",
+            "The cart has \(count) different items, seats or nights; the strategy \"\(strategy)\" allows \(maximum) at most.",
             korean: "한 번에 예약할 수 있는 종류는 최대 \(maximum)가지인데 \(count)가지를 요청하셨습니다.")
     }
 
     static func busy(attempts: Int, strategy: String) -> ReservationError {
         ReservationError(
             .busy,
-            "Too many want the same at this moment: given up after \(attempts) attempt(s) with \(strategy).",
+            "Too many concurrent requests: the strategy \"\(strategy)\" gave up after \(attempts) attempt(s). Retry later.",
             retryAfter: RetryAdvice.busy(attempts: attempts), attempts: attempts)
     }
 
@@ -56,22 +56,24 @@ extension ReservationError {
     static func belowCommitments(_ bucket: Bucket, committed: Int, attempts: Int) -> ReservationError {
         ReservationError(
             .capacityBelowCommitments(bucket, committed: committed),
-            "\(bucket) has \(committed) held or sold; its capacity cannot be less.", attempts: attempts)
+            "The capacity of \(bucket) cannot fall below \(committed), the number of units that are held or sold.",
+            attempts: attempts)
     }
 
     private static func restricted(_ item: String, by restriction: ItemRestriction, attempts: Int) -> ReservationError {
         switch restriction {
-        case .closed: ReservationError(.itemClosed(item), "\(item) is closed.", attempts: attempts)
+        case .closed: ReservationError(.itemClosed(item), "The sale of \(item) is closed.", attempts: attempts)
         case .buyerLimit(let limit, let current):
             ReservationError(
                 .buyerLimit(item: item, limit: limit, current: current),
-                "This holder has \(current) of \(item), and may have \(limit) at most.", attempts: attempts)
+                "The request would exceed the limit of \(limit) per buyer for \(item); this holder already has \(current).",
+                attempts: attempts)
         }
     }
 
     static func aboveMaximum(_ bucket: Bucket, at pointer: String = "/delta", attempts: Int = 0) -> ReservationError {
         .invalid(
-            pointer, "The capacity of \(bucket) can be from 0 to \(bucket.maximumCapacity).",
+            pointer, "The capacity of \(bucket) must be from 0 to \(bucket.maximumCapacity).",
             korean: "'\(bucket)' 수량은 0개부터 \(bucket.maximumCapacity)개까지 가능합니다.", attempts: attempts)
     }
 
@@ -79,13 +81,15 @@ extension ReservationError {
         let limit = limit ?? current
         return ReservationError(
             .holdLimit(limit: limit, current: current),
-            "\(current) reservations of this holder are unconfirmed; at most \(limit) are allowed.", attempts: attempts)
+            "This holder has \(current) unconfirmed reservation(s), and the limit is \(limit). Confirm or cancel one first.",
+            attempts: attempts)
     }
 
     static func queueFull(waiting: Int, serviceTime: Duration?) -> ReservationError {
         let drain = (serviceTime ?? .milliseconds(10)) * min(waiting, 1_000_000)
         return ReservationError(
-            .queueFull(waiting: waiting), "\(waiting) requests wait in this line already.",
+            .queueFull(waiting: waiting),
+            "The queue is too long: \(waiting) request(s) are already waiting. Retry later.",
             retryAfter: RetryAdvice.jittered(min(max(.seconds(1), drain), .seconds(3_600))))
     }
 
@@ -94,8 +98,8 @@ extension ReservationError {
         ReservationError(
             .lineClosed,
             hasEnded
-                ? "The waiting line has ended in this process, and accepts nothing any more: another process may."
-                : "The waiting line is not open yet in this process: its run() has not begun, or cannot reach the store.",
+                ? "The waiting line has stopped in this process. Send the request to another process."
+                : "The waiting line is not open yet in this process: its run() has not started, or cannot reach the store.",
             retryAfter: RetryAdvice.jittered(.seconds(1)))
     }
 
@@ -103,14 +107,14 @@ extension ReservationError {
     static var lineElsewhere: ReservationError {
         ReservationError(
             .lineClosed,
-            "The request waits in a line that this process does not have: ask another process, or send the request again.",
+            "The request is queued in a waiting line that this process does not have. Ask another process, or send the request again.",
             retryAfter: RetryAdvice.jittered(.seconds(1)))
     }
 
     static func queueLimit(limit: Int, current: Int) -> ReservationError {
         ReservationError(
             .queueLimit(limit: limit, current: current),
-            "\(current) requests of this holder wait for their turn; at most \(limit) may.")
+            "This holder has \(current) queued request(s), and the limit is \(limit). Wait for one, or withdraw it.")
     }
 
     static var stoppedWaiting: ReservationError {
@@ -120,11 +124,12 @@ extension ReservationError {
     }
 
     static var withdrawn: ReservationError {
-        ReservationError(.withdrawn, "The request was taken out of its line before its turn came.")
+        ReservationError(.withdrawn, "The request was withdrawn from the queue before its turn came.")
     }
 
     static var turnMissed: ReservationError {
-        ReservationError(.turnMissed, "Nobody waited for the request when its turn came.")
+        ReservationError(
+            .turnMissed, "The request was skipped, because no caller was waiting when its turn came. Send it again.")
     }
 
     static func notFound(attempts: Int) -> ReservationError {
@@ -135,10 +140,12 @@ extension ReservationError {
         switch problem {
         case .reused:
             ReservationError(
-                .idempotencyKeyReused, "The idempotency key was used for another request.", attempts: attempts)
+                .idempotencyKeyReused, "The idempotency key was already used for a different request. Use a new key.",
+                attempts: attempts)
         case .inProgress:
             ReservationError(
-                .idempotencyInProgress, "A request with this idempotency key is being worked on.",
+                .idempotencyInProgress,
+                "A request with this idempotency key is still in progress. Retry with the same key.",
                 retryAfter: RetryAdvice.inProgress(), attempts: attempts)
         }
     }
@@ -167,10 +174,10 @@ extension ReservationError {
                 .seatUnavailable(
                     conflicts: taken, yours: shortages.filter { $0.heldByHolder > 0 }.map(\.bucket),
                     alternatives: alternatives),
-                "Taken: " + taken.map(\.description).joined(separator: ", ") + ".", attempts: attempts)
+                "These seats are taken: " + taken.map(\.description).joined(separator: ", ") + ".", attempts: attempts)
         }
         let numbers = shortages.map(\.shortfall).map {
-            "\($0.bucket): \($0.requested) asked for, \($0.available) left, \($0.heldByOthers) held by others"
+            "\($0.bucket): \($0.requested) requested, \($0.available) available, \($0.heldByOthers) held by others"
         }
         return ReservationError(
             .outOfStock(shortages.map(\.shortfall)), numbers.joined(separator: "; ") + ".",
@@ -181,20 +188,22 @@ extension ReservationError {
     static func conflict(_ reservation: Reservation, _ operation: String, attempts: Int) -> ReservationError {
         if let next = reservation.replacedBy, reservation.state != .expired {
             return ReservationError(
-                .alreadyChanged(to: next), "Reservation \(reservation.id) was changed, and is \(next) now.",
+                .alreadyChanged(to: next),
+                "Reservation \(reservation.id) was replaced by reservation \(next). Use that id.",
                 attempts: attempts)
         }
         let time = reservation.resolvedAt ?? reservation.expiresAt
         let (code, message): (Code, String) =
             switch reservation.state {
             case .held: (.notConfirmed, "is not confirmed yet")
-            case .confirmed: (.alreadyConfirmed(at: time), "is confirmed already")
-            case .cancelled: (.alreadyCancelled(at: time), "was cancelled before")
+            case .confirmed: (.alreadyConfirmed(at: time), "is already confirmed")
+            case .cancelled: (.alreadyCancelled(at: time), "was already cancelled")
             case .expired: (.holdExpired(at: time), "was not confirmed in time")
-            case .returned: (.alreadyReturned(at: time), "was returned before")
+            case .returned: (.alreadyReturned(at: time), "was already returned")
             }
         return ReservationError(
-            code, "Reservation \(reservation.id) \(message): \(operation) is not possible.", attempts: attempts)
+            code, "Reservation \(reservation.id) \(message), so the operation \"\(operation)\" is not possible.",
+            attempts: attempts)
     }
 
     /// What a store could not do.

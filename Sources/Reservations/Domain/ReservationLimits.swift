@@ -96,7 +96,7 @@ extension ReservationLimits {
         guard ttl >= minimumHold, ttl <= maximumHold else {
             throw .invalid(
                 "/ttl",
-                "The hold is \(ttl); it must be from \(minimumHold) to \(maximumHold).",
+                "The hold's duration is \(ttl); it must be from \(minimumHold) to \(maximumHold).",
                 korean: "예약 시간은 \(KoreanSentences.text(minimumHold))부터 "
                     + "\(KoreanSentences.text(maximumHold))까지 가능합니다.")
         }

@@ -54,49 +54,51 @@ enum EnglishSentences {
         switch error.code {
         case .outOfStock(let shortfalls): shortfalls.map(sentence).joined(separator: " ")
         case .seatUnavailable(let conflicts, let yours, let alternatives): seats(conflicts, yours, alternatives)
-        case .unknownBucket(let bucket): "There is no \(name(bucket)) on offer."
-        case .busy: "Many people are booking at this moment. Nothing was changed. Please try again\(after(error))."
+        case .unknownBucket(let bucket): "We do not offer \(name(bucket))."
+        case .busy: "Many people are booking right now. Nothing was changed. Please try again\(after(error))."
         case .unavailable:
-            "We cannot take reservations at this moment, for a part of our system cannot be reached. Nothing was changed. "
+            "We cannot take reservations right now because part of our system is unavailable. Nothing was changed. "
                 + "Please try again\(after(error))."
         case .outcomeUnknown:
-            "We could not see whether your request went through. Please send the same request again\(after(error)), or "
-                + "look at your reservations first."
-        case .holdExpired: "The time for this reservation has run out, and it was released. Please reserve again."
-        case .alreadyConfirmed: "This reservation is confirmed already."
-        case .alreadyCancelled: "This reservation was cancelled before."
-        case .alreadyReturned: "This reservation was returned before."
+            "We do not know whether your request went through. Please send the same request again\(after(error)), or "
+                + "check your reservations first."
+        case .holdExpired: "This reservation has expired and was released. Please reserve again."
+        case .alreadyConfirmed: "This reservation is already confirmed."
+        case .alreadyCancelled: "This reservation has already been cancelled."
+        case .alreadyReturned: "This reservation has already been returned."
         case .notConfirmed: "This reservation is not confirmed, so there is nothing to return."
-        case .extensionLimit: "This reservation cannot be held any longer. Please confirm it in time."
-        case .alreadyChanged: "This reservation was changed meanwhile. Please look at your reservations again."
+        case .extensionLimit: "This reservation cannot be extended any further. Please confirm it before it expires."
+        case .alreadyChanged: "This reservation has been changed in the meantime. Please check your reservations."
         case .itemClosed(let item): "\"\(item)\" is no longer on sale."
         case .itemNotOpen(let item, _): "\"\(item)\" is not on sale yet. Please come back\(after(error))."
         case .noSeatsTogether(_, _, _, 0): "There are no free seats left."
         case .noSeatsTogether(_, let requested, let largest, let available):
-            "There are no \(requested) free seats together. The largest block has \(largest), of \(available) free in all."
+            "We could not find \(requested) seats together. The largest block has \(largest), and the total number of free seats is \(available)."
         case .buyerLimit(let item, let limit, let current):
-            "Each buyer can have \(limit) of \"\(item)\" at most."
-                + (current > 0 ? " You have \(current) already." : "")
+            "\"\(item)\" is limited to \(limit) per buyer."
+                + (current > 0 ? " You already have \(current)." : "")
         case .holderActive: "This buyer still has a hold or a waiting request, and cannot be erased until it ends."
         case .notFound: "There is no such reservation."
-        case .idempotencyKeyReused: "This request was sent before with other contents. Please start again."
-        case .idempotencyInProgress: "Your request is being worked on. Please look again\(after(error))."
+        case .idempotencyKeyReused: "This request was already sent with different details. Please start again."
+        case .idempotencyInProgress: "Your request is still being processed. Please check again\(after(error))."
         case .holdLimit(let limit, let current):
-            "You have \(current) unconfirmed reservation\(current == 1 ? "" : "s"), and can have \(limit) at most. Please "
+            "You have \(current) unconfirmed reservation\(current == 1 ? "" : "s"), and the limit is \(limit). Please "
                 + "confirm or cancel one first."
         case .queueFull(let waiting):
-            "\(waiting) people are waiting before you, which is too long a line. Nothing was changed. Please try again\(after(error))."
-        case .lineClosed: "The line is not open at this moment. Nothing was changed. Please try again\(after(error))."
+            "The waiting line is full, with \(waiting) ahead of you. Nothing was changed. Please try again\(after(error))."
+        case .lineClosed:
+            "The waiting line is not open right now. Nothing was changed. Please try again\(after(error))."
         case .queueLimit(let limit, let current):
-            "You are in line with \(current) request\(current == 1 ? "" : "s") already, and can be with \(limit) at most."
+            "You already have \(current) request\(current == 1 ? "" : "s") waiting, and the limit is \(limit)."
         case .withdrawn: "You left the line before it was your turn. Nothing was reserved."
-        case .turnMissed: "It was your turn while you were away, so the next one was served. Please line up again."
-        case .capacityBelowCommitments(let bucket, 0): "There are not that many of \(name(bucket)) to take away."
+        case .turnMissed: "Your turn came while you were away, so we served the next person. Please line up again."
+        case .capacityBelowCommitments(let bucket, 0):
+            "You cannot remove more of \(name(bucket)) than there is in stock."
         case .capacityBelowCommitments(let bucket, let committed):
-            "\(committed) of \(name(bucket)) are held or sold, so there cannot be fewer."
-        case .invalidRequest(let flaws): "This request cannot be: " + flaws.map(\.detail).joined(separator: " ")
+            "The stock of \(name(bucket)) cannot go below \(committed), because that many are held or sold."
+        case .invalidRequest(let flaws): "This request is invalid. " + flaws.map(\.detail).joined(separator: " ")
         case .cancelled: "The request was cancelled. Nothing was changed."
-        case .closed: "Reservations are closed at this moment. Please try again later."
+        case .closed: "We are not taking reservations right now. Please try again later."
         case .misconfigured, .failed: "Something is wrong on our side. Nothing was changed. Please try again later."
         }
     }
@@ -107,13 +109,13 @@ enum EnglishSentences {
         if shortfall.available > 0 {
             parts.append("You asked for \(shortfall.requested) of \(bucket); \(shortfall.available) left.")
         } else if shortfall.heldByOthers > 0 || shortfall.heldByHolder > 0 {
-            parts.append("You asked for \(shortfall.requested) of \(bucket); none is free.")
+            parts.append("You asked for \(shortfall.requested) of \(bucket); none are available right now.")
         } else {
             parts.append("You asked for \(shortfall.requested) of \(bucket); it is sold out.")
         }
-        if shortfall.heldByHolder > 0 { parts.append("You are holding \(shortfall.heldByHolder) already.") }
+        if shortfall.heldByHolder > 0 { parts.append("You are already holding \(shortfall.heldByHolder).") }
         if shortfall.heldByOthers > 0 {
-            let release = shortfall.nextReleaseIn.map { ", the first in \(text($0))" } ?? ""
+            let release = shortfall.nextReleaseIn.map { ". The first hold expires in \(text($0))" } ?? ""
             parts.append("Others are holding \(shortfall.heldByOthers), which may become free\(release).")
         }
         return parts.joined(separator: " ")
@@ -125,10 +127,10 @@ enum EnglishSentences {
         if !taken.isEmpty {
             parts.append("\(taken.count == 1 ? "This seat is" : "These seats are") taken: \(labels(taken)).")
         }
-        if !yours.isEmpty { parts.append("You are holding \(labels(yours)) already.") }
+        if !yours.isEmpty { parts.append("You are already holding \(labels(yours)).") }
         parts.append(
             alternatives.isEmpty
-                ? "Please choose again." : "Free near by: \(labels(alternatives)). Please choose again.")
+                ? "Please choose again." : "Available nearby: \(labels(alternatives)). Please choose again.")
         return parts.joined(separator: " ")
     }
 

@@ -114,10 +114,10 @@ public final class InMemoryReservationStore: ReservationStore {
         _ method: Method, _ body: (inout Book, Date) throws(StoreError) -> Result
     ) async throws(StoreError) -> Result {
         let (faults, fault) = state.withLock { ($0.faults, $0.takeFault(for: method)) }
-        if fault == .outage { throw StoreError(.unavailable, "The store cannot be reached: a test has injected that.") }
+        if fault == .outage { throw StoreError(.unavailable, "The store cannot be reached (injected fault).") }
         if let error = await faults?.before(method) { throw error }
         if Task.isCancelled {
-            throw StoreError(.cancelled, "The task was cancelled before the store was asked.", attempts: 0)
+            throw StoreError(.cancelled, "The task was cancelled before it called the store.", attempts: 0)
         }
         let result = try state.withLock { state throws(StoreError) -> Result in
             if state.isClosed { throw StoreError(.closed, "The store was closed.", attempts: 0) }
@@ -125,7 +125,7 @@ public final class InMemoryReservationStore: ReservationStore {
         }
         if let error = await faults?.after(method) { throw error }
         if fault == .lostAnswer {
-            throw StoreError(.unavailable, "The answer was lost: a test has injected that.", effect: .unknown)
+            throw StoreError(.unavailable, "The store's response was lost (injected fault).", effect: .unknown)
         }
         return result
     }

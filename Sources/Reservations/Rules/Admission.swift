@@ -22,7 +22,7 @@ struct Admission {
         }
         let lines = claim.cart.lines
         guard Set(claim.cart.buckets).count == lines.count, lines.allSatisfy({ $0.quantity > 0 }) else {
-            throw StoreError(.refusedByConstraint, "A bucket stands twice in a cart, or without a quantity.")
+            throw StoreError(.refusedByConstraint, "The cart has a duplicate bucket, or a quantity below 1.")
         }
         if let limit = claim.maximumLiveHolds {
             let current = try rows.liveHolds(of: claim.holder)

@@ -151,7 +151,7 @@ extension StoreError {
     package static func otherPartitions(there: Int, wanted: Int) -> StoreError {
         StoreError(
             .misconfigured,
-            "The store has \(there) partitions, and \(wanted) are configured: their number cannot be changed while it is used."
+            "The store has \(there) partitions, but \(wanted) are configured. A store in use cannot change their number: set `partitions` to \(there)."
         )
     }
 
@@ -160,6 +160,6 @@ extension StoreError {
     }
 
     package static var keyless: StoreError {
-        StoreError(.failed, "A request that waits needs an idempotency key.")
+        StoreError(.failed, "A queued request needs an idempotency key.")
     }
 }

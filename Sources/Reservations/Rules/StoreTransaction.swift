@@ -159,6 +159,6 @@ package struct PartitionRow: Sendable {
 
 extension StoreError {
     package static var danglingAnswer: StoreError {
-        StoreError(.failed, "A stored answer names something that is not there.")
+        StoreError(.failed, "The store's data is inconsistent: a record refers to missing or unreadable data.")
     }
 }

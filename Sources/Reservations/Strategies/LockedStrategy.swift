@@ -54,7 +54,7 @@ struct LockedStrategy: BatchingStrategy {
         // Without a fallback, every claim must wait for Redis.
         guard mayFallBack else { return await tryWithLock(batch) }
         return await breaker.run { await tryWithLock(batch) }
-            ?? .failure(StoreError(.unavailable, "The lock's servers are away, as far as is known."))
+            ?? .failure(StoreError(.unavailable, "The lock's Redis servers were unreachable on the last attempt."))
     }
 
     private final class Answers: Sendable {
@@ -88,7 +88,7 @@ struct LockedStrategy: BatchingStrategy {
                     return result
                 }
                 // The lease was lost, and its loss cancelled the statement: not what the caller asked for.
-                let lost = StoreError(.busy, "The lock was lost before the store had answered.", effect: error.effect)
+                let lost = StoreError(.busy, "The lock was lost before the store responded.", effect: error.effect)
                 return StrategyResult(.failure(lost), attempts: result.attempts)
             })
     }

@@ -16,16 +16,20 @@ struct QueuedStrategy: ReservationStrategy {
             switch outcome {
             case .decided(let decided): return StrategyResult(.success(decided), attempts: 1)
             case .key(let problem): return StrategyResult(.success(.key(problem)), attempts: 1)
-            case .full, .callerLimit: throw StoreError(.busy, "The line is full.")
+            case .full, .callerLimit:
+                throw StoreError(.busy, "The queue is full, or the holder has too many queued requests.")
             case .waiting: break
             }
-            guard let news else { throw StoreError(.failed, "A waiting request has nobody to tell.") }
+            guard let news else {
+                throw StoreError(.failed, "The request was queued, but this call cannot receive its result.")
+            }
             for await case .decided(let state) in news {
                 switch state {
                 case .decided(let decided): return StrategyResult(.success(decided), attempts: 1)
                 case .withdrawn: throw StoreError(.cancelled, ReservationError.withdrawn.message)
                 case .skipped: throw StoreError(.busy, ReservationError.turnMissed.message)
-                case .failed: throw StoreError(.failed, "The request could not be decided in its line.")
+                case .failed:
+                    throw StoreError(.failed, "The queued request could not be decided; see the service's log.")
                 case .waiting: continue
                 }
             }

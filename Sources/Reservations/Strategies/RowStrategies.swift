@@ -61,7 +61,8 @@ struct OptimisticStrategy: BatchingStrategy {
 
     private func giveUp(after conflict: StrategyResult) -> StrategyResult {
         guard !Task.isCancelled else { return StrategyResult(.cancelledBeforeSending).following(conflict) }
-        let advice = "Others were faster \(maximumAttempts) times in a row; try again, or choose another strategy."
+        let advice =
+            "Other requests changed the stock first, \(maximumAttempts) times in a row. Retry, or choose another strategy."
         var result = StrategyResult(.failure(StoreError(.busy, advice)), attempts: conflict.attempts)
         result.isExhausted = true
         return result

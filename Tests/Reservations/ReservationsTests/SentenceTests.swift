@@ -31,47 +31,47 @@ struct SentenceTests {
         ),
         (
             outOfStock(others: 5, releaseIn: .seconds(99.5)),
-            "You asked for 3 of \"shirt\"; none is free. Others are holding 5, which may become free, the first in 1 min 40 s.",
+            "You asked for 3 of \"shirt\"; none are available right now. Others are holding 5, which may become free. The first hold expires in 1 min 40 s.",
             "'shirt' 3개를 요청하셨으나 지금 비어 있는 수량이 없습니다. 다른 고객이 예약 중인 5개가 빠르면 1분 40초 뒤에 풀릴 수 있습니다."
         ),
         (
             outOfStock(own: 2, bucket: .night("room", "2026-12-24")),
-            "You asked for 3 of \"room\" on the night of 2026-12-24; none is free. You are holding 2 already.",
+            "You asked for 3 of \"room\" on the night of 2026-12-24; none are available right now. You are already holding 2.",
             "'room' 2026-12-24 숙박 3개를 요청하셨으나 지금 비어 있는 수량이 없습니다. 고객님이 이미 2개를 예약 중이십니다."
         ),
         (
             ReservationError(.seatUnavailable(conflicts: seats, yours: [seats[1]], alternatives: []), ""),
-            "This seat is taken: A1. You are holding A2 already. Please choose again.",
+            "This seat is taken: A1. You are already holding A2. Please choose again.",
             "이미 예약된 좌석입니다: A1. 고객님이 이미 예약 중인 좌석입니다: A2. 다른 좌석을 선택해 주세요."
         ),
         (
             ReservationError(
                 .seatUnavailable(conflicts: seats, yours: [], alternatives: [.seat("hall", "A3")]), ""),
-            "These seats are taken: A1, A2. Free near by: A3. Please choose again.",
+            "These seats are taken: A1, A2. Available nearby: A3. Please choose again.",
             "이미 예약된 좌석입니다: A1, A2. 가까운 빈 좌석: A3. 다른 좌석을 선택해 주세요."
         ),
         (
             ReservationError(.busy, "", retryAfter: .seconds(2)),
-            "Many people are booking at this moment. Nothing was changed. Please try again in 2 s.",
+            "Many people are booking right now. Nothing was changed. Please try again in 2 s.",
             "지금 예약이 몰리고 있습니다. 변경된 내용은 없습니다. 2초 뒤에 다시 시도해 주세요."
         ),
         (
             ReservationError(.holdLimit(limit: 10, current: 10), ""),
-            "You have 10 unconfirmed reservations, and can have 10 at most. Please confirm or cancel one first.",
+            "You have 10 unconfirmed reservations, and the limit is 10. Please confirm or cancel one first.",
             "확정하지 않은 예약이 10건 있습니다. 최대 10건까지 가능하니 먼저 확정하거나 취소해 주세요."
         ),
         (
             ReservationError(.capacityBelowCommitments(.counted("shirt"), committed: 0), ""),
-            "There are not that many of \"shirt\" to take away.", "'shirt' 수량이 그만큼 남아 있지 않아 줄일 수 없습니다."
+            "You cannot remove more of \"shirt\" than there is in stock.", "'shirt' 수량이 그만큼 남아 있지 않아 줄일 수 없습니다."
         ),
         (
             ReservationError(.capacityBelowCommitments(.counted("shirt"), committed: 7), ""),
-            "7 of \"shirt\" are held or sold, so there cannot be fewer.",
+            "The stock of \"shirt\" cannot go below 7, because that many are held or sold.",
             "'shirt' 수량 중 7개가 예약 또는 판매되어 그보다 줄일 수 없습니다."
         ),
         (
             ReservationError(.buyerLimit(item: "shirt", limit: 4, current: 3), ""),
-            "Each buyer can have 4 of \"shirt\" at most. You have 3 already.",
+            "\"shirt\" is limited to 4 per buyer. You already have 3.",
             "'shirt' 상품은 1인당 4개까지 예약할 수 있습니다. 이미 3개를 예약하셨습니다."
         ),
         (ReservationError(.itemClosed("shirt"), ""), "\"shirt\" is no longer on sale.", "'shirt' 상품은 판매가 종료되었습니다."),
@@ -98,7 +98,7 @@ struct SentenceTests {
         }
         let unknown = ReservationError(.unknownBucket(.seat("hall", "A1")), "")
         #expect(unknown.sentence(in: .english) { titles[$0] } == unknown.sentence(in: .english))
-        #expect(unknown.sentence(in: .english) { _ in "Hall" } == "There is no seat A1 of \"Hall\" on offer.")
+        #expect(unknown.sentence(in: .english) { _ in "Hall" } == "We do not offer seat A1 of \"Hall\".")
     }
 
     static let codes: [ReservationError.Code] = {

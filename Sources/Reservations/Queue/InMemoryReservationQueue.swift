@@ -1,6 +1,13 @@
 import Synchronization
 
-/// A queue that lives and ends with the process: for tests, and as the simplest implementation of ``ReservationQueue``.
+/// A queue that keeps its entries in the memory of one process, for tests.
+///
+/// ```swift
+/// let store = InMemoryReservationStore()
+/// let line = try WaitingLine(store: store, queue: InMemoryReservationQueue(), locks: locks)
+/// ```
+///
+/// If you write your own queue, read this one first: it is the simplest implementation of ``ReservationQueue``.
 public final class InMemoryReservationQueue: ReservationQueue {
     /// Names a method, for faults.
     package enum Method: String, Sendable, Hashable, CaseIterable {
@@ -25,7 +32,7 @@ public final class InMemoryReservationQueue: ReservationQueue {
 
     private let state = Mutex(State())
 
-    /// Makes an empty queue.
+    /// Creates a queue that has no entries.
     public init() {}
 
     /// A fault for tests, called before each method: if it returns an error, the method throws it and does nothing.
@@ -58,6 +65,7 @@ public final class InMemoryReservationQueue: ReservationQueue {
         if let error = await fault?(method) { throw error }
     }
 
+    /// Appends the requests at consecutive positions, and wakes the partition's reader.
     /// See ``ReservationQueue/append(_:to:)``.
     public func append(_ requests: [WaitingRequest], to partition: Int) async throws(QueueError) {
         try await begin(.append)
@@ -77,6 +85,7 @@ public final class InMemoryReservationQueue: ReservationQueue {
         for reader in readers { reader.resume() }
     }
 
+    /// Returns the entries after a position, and suspends for up to `wait` if there are none.
     /// See ``ReservationQueue/read(_:after:limit:wait:)``.
     public func read(
         _ partition: Int, after position: QueuePosition, limit: Int, wait: Duration
@@ -124,12 +133,13 @@ public final class InMemoryReservationQueue: ReservationQueue {
         }
     }
 
-    /// See ``ReservationQueue/lastPosition(of:)``.
+    /// Returns the position of the last entry that was appended. See ``ReservationQueue/lastPosition(of:)``.
     public func lastPosition(of partition: Int) async throws(QueueError) -> QueuePosition? {
         try await begin(.read)
         return state.withLock { $0.partitions[partition]?.last }
     }
 
+    /// Removes the entries up to a position, and the presence records of the decided requests.
     /// See ``ReservationQueue/trim(_:through:decided:)``.
     public func trim(
         _ partition: Int, through position: QueuePosition, decided: [RequestName]
@@ -141,19 +151,20 @@ public final class InMemoryReservationQueue: ReservationQueue {
         }
     }
 
-    /// See ``ReservationQueue/bury(_:of:reason:)``.
+    /// Keeps the request's name in memory, and discards the reason. See ``ReservationQueue/bury(_:of:reason:)``.
     public func bury(_ request: RequestName, of partition: Int, reason: String) async throws(QueueError) {
         try await begin(.append)
         state.withLock { $0.partitions[partition, default: Partition()].buried.append(request) }
     }
 
-    /// See ``ReservationQueue/announce(_:of:)``.
+    /// Delivers the progress to the partition's subscribers in this process. See ``ReservationQueue/announce(_:of:)``.
     public func announce(_ progress: QueueProgress, of partition: Int) async throws(QueueError) {
         try await begin(.announce)
         let listeners = state.withLock { Array(($0.partitions[partition]?.listeners ?? [:]).values) }
         for listener in listeners { listener.yield(progress) }
     }
 
+    /// Returns a stream that buffers the partition's newest 64 announcements.
     /// See ``ReservationQueue/announcements(of:)``.
     public func announcements(of partition: Int) async -> AsyncStream<QueueProgress> {
         let (stream, continuation) = AsyncStream.makeStream(
@@ -169,7 +180,7 @@ public final class InMemoryReservationQueue: ReservationQueue {
         return stream
     }
 
-    /// See ``ReservationQueue/touch(_:in:)``.
+    /// Records the current time of `ContinuousClock` for each request. See ``ReservationQueue/touch(_:in:)``.
     public func touch(_ requests: [RequestName], in partition: Int) async throws(QueueError) {
         try await begin(.touch)
         state.withLock { state in
@@ -177,6 +188,7 @@ public final class InMemoryReservationQueue: ReservationQueue {
         }
     }
 
+    /// Returns the requests whose presence records are older than `silence`.
     /// See ``ReservationQueue/silent(among:of:for:)``.
     public func silent(
         among entries: [QueueEntry], of partition: Int, for silence: Duration
@@ -189,7 +201,10 @@ public final class InMemoryReservationQueue: ReservationQueue {
         }
     }
 
-    /// Later calls throw ``QueueError/Code/closed``.
+    /// Closes the queue, wakes its readers, and finishes its streams of announcements.
+    ///
+    /// Later calls throw ``QueueError/Code/closed``. If the queue runs in a `ServiceGroup`, the group calls this method
+    /// when it shuts down.
     public func close() async {
         let (listeners, readers) = state.withLock { state in
             state.isClosed = true

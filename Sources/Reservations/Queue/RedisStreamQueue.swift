@@ -4,27 +4,44 @@ import Reactor
 import RedisLocks
 import Synchronization
 
-/// A queue on Redis Streams (Redis 6.2 or newer): one stream for each partition. A Cluster spreads them over its shards.
+/// A queue for a ``WaitingLine`` that keeps each partition in a Redis stream.
 ///
-/// The store is the authority, not this queue: if Redis loses its data, buyers wait longer and may change places, but
-/// no request is lost. An append-only file makes that rare. There are no consumer groups: the position of a partition
-/// is kept in the store, with the decisions. Streams are trimmed by position (`XTRIM MINID`), never by length.
+/// ```swift
+/// let queue = try RedisStreamQueue("redis://localhost:6379", logger: logger)
+/// let line = try WaitingLine(store: store, queue: queue, locks: locks, logger: logger)
+/// ```
 ///
-/// The server should not evict keys (`maxmemory-policy noeviction`); the log warns of one that may.
+/// The queue is a service. List it before the waiting line in your `ServiceGroup`, or call ``close()`` yourself. It
+/// needs Redis 6.2 or newer. A Redis Cluster spreads the partitions over its shards.
+///
+/// The store is the authority, not this queue. If Redis loses its data, buyers wait longer and may change places, but
+/// no request is lost. An append-only file makes such a loss rare. The server should not evict keys
+/// (`maxmemory-policy noeviction`), and the queue logs a warning if it may.
+///
+/// The queue uses no consumer groups, because the store keeps each partition's position together with the decisions.
+/// Streams are trimmed by position (`XTRIM MINID`), never by length. See `docs/waiting-lines.md` for the rights that
+/// the Redis user needs.
 public final class RedisStreamQueue: ReservationQueue {
-    /// How the queue uses its server.
+    /// The key prefix, timeout and credentials that the queue uses with its server.
     public struct Configuration: Sendable {
-        /// Put before the names of all keys and channels. No braces. Default `rsv:q:`. Each store that uses the server needs
-        /// another one, as it needs another ``WaitingLine/Configuration/lockPrefix``.
+        /// The prefix of the names of all keys and channels, which must not contain braces. The default is `rsv:q:`.
+        ///
+        /// If several stores use the same server, give each store its own `prefix`, and also its own
+        /// ``WaitingLine/Configuration/lockPrefix``.
         public var prefix = "rsv:q:"
-        /// How long a command may take: 10 ms ... 60 s. Default 2 s.
+        /// How long a Redis command may take, from 10 milliseconds to 60 seconds. The default is 2 seconds.
+        ///
+        /// A blocking read gets this time in addition to its wait.
         public var timeout: Duration = .seconds(2)
-        /// For passwords that change: asked for each new connection, as the lock client's is, and given 2 s. Default `nil`.
+        /// A closure that provides the credentials for each new connection, for passwords that change.
+        ///
+        /// It works like the lock client's provider, and must return within 2 seconds. The default is `nil`, which uses
+        /// the credentials in the URL.
         public var credentials: RedisLocks.Credentials.Provider?
-        /// Allows a password to be sent without encryption to a host that is not this machine. Default `false`.
+        /// Whether a password may be sent unencrypted to another machine. The default is `false`.
         public var unsafeAllowPlaintextPasswords = false
 
-        /// The defaults.
+        /// Creates a configuration with the default values.
         public init() {}
     }
 
@@ -35,13 +52,19 @@ public final class RedisStreamQueue: ReservationQueue {
     /// By partition: in a Cluster each may have another server.
     private let clocks = Mutex<[Int: ServerClock]>([:])
 
-    /// Makes a queue. It connects with the first request; ``close()`` ends it.
+    /// Creates a queue for the Redis server at a URL.
+    ///
+    /// The queue connects when it is first used, so an unreachable server causes no error here. When you are done, call
+    /// ``close()`` or let a `ServiceGroup` call it.
     ///
     /// - Parameters:
-    ///   - url: such as `redis://localhost:6379`, or one of Sentinels or of a Cluster, as for `LockNodes`.
-    ///   - configuration: see ``Configuration``.
-    ///   - logger: logs when the server refuses announcements; without them buyers are answered late.
-    /// - Throws: ``QueueError/Code/misconfigured`` for a URL or a configuration that cannot work.
+    ///   - url: The URL of a server, such as `redis://localhost:6379`. You can also pass the URL of Sentinels or of a
+    ///     Cluster, in the same form as for `LockNodes`.
+    ///   - configuration: The key prefix, timeout and credentials.
+    ///   - logger: The logger that reports if the server may evict keys, or if it refuses announcements, which makes
+    ///     buyers get their results late. By default, nothing is logged.
+    /// - Throws: ``QueueError/Code/misconfigured`` if the URL or the configuration is invalid, or if the process has
+    ///   reached its limit of open files.
     public init(
         _ url: String, configuration: Configuration = Configuration(),
         logger: Logger = Logger(label: "reservations", factory: { _ in SwiftLogNoOpLogHandler() })
@@ -85,6 +108,7 @@ public final class RedisStreamQueue: ReservationQueue {
 
     // MARK: Entries
 
+    /// Adds the requests to the partition's stream with `XADD`, and records their presence.
     /// See ``ReservationQueue/append(_:to:)``.
     public func append(_ requests: [WaitingRequest], to partition: Int) async throws(QueueError) {
         let key = key(partition)
@@ -100,7 +124,11 @@ public final class RedisStreamQueue: ReservationQueue {
         try await note(requests.map(\.name), in: partition, at: now)
     }
 
-    /// Uses a connection of its own, since it blocks. Skips entries that other programs have written into the stream.
+    /// Reads up to 500 entries from the partition's stream with a blocking `XREAD`.
+    /// See ``ReservationQueue/read(_:after:limit:wait:)``.
+    ///
+    /// Because the command blocks, each partition has its own connection for it. The method skips entries that other
+    /// programs have written to the stream.
     public func read(
         _ partition: Int, after position: QueuePosition, limit: Int, wait: Duration
     ) async throws(QueueError) -> [QueueEntry] {
@@ -152,7 +180,7 @@ public final class RedisStreamQueue: ReservationQueue {
         return try results[0].mapError { QueueError($0, reading: key(partition)) }.get()
     }
 
-    /// See ``ReservationQueue/lastPosition(of:)``.
+    /// Returns the stream's last generated id from `XINFO STREAM`. See ``ReservationQueue/lastPosition(of:)``.
     public func lastPosition(of partition: Int) async throws(QueueError) -> QueuePosition? {
         let reply = try await read(RedisCommand("XINFO", "STREAM", key(partition)), of: partition)
         if let error = reply.serverError {
@@ -165,6 +193,7 @@ public final class RedisStreamQueue: ReservationQueue {
         return position
     }
 
+    /// Trims the partition's stream with `XTRIM MINID`, and removes the presence records of the decided requests.
     /// See ``ReservationQueue/trim(_:through:decided:)``.
     public func trim(
         _ partition: Int, through position: QueuePosition, decided: [RequestName]
@@ -181,7 +210,8 @@ public final class RedisStreamQueue: ReservationQueue {
         _ = try await pipeline(commands, of: partition)
     }
 
-    /// See ``ReservationQueue/bury(_:of:reason:)``: in the stream `{PREFIX PARTITION}:dead`.
+    /// Adds the request to the partition's dead-letter stream, such as `{rsv:q:0}:dead` for partition 0 with the
+    /// default prefix. See ``ReservationQueue/bury(_:of:reason:)``.
     public func bury(_ request: RequestName, of partition: Int, reason: String) async throws(QueueError) {
         _ = try await pipeline(
             [
@@ -194,7 +224,7 @@ public final class RedisStreamQueue: ReservationQueue {
 
     // MARK: Announcements
 
-    /// See ``ReservationQueue/announce(_:of:)``.
+    /// Publishes the progress on the partition's channel. See ``ReservationQueue/announce(_:of:)``.
     public func announce(_ progress: QueueProgress, of partition: Int) async throws(QueueError) {
         let microseconds = Int64(progress.took / .microseconds(1))
         _ = try await pipeline(
@@ -203,6 +233,7 @@ public final class RedisStreamQueue: ReservationQueue {
             ], of: partition)
     }
 
+    /// Subscribes to the partition's channel, and ignores malformed messages.
     /// See ``ReservationQueue/announcements(of:)``.
     public func announcements(of partition: Int) async -> AsyncStream<QueueProgress> {
         await channels.announcements(on: channel(partition))
@@ -210,6 +241,7 @@ public final class RedisStreamQueue: ReservationQueue {
 
     // MARK: Presence
 
+    /// Records the server's current time for each request in the partition's sorted set.
     /// See ``ReservationQueue/touch(_:in:)``.
     public func touch(_ requests: [RequestName], in partition: Int) async throws(QueueError) {
         guard !requests.isEmpty else { return }
@@ -243,6 +275,7 @@ public final class RedisStreamQueue: ReservationQueue {
     /// Two days, in milliseconds.
     private static let presenceKept: Int64 = 172_800_000
 
+    /// Finds absent callers by comparing their entries' ids and presence records with the server's clock.
     /// See ``ReservationQueue/silent(among:of:for:)``.
     public func silent(
         among entries: [QueueEntry], of partition: Int, for silence: Duration
@@ -333,7 +366,11 @@ public final class RedisStreamQueue: ReservationQueue {
         return replies
     }
 
-    /// See ``ReservationQueue/close()``.
+    /// Closes the queue's connections and stops its thread.
+    ///
+    /// The method waits up to ``Configuration/timeout`` for commands in progress, except blocking reads. Later calls
+    /// throw ``QueueError/Code/closed``. If the queue runs in a `ServiceGroup`, the group calls this method when it
+    /// shuts down.
     public func close() async {
         await router.close(timeout: configuration.timeout)
         await reactor.stopAndWait()

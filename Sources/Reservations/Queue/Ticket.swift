@@ -1,11 +1,29 @@
-/// A place in a line.
+/// A request's place in a waiting line.
+///
+/// You get a ticket from ``ReservationService/submit(_:for:ttl:key:)``:
+///
+/// ```swift
+/// let cart = [Line(.seat("concert", "A12"))]
+/// if case .queued(let ticket) = try await service.submit(cart, for: "buyer-7", key: "click-1") {
+///     print("Your position is \(ticket.standing.position).")
+///     let hold = try await ticket.reservation()
+///     print("Please pay by \(hold.expiresAt).")
+/// }
+/// ```
+///
+/// Iterate over ``updates`` to follow the position, or call ``withdraw()`` to leave the queue. Discarding a ticket does
+/// not withdraw its request.
 public struct Ticket: Sendable {
-    /// Whose it is.
+    /// The holder who made the request.
     public let holder: String
-    /// The holder's idempotency key, by which any process finds the ticket again: see
+    /// The request's idempotency key.
+    ///
+    /// Any process can find the ticket again by passing this key and the holder to
     /// ``ReservationService/ticket(_:for:)``.
     public let key: String
-    /// Where it stood in its line when it was last looked at.
+    /// The request's position and estimated wait at the time when this value was returned.
+    ///
+    /// The property does not change. Use ``updates`` for current values.
     public let standing: QueueStanding
 
     let partition: Int
@@ -21,13 +39,17 @@ public struct Ticket: Sendable {
 
     var name: RequestName { RequestName(caller: holder, key: key) }
 
-    /// The ticket's standing, now and whenever the line has moved, at most once a second; and at last the decision,
-    /// which ends the stream. A slow reader misses some standings, but never the decision.
+    /// A stream of the request's standings, followed by its decision.
     ///
-    /// It ends without a decision when ``WaitingLine/run()`` ends in this process, or has not begun. The request keeps its place
-    /// for ``WaitingLine/Configuration/silence``: ask another process with ``ReservationService/ticket(_:for:)``.
+    /// The stream yields the current standing first, and then a new one when the queue has moved, at most once a
+    /// second. It finishes after the decision. If you read slowly, you miss some standings, but never the decision.
+    /// Each access to this property creates a new stream.
     ///
-    /// While somebody iterates, the buyer counts as present: see ``WaitingLine/Configuration/silence``.
+    /// While you iterate, the buyer counts as present: see ``WaitingLine/Configuration/silence``.
+    ///
+    /// The stream finishes without a decision if ``WaitingLine/run()`` stops in this process or has not started. The
+    /// request then keeps its place for ``WaitingLine/Configuration/silence``, and you can get its ticket from another
+    /// process with ``ReservationService/ticket(_:for:)``.
     public var updates: AsyncStream<TicketUpdate> {
         let news = line.board.observe(name, partition: partition, number: number, wanted: wanted, isNew: false)
         let (stream, continuation) = AsyncStream.makeStream(of: TicketUpdate.self, bufferingPolicy: .bufferingNewest(1))
@@ -46,10 +68,18 @@ public struct Ticket: Sendable {
         return stream
     }
 
-    /// Waits for the decision.
+    /// Waits until the request is decided, and returns its reservation.
     ///
-    /// - Throws: why there is no reservation. ``ReservationError/Code/cancelled`` when the task is cancelled; the ticket stays
-    ///   in its line then.
+    /// The wait has no time limit, and the buyer counts as present while it lasts. If you cancel the task, the request
+    /// stays in the queue. To give up its place, call ``withdraw()``.
+    ///
+    /// - Returns: The reservation that was made for the request.
+    /// - Throws: The reason why the request was refused at its turn, such as ``ReservationError/Code/outOfStock(_:)``,
+    ///   as ``ReservationService/reserve(_:for:ttl:key:)`` would throw it. ``ReservationError/Code/withdrawn`` if the
+    ///   request was withdrawn, ``ReservationError/Code/turnMissed`` if the buyer was absent at its turn, and
+    ///   ``ReservationError/Code/failed`` if the store could not decide it. ``ReservationError/Code/cancelled`` if the
+    ///   task is cancelled, and ``ReservationError/Code/lineClosed`` if the waiting line is not running in this process
+    ///   or stops. In these last two cases, the request keeps its place.
     public func reservation() async throws(ReservationError) -> Reservation {
         let news = line.board.observe(name, partition: partition, number: number, wanted: wanted, isNew: false)
         if let reservation = try await decision(on: news) { return reservation }
@@ -71,9 +101,18 @@ public struct Ticket: Sendable {
         throw .lineClosed(hasEnded: true)
     }
 
-    /// Leaves the line. If the request was already decided, answers that decision.
+    /// Removes the request from the queue, unless it has already been decided.
     ///
-    /// - Returns: the reservation that was made before; `nil` when the place was given up.
+    /// If the request has been decided, the method changes nothing and reports that decision. In particular, it does
+    /// not cancel a hold. The method is idempotent.
+    ///
+    /// - Returns: `nil` if the request was withdrawn, by this call or an earlier one. If the request had already got a
+    ///   reservation, that reservation.
+    /// - Throws: The reason why there is no reservation if the request had already been refused or skipped, or had
+    ///   failed, as for ``reservation()``. ``ReservationError/Code/notFound`` if the store has forgotten the request.
+    ///   ``ReservationError/Code/busy``, ``ReservationError/Code/unavailable`` or
+    ///   ``ReservationError/Code/outcomeUnknown`` if the store is overloaded or unreachable, in which case you can call
+    ///   the method again.
     @discardableResult
     public func withdraw() async throws(ReservationError) -> Reservation? {
         try await client.withdraw(key, for: holder)
@@ -84,20 +123,25 @@ public struct Ticket: Sendable {
     }
 }
 
-/// What a ticket tells.
+/// An element of ``Ticket/updates``: the request's current standing, or its decision.
 public enum TicketUpdate: Sendable {
-    /// It is in its line.
+    /// The request is still waiting, at this position.
     case waiting(QueueStanding)
-    /// It had its turn.
+    /// The request has left the queue, with its reservation or with the reason why it has none. This is the last
+    /// update.
     case decided(Result<Reservation, ReservationError>)
 }
 
-/// How far a request is from its turn.
+/// A waiting request's position in its partition, and its estimated wait.
 public struct QueueStanding: Hashable, Sendable {
-    /// The first in the line has 1. An upper bound: some requests ahead may have left the line.
+    /// The request's position in its partition, where the next request to be decided has position 1.
+    ///
+    /// The position is an upper bound, because some of the requests ahead may have left the queue.
     public let position: Int
-    /// When the answer may come: in half of the cases by the lower bound, in nine of ten by the upper, as fast as the line moves
-    /// now. `nil` while too little is known.
+    /// The estimated time until the request is decided, or `nil` while there are too few measurements.
+    ///
+    /// If the partition keeps its current speed, half of the requests are decided within the lower bound, and nine out
+    /// of ten within the upper bound.
     public let estimate: ClosedRange<Duration>?
 
     package init(position: Int, estimate: ClosedRange<Duration>?) {
@@ -106,19 +150,20 @@ public struct QueueStanding: Hashable, Sendable {
     }
 }
 
-/// What came of a request that may have to wait.
+/// The result of ``ReservationService/submit(_:for:ttl:key:)``: a reservation, or a ticket to wait for one.
 public enum Submission: Sendable {
-    /// It is held: nothing had to be waited for.
+    /// The request has its reservation without waiting, because its items have no waiting line, or because an earlier
+    /// request with the same idempotency key has already got one.
     case reserved(Reservation)
-    /// It waits for its turn.
+    /// The request is waiting for its turn. Use the ticket to follow it.
     case queued(Ticket)
 }
 
-/// What a ticket has come to, for those who ask now and then.
+/// The state of a queued request, as ``ReservationService/ticket(_:for:)`` returns it to callers who poll.
 public enum TicketStatus: Sendable {
-    /// It is in its line.
+    /// The request is still waiting. The ticket has its current standing.
     case waiting(Ticket)
-    /// It had its turn.
+    /// The request has left the queue, with its reservation or with the reason why it has none.
     case decided(Result<Reservation, ReservationError>)
 }
 

@@ -1,44 +1,84 @@
 extension WaitingLine {
-    /// How a waiting line behaves. All processes that share a store and a queue need the same ``partitions``.
+    /// The partitions, limits and timeouts of a waiting line.
+    ///
+    /// ```swift
+    /// var configuration = WaitingLine.Configuration()
+    /// configuration.maximumWait = .seconds(120)
+    /// let line = try WaitingLine(store: store, queue: queue, locks: locks, configuration: configuration)
+    /// ```
+    ///
+    /// All processes that share a store and a queue must use the same number of ``partitions``.
     public struct Configuration: Sendable {
-        /// How many lines there are beside each other: 1 ... 1,024. Default 8. Each item belongs to one, and each line has one
-        /// owner at a time: items of different lines are decided at the same time. The store keeps the number.
+        /// The number of partitions, from 1 to 1,024. The default is 8.
+        ///
+        /// Each item belongs to one partition, and each partition has one owner at a time. Different partitions are
+        /// decided concurrently. The store records the number, and you cannot change it later.
         public var partitions = 8
-        /// Whether this process owns lines, or only lets others wait in them. Default `true`. At least one process must.
+        /// Whether this process may own partitions and decide their requests. The default is `true`.
+        ///
+        /// With `false`, the process only accepts requests and reports their results. At least one process must own
+        /// partitions, or no request is decided.
         public var ownsPartitions = true
-        /// How many may wait in one line: 1 ... 10,000,000. Default 100,000. Those who have left are not among them; in a long
-        /// line some of them still are for a moment.
+        /// The maximum number of requests that may wait in one partition, from 1 to 10,000,000. The default is 100,000.
+        ///
+        /// Further requests fail with ``ReservationError/Code/queueFull(waiting:)``. Requests that have left the queue
+        /// do not count, although in a long queue some of them may still be counted for a moment.
         public var maximumWaiting = 100_000
-        /// How many requests of one caller may wait: 1 ... 100,000. Default 10. On PostgreSQL, a caller that enters
-        /// several lines at the same instant may have this many in each of them.
+        /// The maximum number of waiting requests of one holder in all partitions, from 1 to 100,000. The default is
+        /// 10.
+        ///
+        /// Further requests fail with ``ReservationError/Code/queueLimit(limit:current:)``. On PostgreSQL, a holder who
+        /// enters several partitions at the same instant may get this many requests into each of them.
         public var maximumWaitingPerCaller = 10
-        /// A request whose estimated wait is longer is refused at once: 1 s ... 1 day. Default 10 min. Also how long
-        /// ``ReservationService/reserve(_:for:ttl:key:)`` waits. At least 16 requests may always wait, so that the line
-        /// notices when it gets faster again.
+        /// The longest time that a request should wait, from 1 second to 1 day. The default is 10 minutes.
+        ///
+        /// A request whose estimated wait is longer fails at once with ``ReservationError/Code/queueFull(waiting:)``.
+        /// The estimate never refuses the first 16 requests of a partition, so that the waiting line notices when the
+        /// partition becomes faster again.
+        ///
+        /// This is also how long ``ReservationService/reserve(_:for:ttl:key:)`` waits for its turn before it gives up.
+        /// The wait for a ``Ticket`` has no such limit.
         public var maximumWait: Duration = .seconds(600)
-        /// A request whose caller was silent for this long is skipped at its turn: 5 s ... 1 day, or `nil` for never.
-        /// Default 60 s. A task that waits for its ticket is not silent while its process runs and reaches the queue;
-        /// nor is a caller that keeps asking for its status. A process that stands still or is cut off for this long is
-        /// silent.
+        /// How long a buyer may be absent before their request is skipped, from 5 seconds to 1 day. The default is
+        /// 60 seconds, and `nil` means that no request is skipped.
+        ///
+        /// If the buyer has been absent for this long when the request's turn comes, the request fails with
+        /// ``ReservationError/Code/turnMissed``. A buyer is present while a task waits for the request, and whenever
+        /// you call ``ReservationService/ticket(_:for:)``. If a process is paused or cut off from the queue for this
+        /// long, the buyers who wait in it count as absent.
         public var silence: Duration? = .seconds(60)
-        /// The most requests that are decided in one transaction: 1 ... 500. Default 250. Fewer are taken when fewer wait, and
-        /// when it would take longer than ``batchTime`` because of them.
+        /// The maximum number of requests that are decided in one transaction, from 1 to 500. The default is 250.
+        ///
+        /// A batch is smaller if fewer requests are waiting, or if its size would make the transaction take longer than
+        /// ``batchTime``.
         public var maximumBatch = 250
-        /// How long a transaction should take at most: 5 ms ... 5 s. Default 100 ms. Where the store needs longer even
-        /// for one request, batches stay large.
+        /// The time that one batch's transaction should not exceed, from 5 milliseconds to 5 seconds. The default is
+        /// 100 milliseconds.
+        ///
+        /// The partition's owner adjusts the size of its batches to this time. If the store needs longer even for a
+        /// single request, the batches stay large, because smaller ones would not help.
         public var batchTime: Duration = .milliseconds(100)
-        /// How long a line stands still when its owner crashes: 500 ms ... 60 s. Default 5 s.
+        /// The time to live of the lock that a partition's owner holds, from 500 milliseconds to 60 seconds. The
+        /// default is 5 seconds.
+        ///
+        /// If the owner crashes, its partition stands still for up to this long.
         public var ownerTTL: Duration = .seconds(5)
-        /// A request that was accepted this long ago and is not in the queue is put there again: 1 s ... 1 h. Default 5 s.
+        /// How long an accepted request may be missing from the queue before the partition's owner appends it again,
+        /// from 1 second to 1 hour. The default is 5 seconds.
+        ///
+        /// The time counts from the moment when the store accepted the request.
         public var intakeGrace: Duration = .seconds(5)
-        /// Put before the name of each line's lock. Default `rsv:line:`. Each store whose locks are on the same servers needs
-        /// another one, as it needs another ``RedisStreamQueue/Configuration/prefix``: otherwise the lines of only one of them
-        /// move.
+        /// The prefix of each partition's lock name, which ends with the partition's number. The default is
+        /// `rsv:line:`.
+        ///
+        /// If several stores use the same lock servers, give each store its own `lockPrefix`, and also its own
+        /// ``RedisStreamQueue/Configuration/prefix``. Otherwise, only one store's requests are decided.
         public var lockPrefix = "rsv:line:"
-        /// Hears of the requests that this process accepts and decides. None by default.
+        /// An observer that is notified of the requests that this process accepts and decides. The default is `nil`,
+        /// for no observer.
         public var observer: (any ReservationObserver)?
 
-        /// The defaults.
+        /// Creates a configuration with the default values.
         public init() {}
 
         func check() throws(ReservationError) {

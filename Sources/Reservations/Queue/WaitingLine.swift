@@ -3,22 +3,34 @@ import RedisLocks
 import ServiceLifecycle
 import Synchronization
 
-/// Lines in which requests wait for their turn, decided in batches by one owner for each line: ``Strategy/queued(_:)``.
+/// A waiting line: queues requests and decides them in the order of their arrival, for the strategy
+/// ``Strategy/queued(_:)``.
 ///
 /// ```swift
+/// let queue = try RedisStreamQueue("redis://localhost:6379", logger: logger)
 /// let line = try WaitingLine(store: store, queue: queue, locks: locks, logger: logger)
+///
+/// var configuration = ReservationService.Configuration()
 /// configuration.strategies["concert"] = .queued(line)
 /// let service = try ReservationService(store: store, configuration: configuration, logger: logger)
-/// // Services shut down in reverse order, so the locks end last. Without the signals, SIGTERM would kill the process.
+///
+/// // Services shut down in reverse order, so list each one after those that it uses.
+/// // Without the signals, SIGTERM would kill the process.
 /// try await ServiceGroup(
-///     services: [locks, line, service], gracefulShutdownSignals: [.sigterm, .sigint], logger: logger
+///     services: [store, queue, locks, line, service], gracefulShutdownSignals: [.sigterm, .sigint], logger: logger
 /// ).run()
 /// ```
 ///
-/// A request is accepted when the store has written it down; then it has a number, and is decided once. Its order is that in
-/// which it came to the queue. The owner of a line is elected by a distributed lock, and everything that it writes carries the
-/// lock's fencing token: an owner that was paused past its lease is refused by the store. When an owner dies, another process
-/// goes on behind the last batch that was committed, after ``Configuration/ownerTTL`` at the latest.
+/// A waiting line consists of several queues, called partitions, and each item belongs to one of them. A request is
+/// accepted when the store has recorded it and given it a number. Every accepted request is decided exactly once. The
+/// requests of one partition are decided in the order in which they entered the queue.
+///
+/// A distributed lock elects one process as the partition's owner, which decides the requests in batches. Everything
+/// that the owner writes carries the lock's fencing token, so the store refuses an owner that was paused past its
+/// lease. If an owner dies, another process takes over within ``Configuration/ownerTTL``, and continues after the last
+/// committed batch.
+///
+/// See `docs/waiting-lines.md` for the guarantees, costs and metrics.
 public final class WaitingLine: Service, Sendable {
     let store: any QueueingReservationStore
     let queue: any ReservationQueue
@@ -33,15 +45,17 @@ public final class WaitingLine: Service, Sendable {
     private let asker = Int64.random(in: 1...Int64.max)
     private let doorway = Doorway()
 
-    /// Makes the lines. Nothing moves before ``run()``.
+    /// Creates a waiting line.
+    ///
+    /// The waiting line accepts and decides no requests until you call ``run()``, usually through a `ServiceGroup`.
     ///
     /// - Parameters:
-    ///   - store: the same as the service's.
-    ///   - queue: the same for all processes.
-    ///   - locks: the client of the locks by which owners are elected.
-    ///   - configuration: see ``Configuration``.
-    ///   - logger: where it is told what happens to lines.
-    /// - Throws: ``ReservationError/Code/invalidRequest(_:)`` for a configuration that makes no sense.
+    ///   - store: The store that records and decides the requests. Give the same store to the ``ReservationService``.
+    ///   - queue: The queue that keeps the requests in order. All processes must use the same queue.
+    ///   - locks: The lock client that elects the owner of each partition.
+    ///   - configuration: The number of partitions, the limits and the timeouts.
+    ///   - logger: The logger for changes of ownership and for failures. By default, nothing is logged.
+    /// - Throws: ``ReservationError/Code/invalidRequest(_:)`` if a value in `configuration` is out of range.
     public convenience init(
         store: any QueueingReservationStore, queue: any ReservationQueue, locks: RedisLocks,
         configuration: Configuration = Configuration(),
@@ -73,11 +87,21 @@ public final class WaitingLine: Service, Sendable {
         }
     }
 
-    /// Serves those who wait in this process and, unless ``Configuration/ownsPartitions`` is off, decides on requests; until
-    /// the task is cancelled or the service group shuts down. What waits then goes on waiting in the store.
+    /// Runs the waiting line until the task is cancelled or the service group shuts down.
     ///
-    /// - Throws: ``ReservationError/Code/misconfigured`` when the store has another number of partitions. A store or a queue
-    ///   that is away does not end it.
+    /// The method first creates the partitions in the store if they do not exist, and retries for as long as the store
+    /// is busy or unreachable. Then it accepts requests, and reports positions and decisions to the buyers who wait in
+    /// this process. Unless ``Configuration/ownsPartitions`` is `false`, it also competes to own each partition, and
+    /// decides the requests of those that it owns.
+    ///
+    /// An outage of the store or the queue does not stop the method. When it returns, the requests that are still
+    /// waiting stay in the store.
+    ///
+    /// - Throws: ``ReservationError/Code/misconfigured`` if the store has a different number of partitions, if the
+    ///   store is misconfigured (for example, not migrated), or if this waiting line is already running.
+    ///   ``ReservationError/Code/closed`` or ``ReservationError/Code/failed`` if the store is closed or fails while the
+    ///   partitions are being prepared. ``ReservationError/Code/cancelled`` or `CancellationError` if the task is
+    ///   cancelled during that time.
     public func run() async throws {
         do {
             try await cancelWhenGracefulShutdown { self.board.note(served: try await self.prepared()) }
@@ -236,10 +260,16 @@ public final class WaitingLine: Service, Sendable {
 
     // MARK: For operators
 
-    /// How far each line is behind, by its number: how many wait, and since when. Asks the store, cheaply: fit for every few
-    /// seconds. Also when the line does not run in this process.
+    /// Returns the backlog of each partition: how many requests are waiting, and for how long the oldest has waited.
     ///
-    /// - Throws: ``ReservationError/Code/unavailable``, ``ReservationError/Code/busy``.
+    /// The method sends one cheap query to the store, so you can call it every few seconds. It also works if the
+    /// waiting line is not running in this process. It does not retry a failed query.
+    ///
+    /// - Returns: One element for each partition, indexed by the partition's number. The array is empty until ``run()``
+    ///   has created the partitions, in any process.
+    /// - Throws: ``ReservationError/Code/unavailable`` if the store is unreachable, or ``ReservationError/Code/busy``
+    ///   if it is overloaded. Other failures of the store are ``ReservationError/Code/misconfigured``,
+    ///   ``ReservationError/Code/closed``, ``ReservationError/Code/cancelled`` or ``ReservationError/Code/failed``.
     public func lag() async throws(ReservationError) -> [LineLag] {
         do throws(StoreError) {
             return try await store.lag()
@@ -274,7 +304,10 @@ public final class WaitingLine: Service, Sendable {
         return Int(Fingerprint.digest(of: ["line", item]) % UInt128(configuration.partitions))
     }
 
-    /// Whether ``run()`` is under way, and requests are accepted.
+    /// Whether the waiting line accepts requests in this process.
+    ///
+    /// The value is `true` from the moment when ``run()`` has prepared the partitions until it returns. While it is
+    /// `false`, new requests fail with ``ReservationError/Code/lineClosed``, so use it in your readiness probe.
     public var isRunning: Bool { board.isOpen }
 
     /// How many wait to be written down.

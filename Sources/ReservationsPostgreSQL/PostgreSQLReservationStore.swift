@@ -1,56 +1,90 @@
 import Logging
 import Reservations
 
-/// Reservations in PostgreSQL 14 or newer.
+/// A store that keeps stock and reservations in PostgreSQL 14 or newer.
 ///
 /// ```swift
 /// let store = try PostgreSQLReservationStore(url: "postgresql://shop@db.example.com/shop?sslmode=verify-full")
 /// try await store.migrate()
 /// let service = try ReservationService(store: store, logger: logger)
+/// try await ServiceGroup(services: [store, service], gracefulShutdownSignals: [.sigterm], logger: logger).run()
 /// ```
 ///
-/// Every method is one transaction in one round trip: a function in the database, which locks, decides and writes
-/// without a network between its steps. So a row is locked only for one statement and its commit. The schema itself
-/// refuses overselling, selling a seat twice, resolving twice and changing the ledger, whoever writes.
+/// An application creates the store, migrates it, and passes it to a `ReservationService`, which calls the other
+/// methods. The store is itself a service: list it first in your `ServiceGroup`, or call ``close()`` yourself.
+///
+/// Each change to a reservation is one transaction in one round trip. A function in the database locks the rows,
+/// decides and writes, with no network traffic between these steps. So a row stays locked only for one statement and
+/// its commit.
+///
+/// The schema itself refuses to oversell, to sell a seat twice, to resolve a reservation twice or to change the ledger,
+/// whichever program writes to it. See `docs/stores.md#postgresql` for rights, poolers and standbys.
 public final class PostgreSQLReservationStore: ReservationStore {
-    /// How the store connects, and how long it waits: each duration from 1 ms to 1 day.
+    /// The schema, connection pool and timeouts of a PostgreSQL store.
+    ///
+    /// ```swift
+    /// var configuration = PostgreSQLReservationStore.Configuration()
+    /// configuration.maximumConnections = 20
+    /// let store = try PostgreSQLReservationStore(url: "postgresql://localhost/shop", configuration: configuration)
+    /// ```
+    ///
+    /// Every duration must be from 1 millisecond to 1 day.
     public struct Configuration: Sendable {
-        /// The schema in which the tables are; made by ``PostgreSQLReservationStore/migrate()``. Default `reservations`. Not one
-        /// of PostgreSQL's own (`pg_...`, `information_schema`), nor `$user`, which stands for another with each user.
-        public var schema = "reservations"
-        /// How many connections are kept although nobody needs them. Default 0.
-        public var minimumConnections = 0
-        /// How many connections there may be: at least 1. Default 10.
+        /// The name of the schema that contains the store's tables and functions. The default is `reservations`.
         ///
-        /// Concurrent claims of one item share a connection, so a crowd needs no more of them. More than a few dozen
-        /// make the server slower, not faster. Of five or more, a fifth is kept for those who have a hold already, to confirm,
-        /// release or extend it.
+        /// ``PostgreSQLReservationStore/migrate()`` creates the schema. The name must be 1 to 63 bytes long and contain
+        /// no control characters. It must not be one of PostgreSQL's own names (`pg_...` and `information_schema`), or
+        /// `$user`, which means a different schema for each user.
+        public var schema = "reservations"
+        /// The number of connections that stay open even when they are idle, from 0 to ``maximumConnections``. The
+        /// default is 0.
+        public var minimumConnections = 0
+        /// The maximum number of connections in the pool, from 1 to 10,000. The default is 10.
+        ///
+        /// Concurrent claims of one item share a connection, so a flash sale does not need a larger pool. More than a
+        /// few dozen connections make the server slower, not faster. In a pool of five or more, a fifth of the
+        /// connections is kept for calls that confirm, cancel, return or extend a reservation.
         public var maximumConnections = 10
-        /// How many calls may wait for a connection at once while all are in use; others fail with `StoreError.Code.busy`. Default
+        /// The maximum number of calls that may wait for a connection while all are in use, 0 or more. The default is
         /// 10,000.
+        ///
+        /// Further calls fail at once with `StoreError.Code.busy`.
         public var maximumWaiters = 10_000
-        /// How long a call may wait for a connection. Default 10 s.
+        /// How long a call may wait for a connection. The default is 10 seconds.
+        ///
+        /// After that, the call fails with `StoreError.Code.busy`, or with the reason why the store could not connect.
         public var acquireTimeout: Duration = .seconds(10)
-        /// How long it may take to connect and log in, unless the URL has a `connect_timeout`. Default 5 s.
+        /// How long it may take to connect and log in. The default is 5 seconds.
+        ///
+        /// A positive `connect_timeout` in the URL takes precedence.
         public var connectTimeout: Duration = .seconds(5)
-        /// How long a statement may take; then `StoreError.Code.busy`. More than ``lockTimeout``. Default 15 s. It is also the
-        /// store's ``PostgreSQLReservationStore/settlingTime``.
+        /// How long a statement may run before it fails with `StoreError.Code.busy`. The default is 15 seconds.
+        ///
+        /// The value must be greater than ``lockTimeout``. It is also the store's
+        /// ``PostgreSQLReservationStore/settlingTime``.
         public var statementTimeout: Duration = .seconds(15)
-        /// How long a statement may wait for a row; then `StoreError.Code.busy`. A repeated idempotency key waits as long
-        /// for the first request with it; then `KeyProblem.inProgress`. Default 2 s.
+        /// How long a statement may wait for a locked row before it fails with `StoreError.Code.busy`. The default is
+        /// 2 seconds.
+        ///
+        /// The value must be less than ``statementTimeout``. A request that repeats an idempotency key also waits this
+        /// long for the first request with that key, and then gets `KeyProblem.inProgress`.
         public var lockTimeout: Duration = .seconds(2)
-        /// When connections are replaced. Default 30 min.
+        /// The age at which a connection is replaced. The default is 30 minutes.
         public var connectionLifetime: Duration = .seconds(1800)
-        /// How long ``PostgreSQLReservationStore/audit(grace:)`` may take; then `StoreError.Code.unavailable`. Default 10 min.
+        /// How long ``PostgreSQLReservationStore/audit(grace:)`` may run before it fails with
+        /// `StoreError.Code.unavailable`. The default is 10 minutes.
         public var auditTimeout: Duration = .seconds(600)
-        /// How long ``PostgreSQLReservationStore/migrate()`` waits for other transactions, and how long each of its statements may
-        /// take. Default 5 min.
+        /// How long ``PostgreSQLReservationStore/migrate()`` waits for other transactions, and how long each of its
+        /// statements may run. The default is 5 minutes.
         public var migrationTimeout: Duration = .seconds(300)
 
-        /// Hears what ``PostgreSQLReservationStore/migrate()`` waits for, or finds and cannot mend. Silent by default.
+        /// The logger for the warnings of ``PostgreSQLReservationStore/migrate()``. By default, nothing is logged.
+        ///
+        /// The warnings name the transactions that a migration waits for, and the problems that it finds but cannot
+        /// fix.
         public var logger = Logger(label: "reservations", factory: { _ in SwiftLogNoOpLogHandler() })
 
-        /// The defaults.
+        /// Creates a configuration with the default values.
         public init() {}
 
         var migrationStatementTimeout: Duration { max(migrationTimeout, statementTimeout) }
@@ -100,17 +134,25 @@ public final class PostgreSQLReservationStore: ReservationStore {
     let configuration: Configuration
     let batches: BatchQueries
 
-    /// Makes a store. It connects when it is first used.
+    /// Creates a store for the database at a URL.
+    ///
+    /// The store connects when it is first used, so an unreachable server causes no error here. Call ``migrate()``
+    /// before you use the store. When you are done, call ``close()`` or let a `ServiceGroup` call it.
+    ///
+    /// The URL may have the parameters that locate the server, log in, and control encryption and keepalives, such as
+    /// `sslmode`. It may also have `options`, but the store's own settings override those. Other parameters are
+    /// refused.
+    ///
+    /// libpq takes missing values from the environment, such as `PGHOST` and `PGPASSWORD`, but `PGHOSTADDR` and
+    /// `PGOPTIONS` are ignored. `PGSERVICE` must not be set, because libpq would read further settings from a service
+    /// file.
     ///
     /// - Parameters:
-    ///   - url: libpq's URL or `keyword=value` form. Of its parameters those are taken that say where the server is, who
-    ///     logs in, and how the connection is encrypted and kept alive (`sslmode` and its kin), and `options`, over which the
-    ///     store's own settings win. What it does not say libpq
-    ///     takes from the environment (`PGHOST`, `PGPASSWORD`...), though not `PGHOSTADDR` and `PGOPTIONS`; `PGSERVICE`,
-    ///     which libpq would follow into a file, must not be set.
-    ///   - configuration: see ``Configuration``.
-    /// - Throws: `StoreError.Code.misconfigured` for a URL, an environment or a configuration that makes no sense; the sentence does not
-    ///   quote the URL.
+    ///   - url: A libpq connection string, either as a URL or in the `keyword=value` form.
+    ///   - configuration: The schema, the size of the connection pool, and the timeouts.
+    /// - Throws: `StoreError.Code.misconfigured` if the URL, the environment or the configuration is invalid. The
+    ///   message never quotes the URL, which may contain a password. `StoreError.Code.unavailable` if the process has
+    ///   reached its limit of open files.
     public convenience init(url: String, configuration: Configuration = Configuration()) throws(StoreError) {
         try self.init(url: url, configuration: configuration, settings: [:])
     }
@@ -134,19 +176,33 @@ public final class PostgreSQLReservationStore: ReservationStore {
         batches = BatchQueries(client: client)
     }
 
-    /// ``Configuration/statementTimeout``: a statement may run for that long in the server after its connection broke.
-    /// A commit that waits for the server's disk or standby may take longer. So may a statement that the server had
-    /// received but not begun when its machine was paused: its time begins when the machine goes on.
+    /// How long a statement may keep running on the server after its connection has broken, which is
+    /// ``Configuration/statementTimeout``.
+    ///
+    /// Two cases can take longer. A commit may have to wait for the server's disk or for a standby. And if the server's
+    /// machine is paused after it has received a statement but before it has started it, the timeout begins only when
+    /// the machine resumes.
     public var settlingTime: Duration { configuration.statementTimeout }
 
-    /// Brings the schema's tables and functions up to date. Any number of processes may do it at once: one does, the others wait for it.
+    /// Creates the schema's tables and functions, or brings them up to date.
     ///
-    /// Needs the right to create the schema or, where it exists, tables and functions in it. Whoever merely uses the store
-    /// needs `USAGE` on the schema, and on its tables what the functions do: they run with the caller's rights.
+    /// Call this method at every start. Any number of processes may call it at once: one of them migrates, and the
+    /// others wait for it. If long transactions are in the way, the migration waits for them without delaying sales,
+    /// and logs them to ``Configuration/logger``. Afterwards, the method builds any missing indexes for searches while
+    /// sales continue. If that fails, it only logs a warning.
     ///
-    /// It waits for long transactions without delaying sales, and logs whom it waits for.
+    /// The database user needs the right to create the schema or, if the schema exists, to create tables and functions
+    /// in it. Only the owner of the functions can upgrade them. Other users get a warning and continue with the older
+    /// schema.
     ///
-    /// - Throws: `StoreError.Code.busy`, naming the transactions in its way, after ``Configuration/migrationTimeout``.
+    /// A user who only uses the store needs `USAGE` on the schema and rights on its tables, because the functions run
+    /// with the caller's rights. See `docs/stores.md#rights` and `docs/stores.md#upgrades`.
+    ///
+    /// - Throws: `StoreError.Code.busy` if other transactions are still in the way after
+    ///   ``Configuration/migrationTimeout``. The message names them, and nothing has been changed.
+    ///   `StoreError.Code.misconfigured` if the login is refused, if a right is missing, if a new schema's database is
+    ///   not in UTF8, or if this library cannot use the schema's version. `StoreError.Code.unavailable` if the server
+    ///   is unreachable.
     public func migrate() async throws(StoreError) {
         try await asking { () async throws(DatabaseError) in
             try await Migration.run(by: client, configuration)
@@ -155,8 +211,11 @@ public final class PostgreSQLReservationStore: ReservationStore {
         await SearchIndexes(client: client, configuration: configuration).buildMissing()
     }
 
-    /// Ends it: calls under way are finished, later ones throw `StoreError.Code.closed`. Until it is called, the
-    /// store's thread and connections stay, also when nobody has the store any more.
+    /// Waits for the calls in progress, then closes the store's connections and stops its thread.
+    ///
+    /// Later calls throw `StoreError.Code.closed`. If the store runs in a `ServiceGroup`, the group calls this method
+    /// when it shuts down. Otherwise, call it yourself: releasing the last reference to the store frees neither its
+    /// thread nor its connections.
     public func close() async {
         await client.close()
     }
@@ -207,61 +266,67 @@ public final class PostgreSQLReservationStore: ReservationStore {
 }
 
 extension PostgreSQLReservationStore: OrderStore, InventoryStore, SeatingStore {
-    /// See `OrderStore.exchange(_:)`.
+    /// Exchanges a confirmed reservation for one with other units, in one statement. See `OrderStore.exchange(_:)`.
     public func exchange(_ replacement: Replacement) async throws(StoreError) -> ResolutionOutcome {
         try await OrderQueries(store: self).replace(replacement, by: "exchange_reservation")
     }
 
-    /// See `SeatingStore.seats(ofItem:)`.
+    /// Reads all seats of an item with their locations. See `SeatingStore.seats(ofItem:)`.
     public func seats(ofItem item: String) async throws(StoreError) -> [Seat] {
         try await SeatQueries(store: self).seats(ofItem: item)
     }
 
+    /// Reads which seats of an item are free, or which have changed since a cursor.
     /// See `SeatingStore.availability(ofSeats:since:)`.
     public func availability(ofSeats item: String, since cursor: Int64?) async throws(StoreError) -> SeatAvailability {
         try await SeatQueries(store: self).availability(ofSeats: item, since: cursor)
     }
 
-    /// See `OrderStore.replace(_:)`.
+    /// Replaces a reservation with a linked one that has other lines, in one statement. See `OrderStore.replace(_:)`.
     public func replace(_ replacement: Replacement) async throws(StoreError) -> ResolutionOutcome {
         try await OrderQueries(store: self).replace(replacement)
     }
 
-    /// See `OrderStore.reservations(matching:after:limit:)`.
+    /// Reads a page of the reservations that match a query. See `OrderStore.reservations(matching:after:limit:)`.
     public func reservations(
         matching query: ReservationQuery, after last: ReservationID?, limit: Int
     ) async throws(StoreError) -> [Reservation] {
         try await ReservationSearch(store: self, query: query, last: last, limit: limit).run()
     }
 
+    /// Reads a page of events from the ledger, and stops at a gap that an open transaction may still fill.
     /// See `OrderStore.events(after:limit:)`.
+    ///
+    /// The method works only on the primary, because a standby cannot see which transactions are still writing.
     public func events(after cursor: Int64, limit: Int) async throws(StoreError) -> EventPage {
         try await FeedReader(store: self).events(after: cursor, limit: limit)
     }
 
-    /// See `OrderStore.erase(holder:pseudonym:)`. Only the owner of the tables may call it.
+    /// Replaces a holder with a pseudonym, in one transaction. See `OrderStore.erase(holder:pseudonym:)`.
+    ///
+    /// Only the database user who owns the tables may call this method.
     public func erase(holder: String, pseudonym: String) async throws(StoreError) -> ErasureOutcome {
         try await OrderQueries(store: self).erase(holder: holder, pseudonym: pseudonym)
     }
 
-    /// See `InventoryStore.count(_:)`.
+    /// Applies a stocktake in one transaction. See `InventoryStore.count(_:)`.
     public func count(_ stocktake: Stocktake) async throws(StoreError) -> StocktakeOutcome {
         try await InventoryQueries(store: self).count(stocktake)
     }
 
-    /// See `InventoryStore.setStock(_:terms:actor:dryRun:)`.
+    /// Sets capacities and terms in one transaction. See `InventoryStore.setStock(_:terms:actor:dryRun:)`.
     public func setStock(
         _ levels: [StockLevel], terms: [ItemTerms], actor: String, dryRun: Bool
     ) async throws(StoreError) -> StockLevelOutcome {
         try await InventoryQueries(store: self).set(levels, terms: terms, actor: actor, dryRun: dryRun)
     }
 
-    /// See `InventoryStore.setClosed(_:item:actor:)`.
+    /// Closes an item for sale, or reopens it. See `InventoryStore.setClosed(_:item:actor:)`.
     public func setClosed(_ isClosed: Bool, item: String, actor: String) async throws(StoreError) -> Bool {
         try await InventoryQueries(store: self).setClosed(isClosed, item: item, actor: actor)
     }
 
-    /// See `InventoryStore.itemStates(after:limit:)`.
+    /// Reads a page of the items that have terms or were ever closed. See `InventoryStore.itemStates(after:limit:)`.
     public func itemStates(after last: String?, limit: Int) async throws(StoreError) -> [ItemState] {
         try await InventoryQueries(store: self).items(after: last, limit: limit)
     }

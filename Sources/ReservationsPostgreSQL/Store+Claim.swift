@@ -1,12 +1,13 @@
 import Reservations
 
 extension PostgreSQLReservationStore {
-    /// See `ReservationStore.claim(_:by:)`.
+    /// Holds all lines of a cart or none of them, in one statement. See `ReservationStore.claim(_:by:)`.
     public func claim(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimOutcome {
         try await attempt(claim, by: rule).outcome
     }
 
-    /// See `ReservationStore.attempt(_:by:)`.
+    /// Holds a cart, and reports the number of attempts, which is up to five if the stock changes while the cart is
+    /// checked. See `ReservationStore.attempt(_:by:)`.
     public func attempt(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimAnswer {
         try claim.cart.checkDistinct()
         var locksFirst = false
@@ -33,12 +34,12 @@ extension PostgreSQLReservationStore {
         )
     }
 
-    /// See `ReservationStore.shortages(for:)`.
+    /// Checks the stock for all claims in one query that locks nothing. See `ReservationStore.shortages(for:)`.
     public func shortages(for claims: [Claim]) async throws(StoreError) -> [[Shortage]] {
         try await batches.shortages(for: claims)
     }
 
-    /// See `ReservationStore.hasRequest(_:)`.
+    /// Returns whether the table of requests has a row for this caller and key. See `ReservationStore.hasRequest(_:)`.
     public func hasRequest(_ name: RequestName) async throws(StoreError) -> Bool {
         try await read("SELECT 1 FROM request WHERE caller = $1 AND key = $2", [name.caller, name.key]).count > 0
     }

@@ -1,6 +1,7 @@
 import Reservations
 
 extension PostgreSQLReservationStore: QueueingReservationStore {
+    /// Creates the partitions if there are none, and returns how far each has been decided.
     /// See `QueueingReservationStore.preparePartitions(_:)`.
     public func preparePartitions(_ count: Int) async throws(StoreError) -> [Int64] {
         let rows = try await write("SELECT unnest(prepare_partitions($1))", ["\(count)"])
@@ -10,7 +11,8 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
         return served
     }
 
-    /// See `QueueingReservationStore.enqueue(_:in:limits:)`.
+    /// Records the requests as waiting in one statement, and sends further statements only for requests that another
+    /// process also waits for. See `QueueingReservationStore.enqueue(_:in:limits:)`.
     public func enqueue(
         _ claims: [Claim], in partition: Int, limits: IntakeLimits
     ) async throws(StoreError) -> [IntakeOutcome] {
@@ -78,6 +80,7 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
         }
     }
 
+    /// Stores the new owner's fencing token in the partition's row, unless the row has a greater one.
     /// See `QueueingReservationStore.takePartition(_:token:)`.
     public func takePartition(_ partition: Int, token: Int64) async throws(StoreError) -> TakeoverOutcome {
         let rows = try await write(
@@ -92,6 +95,7 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
         }
     }
 
+    /// Resets the position in the partition's row, if the row has this fencing token.
     /// See `QueueingReservationStore.rewind(_:token:)`.
     public func rewind(_ partition: Int, token: Int64) async throws(StoreError) -> Bool {
         let rows = try await write(
@@ -100,6 +104,7 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
         return rows.affected == 1
     }
 
+    /// Decides the whole batch and advances the partition's position in one statement.
     /// See `QueueingReservationStore.decide(_:)`.
     public func decide(_ batch: QueueBatch) async throws(StoreError) -> BatchOutcome {
         let requests = batch.turns.map(\.request)
@@ -168,6 +173,7 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
         }
     }
 
+    /// Reads the requests that have been waiting for longer than `age`, by the server's clock.
     /// See `QueueingReservationStore.waiting(in:after:through:longerThan:limit:)`.
     public func waiting(
         in partition: Int, after number: Int64, through last: Int64, longerThan age: Duration, limit: Int
@@ -189,13 +195,14 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
         return waiting
     }
 
+    /// Withdraws a waiting request, and then reads its state in a second statement.
     /// See `QueueingReservationStore.withdraw(_:asker:)`.
     public func withdraw(_ request: RequestName, asker: Int64?) async throws(StoreError) -> QueuedRequest? {
         _ = try await write("SELECT withdraw($1, $2, $3)", [request.caller, request.key, asker.map { "\($0)" }])
         return try await requests([request])[0]
     }
 
-    /// See `QueueingReservationStore.lag()`.
+    /// Reads the backlog of all partitions in one query. See `QueueingReservationStore.lag()`.
     public func lag() async throws(StoreError) -> [LineLag] {
         let rows = try await read("SELECT waiting, CASE WHEN waiting > 0 THEN oldest END FROM line_lags()", [])
         var lags: [LineLag] = []
@@ -206,7 +213,7 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
         return lags
     }
 
-    /// See `QueueingReservationStore.requests(_:)`.
+    /// Reads the states of the given requests in one query. See `QueueingReservationStore.requests(_:)`.
     public func requests(_ names: [RequestName]) async throws(StoreError) -> [QueuedRequest?] {
         let rows = try await read(
             """

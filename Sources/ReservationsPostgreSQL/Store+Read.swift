@@ -1,7 +1,7 @@
 import Reservations
 
 extension PostgreSQLReservationStore {
-    /// See `ReservationStore.reservation(_:holder:)`.
+    /// Reads one reservation by its id. See `ReservationStore.reservation(_:holder:)`.
     public func reservation(_ id: ReservationID, holder: String?) async throws(StoreError) -> Reservation? {
         let rows = try await read("SELECT reservation_json($1)", ["\(id)"])
         guard let json = rows[0, 0] else { return nil }
@@ -11,7 +11,7 @@ extension PostgreSQLReservationStore {
 
     private static let columns = "b.kind, b.item, b.label, b.night, b.capacity, b.held, b.sold, b.version, b.fence"
 
-    /// See `ReservationStore.states(of:)`.
+    /// Reads the counters of the given buckets in one query. See `ReservationStore.states(of:)`.
     public func states(of buckets: [Bucket]) async throws(StoreError) -> [BucketState] {
         try await states(
             """
@@ -25,7 +25,7 @@ extension PostgreSQLReservationStore {
             """, BucketArrays(buckets).parameters)
     }
 
-    /// See `ReservationStore.states(ofItem:after:limit:)`.
+    /// Reads a page of an item's buckets. See `ReservationStore.states(ofItem:after:limit:)`.
     public func states(ofItem item: String, after last: Bucket?, limit: Int) async throws(StoreError) -> [BucketState] {
         guard let last else {
             return try await states(
@@ -41,7 +41,7 @@ extension PostgreSQLReservationStore {
             """, [item, last.item, last.label, last.night, Answers.limit(limit)])
     }
 
-    /// See `ReservationStore.items(after:limit:)`.
+    /// Reads a page of the names of the items that have buckets. See `ReservationStore.items(after:limit:)`.
     public func items(after last: String?, limit: Int) async throws(StoreError) -> [String] {
         try await read(
             "SELECT DISTINCT item FROM bucket WHERE item > $1 ORDER BY item LIMIT $2",
@@ -49,7 +49,7 @@ extension PostgreSQLReservationStore {
         ).values.compactMap(\.self)
     }
 
-    /// See `ReservationStore.neighbours(of:limit:)`.
+    /// Reads the buckets on both sides of a bucket in one query. See `ReservationStore.neighbours(of:limit:)`.
     public func neighbours(of bucket: Bucket, limit: Int) async throws(StoreError) -> [BucketState] {
         try await states(
             """
@@ -75,10 +75,12 @@ extension PostgreSQLReservationStore {
         return states
     }
 
+    /// Reads a page of the ledger in the order of its sequence numbers.
     /// See `ReservationStore.ledger(ofItem:after:limit:)`.
     ///
-    /// Numbers are given when entries are written, and entries appear when their transactions commit: an entry may appear
-    /// after one with a greater number. To follow the ledger, look a little further back than the last number seen.
+    /// An entry gets its number when it is written, but becomes visible only when its transaction commits. So an entry
+    /// may appear after one with a greater number. To follow the ledger, start each read a little before the last
+    /// number that you saw, or use `ReservationService.feed`, which misses no event.
     public func ledger(
         ofItem item: String?, after sequence: Int64, limit: Int
     ) async throws(StoreError) -> [LedgerEntry] {
@@ -124,7 +126,10 @@ extension PostgreSQLReservationStore {
             actor: actor, at: try Answers.date(row[12]))
     }
 
+    /// Checks buckets, reservations and the ledger in one read-only snapshot, within ``Configuration/auditTimeout``.
     /// See `ReservationStore.audit(grace:)`.
+    ///
+    /// Do not run an audit on the primary during a sale: see `docs/stores.md#during-a-sale`.
     public func audit(grace: Duration) async throws(StoreError) -> AuditReport {
         let timeout = configuration.auditTimeout
         let client = client

@@ -1,6 +1,7 @@
 import Reservations
 
 extension PostgreSQLReservationStore {
+    /// Confirms, cancels or returns a reservation in one statement, which has priority in the connection pool.
     /// See `ReservationStore.resolve(_:)`.
     public func resolve(_ resolution: Resolution) async throws(StoreError) -> ResolutionOutcome {
         let rows = try await write(
@@ -12,7 +13,7 @@ extension PostgreSQLReservationStore {
         return try Self.outcome(rows)
     }
 
-    /// See `ReservationStore.extend(_:)`.
+    /// Extends a hold in one statement, which has priority in the connection pool. See `ReservationStore.extend(_:)`.
     public func extend(_ change: HoldExtension) async throws(StoreError) -> ResolutionOutcome {
         let rows = try await write(
             "SELECT outcome, answer FROM extend($1, $2, $3, $4, $5, $6, $7)",
@@ -35,6 +36,7 @@ extension PostgreSQLReservationStore {
         }
     }
 
+    /// Expires the holds that are overdue by the server's clock, in one statement.
     /// See `ReservationStore.expire(_:limit:)`.
     public func expire(_ buckets: [Bucket]?, limit: Int) async throws(StoreError) -> [Reservation] {
         let arrays = buckets.map { BucketArrays($0).parameters } ?? [nil, nil, nil, nil]
@@ -44,7 +46,7 @@ extension PostgreSQLReservationStore {
         return ended
     }
 
-    /// See `ReservationStore.restock(_:)`.
+    /// Changes a bucket's capacity in one statement. See `ReservationStore.restock(_:)`.
     public func restock(_ change: StockChange) async throws(StoreError) -> StockOutcome {
         let bucket = change.bucket
         let rows = try await write(
@@ -69,6 +71,7 @@ extension PostgreSQLReservationStore {
         }
     }
 
+    /// Deletes the records of old requests, except those that are locked or still waiting in a queue.
     /// See `ReservationStore.forgetRequests(olderThan:limit:)`.
     public func forgetRequests(olderThan age: Duration, limit: Int) async throws(StoreError) -> Int {
         let rows = try await write(

@@ -7,48 +7,69 @@ import GRDB
 import Logging
 import Reservations
 
-/// Reservations in a SQLite file.
+/// A store that keeps stock and reservations in a SQLite file, for the processes of one machine.
 ///
 /// ```swift
 /// let store = try await SQLiteReservationStore.open("/var/lib/shop/reservations.db")
 /// try await store.migrate()
 /// let service = try ReservationService(store: store, logger: logger)
+/// try await ServiceGroup(services: [store, service], gracefulShutdownSignals: [.sigterm], logger: logger).run()
 /// ```
 ///
-/// For one machine: any number of processes may use the file at the same time, but not over a network file system, whose
-/// locks SQLite cannot trust. There is one writer at a time, in this process and among all; readers never wait for it.
-/// What a method has returned is on the disk (`journal_mode = WAL`, `synchronous = FULL`).
+/// An application opens the store, migrates it, and passes it to a `ReservationService`, which calls the methods that
+/// read and change reservations. The store is itself a service: list it first in your `ServiceGroup`, or call
+/// ``close()`` yourself.
 ///
-/// **Time** is that of the process's clock: SQLite has none of its own. The processes on one machine share its clock; when it
-/// is set back, holds last longer by as much.
+/// Any number of processes may use the file at the same time, but not over a network file system, where SQLite's locks
+/// are unreliable. One transaction writes at a time across all processes, and readers never wait for it. When a method
+/// returns, its changes are on the disk (`journal_mode = WAL`, `synchronous = FULL`).
 ///
-/// All rules of `ClaimRule` are one transaction that has the write lock from its beginning (`BEGIN IMMEDIATE`). So
-/// `Strategy.pessimistic(lockTimeout:)` is `Strategy.atomic` with a shorter wait here, and `Strategy.optimistic(attempts:)`
-/// gains nothing over them.
+/// SQLite has no clock of its own, so the store uses the machine's clock, which all processes share. If you set that
+/// clock back, holds last longer by the same amount.
 ///
-/// Schema and guarantees hold for whoever else writes to the file: constraints and triggers refuse an oversell, a negative
-/// stock, a seat sold twice, a reservation resolved twice and a change of the ledger.
+/// Under every `ClaimRule`, a claim is one transaction that has the write lock from its start (`BEGIN IMMEDIATE`). So
+/// in this store, `Strategy.pessimistic(lockTimeout:)` is the same as `Strategy.atomic` with a shorter wait, and
+/// `Strategy.optimistic(attempts:)` has no advantage over either.
+///
+/// The guarantees also hold against other programs that write to the file. Constraints and triggers refuse an oversell,
+/// negative stock, a seat that is sold twice, a reservation that is resolved twice, and any change to the ledger.
+/// See `docs/stores.md#sqlite` for backups and limits.
 public final class SQLiteReservationStore: ReservationStore {
-    /// How the file is used.
+    /// The timeouts, concurrency limits and clock of a SQLite store.
+    ///
+    /// ```swift
+    /// var configuration = SQLiteReservationStore.Configuration()
+    /// configuration.busyTimeout = .seconds(10)
+    /// let store = try await SQLiteReservationStore.open("shop.sqlite", configuration: configuration)
+    /// ```
     public struct Configuration: Sendable {
-        /// How long a call waits for its turn to write, behind other calls of this process and transactions of others; then
-        /// `StoreError.Code.busy`. So does ``SQLiteReservationStore/open(_:configuration:)``. From 1 ms to 1 min, default 5 s.
+        /// How long a call may wait for its turn to write, from 1 millisecond to 1 minute. The default is 5 seconds.
+        ///
+        /// The time covers the wait for other calls of this process and for the transactions of other processes. After
+        /// that, the call fails with `StoreError.Code.busy`. The same limit applies to
+        /// ``SQLiteReservationStore/open(_:configuration:)``.
         public var busyTimeout: Duration = .seconds(5)
-        /// How many calls of this process may wait for their turn to write at once: 0 ... 10,000. Others fail with
-        /// `StoreError.Code.busy` without a wait. Default 1,000.
+        /// The maximum number of calls in this process that may wait for their turn to write, from 0 to 10,000. The
+        /// default is 1,000.
+        ///
+        /// Further calls fail at once with `StoreError.Code.busy`.
         public var maximumWaiters = 1_000
-        /// How many may read at the same time: 1 ... 64. Default 4.
+        /// The maximum number of calls that may read concurrently, from 1 to 64. The default is 4.
         public var maximumReaders = 4
-        /// How long ``SQLiteReservationStore/migrate()`` waits for other writers. From 1 ms to 1 day, default 5 min.
+        /// How long ``SQLiteReservationStore/migrate()`` waits for other writers, from 1 millisecond to 1 day. The
+        /// default is 5 minutes.
         public var migrationTimeout: Duration = .seconds(300)
-        /// Receives a warning that names the writer for whom a migration waits. Silent by default.
+        /// The logger for the warning that names the writer that a migration is waiting for. By default, nothing is
+        /// logged.
         public var logger = Logger(label: "reservations", factory: { _ in SwiftLogNoOpLogHandler() })
-        /// The clock, and so the store's time. It is asked once in each transaction.
+        /// The clock that sets the store's timestamps and decides when holds expire. The default is the system's clock.
+        ///
+        /// The store reads it once for each read or write, so all rows of one write get the same time.
         public var now: @Sendable () -> Date = { Date() }
         /// The file's largest size: for tests of what happens when it is full.
         package var maximumPages: Int?
 
-        /// The defaults.
+        /// Creates a configuration with the default values.
         public init() {}
 
         func check() throws(StoreError) {
@@ -75,10 +96,20 @@ public final class SQLiteReservationStore: ReservationStore {
         self.configuration = configuration
     }
 
-    /// Opens the file, or makes it. Its folder must exist and be writable, for SQLite keeps two more files beside it.
+    /// Opens the store in a file, and creates the file if it does not exist.
     ///
-    /// - Throws: `StoreError.Code.misconfigured` for a file that cannot be used, with a sentence that says what to do;
-    ///   `StoreError.Code.busy` when somebody else was writing to it for longer than ``Configuration/busyTimeout``.
+    /// Call ``migrate()`` before you use the store. When you are done, call ``close()`` or let a `ServiceGroup` call
+    /// it.
+    ///
+    /// - Parameters:
+    ///   - path: The path of the database file. Its folder must exist and be writable, because SQLite keeps a `-wal`
+    ///     and a `-shm` file next to it. `:memory:` is not supported: use `InMemoryReservationStore` instead.
+    ///   - configuration: The timeouts, concurrency limits and clock.
+    /// - Returns: The open store.
+    /// - Throws: `StoreError.Code.misconfigured` if the path or the configuration is invalid, if the file cannot be
+    ///   used, or if SQLite is older than 3.37. The message says what to do. `StoreError.Code.busy` if another
+    ///   connection writes to the file for longer than ``Configuration/busyTimeout``. `StoreError.Code.unavailable` if
+    ///   the disk is full or fails.
     public static func open(
         _ path: String, configuration: Configuration = Configuration()
     ) async throws(StoreError) -> SQLiteReservationStore {
@@ -100,20 +131,34 @@ public final class SQLiteReservationStore: ReservationStore {
 
     // MARK: Backups
 
-    /// Writes the whole database, as it is at one moment, into a new file. Sales may go on meanwhile.
+    /// Writes a consistent snapshot of the whole database to a new file.
     ///
-    /// - Throws: `StoreError.Code.misconfigured` when `path` exists, or cannot be written.
+    /// Sales can continue during the backup. The copy includes any tables of your own, and gets the same permissions as
+    /// the store's file. It appears at `path` only when it is complete. See `docs/stores.md#backups`.
+    ///
+    /// - Parameter path: The path of the file to create. The method never overwrites a file.
+    /// - Throws: `StoreError.Code.misconfigured` if `path` is invalid or cannot be written, or if it already exists, by
+    ///   itself or with the suffix `-wal` or `-journal`. `StoreError.Code.unavailable` if the disk is full or fails.
+    ///   `StoreError.Code.closed` if the store has been closed.
     public func backup(to path: String) async throws(StoreError) {
         try Self.check(path)
         try await connections.backup(to: FileIdentity.absolute(path))
     }
 
-    /// Replaces all that the database at `path` holds by a backup, or makes it. Also right after a crash.
+    /// Replaces the whole contents of a database with a backup.
     ///
-    /// What was sold since the backup is forgotten, and for sale again.
+    /// The method checks the backup's integrity, and then copies it in one transaction. You can call it right after a
+    /// crash, but not while any process has the store open.
     ///
-    /// - Throws: `StoreError.Code.busy` while a store is open on `path`; `StoreError.Code.misconfigured` for a backup that is
-    ///   missing, damaged, or no store. Nothing is changed then.
+    /// Everything that was sold since the backup is forgotten, and is for sale again. See `docs/stores.md#backups`.
+    ///
+    /// - Parameters:
+    ///   - path: The path of the database to replace. If the file does not exist, the method creates it.
+    ///   - backup: The path of a file that ``backup(to:)`` has written.
+    /// - Throws: `StoreError.Code.busy` if a store is open on `path`. `StoreError.Code.misconfigured` if a path is
+    ///   invalid, if the backup is missing, damaged or not a reservation store, or if the file at `path` is too damaged
+    ///   to be overwritten. In these cases, nothing is changed. `StoreError.Code.unavailable` if the disk is full or
+    ///   fails.
     public static func restore(_ path: String, from backup: String) async throws(StoreError) {
         try check(path)
         try check(backup)
@@ -122,26 +167,33 @@ public final class SQLiteReservationStore: ReservationStore {
 
     // MARK: ReservationStore
 
-    /// See `ReservationStore.migrate()`.
+    /// Creates the store's tables, or brings them up to date, in one transaction.
     ///
-    /// - Throws: `StoreError.Code.misconfigured` for a file with a newer schema, or with one from before the first release,
-    ///   or with tables of the same names that are not this library's; `StoreError.Code.busy`, with the writer's process id, after
-    ///   ``Configuration/migrationTimeout``.
+    /// Call this method at every start. Any number of processes may call it at once. If the schema is up to date, the
+    /// method only reads. Otherwise, it waits for other writers, and logs them to ``Configuration/logger``.
+    /// See `docs/stores.md#upgrades`.
+    ///
+    /// - Throws: `StoreError.Code.misconfigured` if the file has a newer schema that this library cannot use, a schema
+    ///   from before the first release, or other tables with names that the store needs. `StoreError.Code.busy` if
+    ///   another connection is still writing after ``Configuration/migrationTimeout``. On Linux, the message has the
+    ///   writer's process id. `StoreError.Code.unavailable` if the disk is full or fails.
     public func migrate() async throws(StoreError) {
         try await Migrations.run(on: connections, configuration)
     }
 
-    /// See `ReservationStore.restock(_:)`.
+    /// Changes a bucket's capacity under the file's write lock. See `ReservationStore.restock(_:)`.
     public func restock(_ change: StockChange) async throws(StoreError) -> StockOutcome {
         try await connections.write { try Rules($0).restock(change) }
     }
 
-    /// See `ReservationStore.claim(_:by:)`.
+    /// Holds all lines of a cart or none of them, and takes the write lock only if a first read finds no reason to
+    /// refuse. See `ReservationStore.claim(_:by:)`.
     public func claim(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimOutcome {
         try await attempt(claim, by: rule).outcome
     }
 
-    /// See `ReservationStore.attempt(_:by:)`. Each time that the file's write lock was asked for counts.
+    /// Holds a cart, and counts each try to get the file's write lock as an attempt.
+    /// See `ReservationStore.attempt(_:by:)`.
     public func attempt(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimAnswer {
         // Check without the write lock first: thousands of buyers of a sold-out item must not queue for it.
         if let refusal = try await connections.read({ try Rules($0).refusal(of: claim, by: rule) }) {
@@ -152,58 +204,59 @@ public final class SQLiteReservationStore: ReservationStore {
         return ClaimAnswer(outcome, attempts: call.attempts)
     }
 
-    /// See `ReservationStore.shortages(for:)`.
+    /// Checks the stock for all claims in one snapshot, without the write lock. See `ReservationStore.shortages(for:)`.
     public func shortages(for claims: [Claim]) async throws(StoreError) -> [[Shortage]] {
         try await connections.read { try Rules($0).shortages(for: claims) }
     }
 
-    /// See `ReservationStore.hasRequest(_:)`.
+    /// Returns whether the table of requests has a row for this caller and key. See `ReservationStore.hasRequest(_:)`.
     public func hasRequest(_ name: RequestName) async throws(StoreError) -> Bool {
         try await connections.read { try $0.request(name) != nil }
     }
 
-    /// See `ReservationStore.resolve(_:)`.
+    /// Confirms, cancels or returns a reservation under the file's write lock. See `ReservationStore.resolve(_:)`.
     public func resolve(_ resolution: Resolution) async throws(StoreError) -> ResolutionOutcome {
         try await connections.write { try Rules($0).resolve(resolution) }
     }
 
-    /// See `ReservationStore.extend(_:)`.
+    /// Extends a hold under the file's write lock. See `ReservationStore.extend(_:)`.
     public func extend(_ change: HoldExtension) async throws(StoreError) -> ResolutionOutcome {
         try await connections.write { try Rules($0).extend(change) }
     }
 
-    /// See `ReservationStore.expire(_:limit:)`.
+    /// Expires overdue holds, and takes the write lock only if there are any. See `ReservationStore.expire(_:limit:)`.
     public func expire(_ buckets: [Bucket]?, limit: Int) async throws(StoreError) -> [Reservation] {
         // Sweepers find nothing most of the time, and then write nothing.
         if try await connections.read({ try $0.due(buckets, limit: 1).isEmpty }) { return [] }
         return try await connections.write(isShort: false) { try Rules($0).expire(buckets, limit: limit) }
     }
 
-    /// See `ReservationStore.reservation(_:holder:)`.
+    /// Reads one reservation by its id. See `ReservationStore.reservation(_:holder:)`.
     public func reservation(_ id: ReservationID, holder: String?) async throws(StoreError) -> Reservation? {
         try await connections.read { try $0.reservation(id, holder: holder) }
     }
 
-    /// See `ReservationStore.states(of:)`.
+    /// Reads the counters of the given buckets in one snapshot. See `ReservationStore.states(of:)`.
     public func states(of buckets: [Bucket]) async throws(StoreError) -> [BucketState] {
         try await connections.read { try $0.states(of: buckets) }
     }
 
-    /// See `ReservationStore.neighbours(of:limit:)`.
+    /// Reads the buckets on both sides of a bucket in one snapshot. See `ReservationStore.neighbours(of:limit:)`.
     public func neighbours(of bucket: Bucket, limit: Int) async throws(StoreError) -> [BucketState] {
         try await connections.read { try $0.neighbours(of: bucket, limit: limit) }
     }
 
-    /// See `ReservationStore.states(ofItem:after:limit:)`.
+    /// Reads a page of an item's buckets. See `ReservationStore.states(ofItem:after:limit:)`.
     public func states(ofItem item: String, after last: Bucket?, limit: Int) async throws(StoreError) -> [BucketState] {
         try await connections.read { try $0.states(ofItem: item, after: last, limit: limit) }
     }
 
-    /// See `ReservationStore.items(after:limit:)`.
+    /// Reads a page of the names of the items that have buckets. See `ReservationStore.items(after:limit:)`.
     public func items(after last: String?, limit: Int) async throws(StoreError) -> [String] {
         try await connections.read { try $0.items(after: last, limit: limit) }
     }
 
+    /// Reads a page of the ledger, whose entries are numbered in the order of their commits.
     /// See `ReservationStore.ledger(ofItem:after:limit:)`.
     public func ledger(ofItem item: String?, after sequence: Int64, limit: Int) async throws(StoreError)
         -> [LedgerEntry]
@@ -211,23 +264,30 @@ public final class SQLiteReservationStore: ReservationStore {
         try await connections.read { try $0.ledger(ofItem: item, after: sequence, limit: limit) }
     }
 
+    /// Checks buckets, reservations and the ledger in one snapshot, without blocking writers.
     /// See `ReservationStore.audit(grace:)`.
     public func audit(grace: Duration) async throws(StoreError) -> AuditReport {
         try await connections.read { try $0.audit(grace: grace) }
     }
 
+    /// Deletes the records of old requests, in a transaction of its own.
     /// See `ReservationStore.forgetRequests(olderThan:limit:)`.
     public func forgetRequests(olderThan age: Duration, limit: Int) async throws(StoreError) -> Int {
         try await connections.write(isShort: false) { try $0.forgetRequests(olderThan: age, limit: limit) }
     }
 
-    /// None: a transaction is over when its call is.
+    /// The time that a transaction may outlast its call, which is always zero because SQLite runs in this process.
+    /// See `ReservationStore.settlingTime`.
     public var settlingTime: Duration { .zero }
 
     /// For tests: how many of this process wait for their turn to write.
     package var waitingWriters: Int { connections.waitingWriters }
 
-    /// See `ReservationStore.close()`.
+    /// Waits for the calls in progress, and then closes the file.
+    ///
+    /// Unless another process is still using the file, the method first moves all commits from the `-wal` file into the
+    /// main file. Later calls throw `StoreError.Code.closed`. If the store runs in a `ServiceGroup`, the group calls
+    /// this method when it shuts down.
     public func close() async {
         await connections.close()
     }
@@ -267,27 +327,30 @@ extension ClaimRule {
 }
 
 extension SQLiteReservationStore: OrderStore, InventoryStore, SeatingStore {
+    /// Exchanges a confirmed reservation for one with other units, under the file's write lock.
     /// See `OrderStore.exchange(_:)`.
     public func exchange(_ replacement: Replacement) async throws(StoreError) -> ResolutionOutcome {
         try await connections.write { try Rules($0).replace(replacement, isExchange: true) }
     }
 
-    /// See `SeatingStore.seats(ofItem:)`.
+    /// Reads all seats of an item with their locations. See `SeatingStore.seats(ofItem:)`.
     public func seats(ofItem item: String) async throws(StoreError) -> [Seat] {
         try await connections.read { try SeatQueries(tables: $0).seats(ofItem: item) }
     }
 
+    /// Reads which seats of an item are free, or which have changed since a cursor.
     /// See `SeatingStore.availability(ofSeats:since:)`.
     public func availability(ofSeats item: String, since cursor: Int64?) async throws(StoreError) -> SeatAvailability {
         try await connections.read { try SeatQueries(tables: $0).availability(ofSeats: item, since: cursor) }
     }
 
+    /// Replaces a reservation with a linked one that has other lines, under the file's write lock.
     /// See `OrderStore.replace(_:)`.
     public func replace(_ replacement: Replacement) async throws(StoreError) -> ResolutionOutcome {
         try await connections.write { try Rules($0).replace(replacement) }
     }
 
-    /// See `OrderStore.reservations(matching:after:limit:)`.
+    /// Reads a page of the reservations that match a query. See `OrderStore.reservations(matching:after:limit:)`.
     public func reservations(
         matching query: ReservationQuery, after last: ReservationID?, limit: Int
     ) async throws(StoreError) -> [Reservation] {
@@ -296,22 +359,23 @@ extension SQLiteReservationStore: OrderStore, InventoryStore, SeatingStore {
         }
     }
 
-    /// See `OrderStore.events(after:limit:)`.
+    /// Reads a page of events from the ledger in one snapshot. See `OrderStore.events(after:limit:)`.
     public func events(after cursor: Int64, limit: Int) async throws(StoreError) -> EventPage {
         try await connections.read { try OrderQueries(tables: $0).events(after: cursor, limit: limit) }
     }
 
-    /// See `OrderStore.erase(holder:pseudonym:)`.
+    /// Replaces a holder with a pseudonym, in a transaction of its own. See `OrderStore.erase(holder:pseudonym:)`.
     public func erase(holder: String, pseudonym: String) async throws(StoreError) -> ErasureOutcome {
         try await connections.write(isShort: false) { try Rules($0).erase(holder: holder, pseudonym: pseudonym) }
     }
 
-    /// See `InventoryStore.count(_:)`.
+    /// Applies a stocktake in a transaction of its own, or only reads in a dry run. See `InventoryStore.count(_:)`.
     public func count(_ stocktake: Stocktake) async throws(StoreError) -> StocktakeOutcome {
         let count: @Sendable (Tables) throws -> StocktakeOutcome = { try InventoryRules($0).count(stocktake) }
         return try await stocktake.isDryRun ? connections.read(count) : connections.write(nil, isShort: false, count)
     }
 
+    /// Sets capacities and terms in a transaction of its own, or only reads in a dry run.
     /// See `InventoryStore.setStock(_:terms:actor:dryRun:)`.
     public func setStock(
         _ levels: [StockLevel], terms: [ItemTerms], actor: String, dryRun: Bool
@@ -322,12 +386,12 @@ extension SQLiteReservationStore: OrderStore, InventoryStore, SeatingStore {
         return try await dryRun ? connections.read(set) : connections.write(nil, isShort: false, set)
     }
 
-    /// See `InventoryStore.setClosed(_:item:actor:)`.
+    /// Closes an item for sale, or reopens it. See `InventoryStore.setClosed(_:item:actor:)`.
     public func setClosed(_ isClosed: Bool, item: String, actor: String) async throws(StoreError) -> Bool {
         try await connections.write { try InventoryRules($0).setClosed(isClosed, item: item, actor: actor) }
     }
 
-    /// See `InventoryStore.itemStates(after:limit:)`.
+    /// Reads a page of the items that have terms or were ever closed. See `InventoryStore.itemStates(after:limit:)`.
     public func itemStates(after last: String?, limit: Int) async throws(StoreError) -> [ItemState] {
         try await connections.read { try $0.itemStates(after: last, limit: limit) }
     }

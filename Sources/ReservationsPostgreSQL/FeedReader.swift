@@ -27,7 +27,8 @@ struct FeedReader {
     func events(after cursor: Int64, limit: Int) async throws(StoreError) -> EventPage {
         let probe = try await store.readInIndexOrder(Self.probe, ["\(cursor)"])
         guard probe[0, 6] == "f" else {
-            throw StoreError(.failed, "A standby cannot see who is writing: read the feed from the primary.")
+            throw StoreError(
+                .failed, "A standby cannot see which transactions are still writing: read the feed from the primary.")
         }
         let newest = try Self.bookmark(in: probe, at: 0)
         var end = try Self.bookmark(in: probe, at: 3)

@@ -64,7 +64,7 @@ struct InventoryQueries {
         guard hasSeating || (locations == nil && terms.allSatisfy { $0.window == SaleWindow() }) else {
             throw StoreError(
                 .misconfigured,
-                "The schema has no windows of sale and no seat locations yet: migrate once as its owner.")
+                "The schema is too old for sale windows and seat locations: migrate once as its owner.")
         }
         let further = hasSeating && !dryRun ? [Self.writing(windowsOf: terms), locations].compactMap(\.self) : []
         let results = try await store.asking { () async throws(DatabaseError) in

@@ -90,11 +90,12 @@ public final class PostgreSQLReservationStore: ReservationStore {
         var migrationStatementTimeout: Duration { max(migrationTimeout, statementTimeout) }
 
         func check() throws(StoreError) {
-            try require(!schema.isEmpty && schema.utf8.count <= 63, "`schema` must have from 1 to 63 bytes.")
-            try require(!schema.unicodeScalars.contains { $0.value < 0x20 }, "`schema` has a control character.")
+            try require(!schema.isEmpty && schema.utf8.count <= 63, "`schema` must be from 1 to 63 bytes long.")
+            try require(
+                !schema.unicodeScalars.contains { $0.value < 0x20 }, "`schema` must not contain control characters.")
             try require(
                 schema != "$user" && schema != "information_schema" && !schema.hasPrefix("pg_"),
-                "`schema` is a name that PostgreSQL keeps for itself.")
+                "`schema` is a name that PostgreSQL reserves: choose another one.")
             try require((1...10_000).contains(maximumConnections), "`maximumConnections` must be from 1 to 10,000.")
             try require(
                 (0...maximumConnections).contains(minimumConnections),
@@ -107,7 +108,8 @@ public final class PostgreSQLReservationStore: ReservationStore {
                 ("migrationTimeout", migrationTimeout),
             ] {
                 try require(
-                    duration >= .milliseconds(1) && duration <= .seconds(86_400), "`\(name)` must be from 1 ms to 1 d.")
+                    duration >= .milliseconds(1) && duration <= .seconds(86_400),
+                    "`\(name)` must be from 1 ms to 1 day.")
             }
             try require(lockTimeout < statementTimeout, "`lockTimeout` must be shorter than `statementTimeout`.")
         }

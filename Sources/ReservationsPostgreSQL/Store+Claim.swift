@@ -96,7 +96,8 @@ extension Cart {
     /// The functions compare each line with its bucket, and not their sum.
     func checkDistinct() throws(StoreError) {
         guard lines.count > 1, Set(buckets).count < lines.count else { return }
-        throw StoreError(.refusedByConstraint, "A bucket stands twice in a cart.", attempts: 0)
+        throw StoreError(
+            .refusedByConstraint, "A bucket appears twice in a cart: combine its lines into one.", attempts: 0)
     }
 }
 

@@ -28,12 +28,13 @@ extension StoreError {
         case _ where sqlState.hasPrefix("23"): self.init(.refusedByConstraint, error.message, effect: effect)
         case "42P01", "42883", "42704", "42703":
             self.init(
-                .misconfigured, "The schema is missing, or of another version: call `migrate()`. \(error.message)",
+                .misconfigured, "The schema is missing or has another version: call `migrate()`. \(error.message)",
                 effect: effect)
         default: self.init(.failed, error.message, effect: effect)
         }
     }
 
     /// A function of the schema answered what this code does not know.
-    static let nonsense = StoreError(.misconfigured, "The functions in the schema are not those of this version.")
+    static let nonsense = StoreError(
+        .misconfigured, "The schema's functions do not match this version of the library: migrate once as their owner.")
 }

@@ -14,7 +14,8 @@ enum Backup {
         // A log of that name would be taken for the copy's.
         if let taken = [path, path + "-wal", path + "-journal"].first(where: files.fileExists) {
             throw StoreError(
-                .misconfigured, "\(taken) exists, and is not replaced: choose another name for the backup.")
+                .misconfigured,
+                "\(taken) already exists and will not be overwritten: choose another name for the backup.")
         }
         let partial = "\(path).\(UUID().uuidString).partial"
         defer { for end in ["", "-wal", "-shm", "-journal"] { try? files.removeItem(atPath: partial + end) } }
@@ -31,7 +32,9 @@ enum Backup {
         defer { if folder >= 0 { close(folder) } }
         guard folder < 0 || fsync(folder) == 0 else {
             throw StoreError(
-                .unavailable, "The backup's name may not be on the disk: \(String(cString: strerror(errno))).")
+                .unavailable,
+                "The backup was written, but its folder could not be synced to the disk: \(String(cString: strerror(errno)))."
+            )
         }
     }
 
@@ -47,11 +50,12 @@ enum Backup {
             try source.backup(to: target)
             try target.close()
         } catch let error as DatabaseError where error.resultCode == .SQLITE_BUSY {
-            throw StoreError(.busy, "\(path) is in use: stop every process that has it open, and restore it then.")
+            throw StoreError(.busy, "\(path) is in use: stop every process that has it open, then restore again.")
         } catch let error as DatabaseError where [.SQLITE_CORRUPT, .SQLITE_NOTADB].contains(error.resultCode) {
             throw StoreError(
                 .misconfigured,
-                "\(path) is too damaged to be written to: move it away, with its -wal and -shm, and restore again.")
+                "\(path) is too damaged to be written to: move it away with its -wal and -shm files, and restore again."
+            )
         }
     }
 
@@ -65,7 +69,7 @@ enum Backup {
                 (try $0.tableExists("reservation_schema"), try String.fetchOne($0, sql: "PRAGMA integrity_check(1)"))
             }
             if isStore, verdict == "ok" { return source }
-            flaw = isStore ? "it is damaged" : "it has no reservations"
+            flaw = isStore ? "it is damaged" : "it is not a reservation store"
         } catch let error as DatabaseError {
             flaw = error.message ?? "it cannot be read"
         }

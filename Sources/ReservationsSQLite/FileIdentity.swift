@@ -26,7 +26,7 @@ struct FileIdentity: Sendable {
     func check() throws(StoreError) {
         guard Self.look(at: path) == found else {
             throw StoreError(
-                .misconfigured, "The database file was moved or replaced while it was in use: start this process again."
+                .misconfigured, "The database file was moved or replaced while it was in use: restart this process."
             )
         }
     }

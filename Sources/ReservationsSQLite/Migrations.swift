@@ -85,18 +85,19 @@ struct Migrations {
     private func check(_ version: Int) throws {
         guard version > 0 else {
             throw StoreError(
-                .misconfigured, "The database has version \(version) of the schema, which there never was.")
+                .misconfigured,
+                "The database has version \(version) of the schema, which never existed: restore it from a backup.")
         }
         guard version >= Self.first else {
             throw StoreError(
                 .misconfigured,
                 "The database has version \(version) of the schema, which is not supported and may sell a late "
-                    + "payment twice: save what you need of it, and begin with a new file.")
+                    + "payment twice: save what you need from it, and begin with a new file.")
         }
         guard try version <= Self.latest || isUsable() else {
             throw StoreError(
                 .misconfigured,
-                "The database has version \(version) of the schema and this library knows up to \(Self.latest): "
+                "The database has version \(version) of the schema, but this library supports only up to \(Self.latest): "
                     + "update the library.")
         }
     }

@@ -77,7 +77,7 @@ public final class SQLiteReservationStore: ReservationStore {
                 throw StoreError(.misconfigured, "`busyTimeout` must be from 1 ms to 1 min.")
             }
             guard migrationTimeout >= .milliseconds(1), migrationTimeout <= .seconds(86_400) else {
-                throw StoreError(.misconfigured, "`migrationTimeout` must be from 1 ms to 1 d.")
+                throw StoreError(.misconfigured, "`migrationTimeout` must be from 1 ms to 1 day.")
             }
             guard (1...64).contains(maximumReaders) else {
                 throw StoreError(.misconfigured, "`maximumReaders` must be from 1 to 64.")
@@ -121,11 +121,12 @@ public final class SQLiteReservationStore: ReservationStore {
     private static func check(_ path: String) throws(StoreError) {
         guard !path.isEmpty, path != ":memory:" else {
             throw StoreError(
-                .misconfigured, "A file is needed; for a store in memory there is `InMemoryReservationStore`.")
+                .misconfigured,
+                "A file is needed: pass its path, or, for a store in memory, use `InMemoryReservationStore`.")
         }
         // SQLite reads a path up to the first of these: it would open another file.
         guard !path.utf8.contains(0) else {
-            throw StoreError(.misconfigured, "The path has a zero byte, which no file's name can have.")
+            throw StoreError(.misconfigured, "The path must not contain a zero byte.")
         }
     }
 

@@ -15,7 +15,7 @@ extension StoreError {
         } else if let error = error as? DatabaseError {
             self.init(error, isCommitting: isCommitting)
         } else {
-            self.init(.failed, "The database answered something unexpected: \(type(of: error)).")
+            self.init(.failed, "A database call failed with an unexpected error of type \(type(of: error)).")
         }
     }
 
@@ -33,7 +33,8 @@ extension StoreError {
         case .SQLITE_CONSTRAINT:
             self.init(.refusedByConstraint, "A constraint of the database refused the change: \(reason).")
         case .SQLITE_FULL:
-            self.init(.unavailable, "The disk, or the database, is full: make room. \(reason)", effect: effect)
+            self.init(
+                .unavailable, "The disk or the database is full: make room and try again. \(reason)", effect: effect)
         case .SQLITE_IOERR, .SQLITE_NOMEM, .SQLITE_PROTOCOL:
             self.init(.unavailable, "The database file cannot be read or written: \(reason).", effect: effect)
         default:
@@ -52,15 +53,16 @@ extension StoreError {
         case .SQLITE_CANTOPEN:
             advice =
                 "The database cannot be opened: its folder must exist, and this process must be allowed to write to it, "
-                + "for SQLite keeps two more files there."
+                + "because SQLite keeps two more files there."
         case .SQLITE_PERM, .SQLITE_AUTH:
-            advice = "The database may not be used: give this process the right to read and write the file."
-        case .SQLITE_NOTADB: advice = "The file is no SQLite database, or an encrypted one: name another file."
+            advice = "Access to the database was denied: give this process the right to read and write the file."
+        case .SQLITE_NOTADB:
+            advice = "The file holds no SQLite database, or the database is encrypted: choose another file."
         case .SQLITE_CORRUPT: advice = "The database is damaged: restore it from a backup."
         case .SQLITE_ERROR where error.message?.hasPrefix("no such table") == true:
             advice = "The database has no schema yet: call `migrate()` first."
         case .SQLITE_ERROR where error.message?.hasSuffix("already exists") == true:
-            advice = "The database has a table of the same name that is not this library's: use a file of its own."
+            advice = "The database already has a table whose name the store needs: give the store a file of its own."
         case .SQLITE_ERROR where error.isOfAnotherVersion:
             advice = "The database has a schema of another version: call `migrate()`, or update the library."
         default: return nil

@@ -69,7 +69,9 @@ final class WriterLine: Sendable {
         case .over: return false
         case .full:
             throw StoreError(
-                .busy, "\(maximumWaiters) calls wait to write to the database, and no more may.", attempts: 0)
+                .busy,
+                "\(maximumWaiters) calls are already waiting to write to the database: try again, or raise `maximumWaiters`.",
+                attempts: 0)
         case .late: throw .tooLate(attempts: call.attempts)
         case .cancelled: throw .cancelled(attempts: call.attempts)
         }
@@ -171,6 +173,8 @@ extension StoreError {
     }
 
     fileprivate static func tooLate(attempts: Int) -> StoreError {
-        StoreError(.busy, "Others in this process were writing to the database for too long.", attempts: attempts)
+        StoreError(
+            .busy, "Other calls in this process were writing to the database for too long: try again.",
+            attempts: attempts)
     }
 }

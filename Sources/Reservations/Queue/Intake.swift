@@ -50,9 +50,14 @@ actor Intake {
     func enter(
         _ claim: Claim, limits: IntakeLimits, until limit: ContinuousClock.Instant?
     ) async throws(StoreError) -> (IntakeOutcome, AsyncStream<TicketNews>?) {
-        guard !Task.isCancelled else { throw StoreError(.cancelled, "The task was cancelled before it was in a line.") }
+        guard !Task.isCancelled else {
+            throw StoreError(.cancelled, "The task was cancelled before its request joined the queue.")
+        }
         guard entries.count < Self.maximumGathered else {
-            throw StoreError(.busy, "More than \(Self.maximumGathered) requests of this process wait to be accepted.")
+            throw StoreError(
+                .busy,
+                "More than \(Self.maximumGathered) requests of this process are waiting to be accepted: try again later."
+            )
         }
         let answer = await withCheckedContinuation { continuation in
             entries.append(Entry(claim: claim, limits: limits, limit: limit, continuation: continuation))
@@ -147,7 +152,8 @@ actor Intake {
             }
         }
         guard outcomes.count == claims.count else {
-            throw StoreError(.failed, "The store answered \(outcomes.count) of \(claims.count) requests.")
+            throw StoreError(
+                .failed, "The store's `enqueue` returned \(outcomes.count) outcomes for \(claims.count) requests.")
         }
         return outcomes
     }

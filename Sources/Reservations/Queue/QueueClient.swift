@@ -113,7 +113,8 @@ struct QueueClient: Sendable {
         alarm.cancel()
         guard let request = answer else {
             throw ReservationError(
-                .outcomeUnknown, "The request could not be taken out of its line, and may still have its turn.",
+                .outcomeUnknown,
+                "The request could not be removed from the queue and may still be decided: ask for its ticket, or withdraw it.",
                 retryAfter: RetryAdvice.busy(attempts: 1))
         }
         if request?.state == .waiting { throw .waitsElsewhere }
@@ -136,7 +137,8 @@ struct QueueClient: Sendable {
         } catch {
             guard error.code == .unavailable || error.code.name == "busy" else { throw error }
             throw ReservationError(
-                .outcomeUnknown, "The request waits for too long, and could not be taken out of its line.",
+                .outcomeUnknown,
+                "The request exceeded `maximumWait` and could not be removed from the queue: ask for its ticket, or withdraw it.",
                 retryAfter: RetryAdvice.busy(attempts: 1))
         }
     }
@@ -226,7 +228,7 @@ extension ReservationError {
     fileprivate static var waitsElsewhere: ReservationError {
         ReservationError(
             .outcomeUnknown,
-            "The request keeps its place in the line, because it was sent more than once; withdraw it to give the place up.",
+            "The request keeps its place in the queue, because it was sent more than once: withdraw it to give up the place.",
             retryAfter: RetryAdvice.busy(attempts: 1))
     }
 }

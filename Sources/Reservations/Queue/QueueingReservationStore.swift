@@ -151,7 +151,7 @@ public enum IntakeOutcome: Sendable, Hashable {
     case callerLimit(current: Int)
 }
 
-/// The result of ``QueueingReservationStore/takePartition(_:token:)``.
+/// The result of an attempt to own a partition with ``QueueingReservationStore/takePartition(_:token:)``.
 ///
 /// Only authors of stores need this type.
 public enum TakeoverOutcome: Sendable, Hashable {
@@ -311,7 +311,7 @@ public struct QueueBatch: Sendable, Hashable {
     }
 }
 
-/// The result of ``QueueingReservationStore/decide(_:)``.
+/// The result of deciding a batch with ``QueueingReservationStore/decide(_:)``.
 ///
 /// Applications see only its verdicts, through a ``ReservationObserver``. The rest is for authors of stores.
 public enum BatchOutcome: Sendable, Hashable {

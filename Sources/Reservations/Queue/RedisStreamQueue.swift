@@ -79,7 +79,8 @@ public final class RedisStreamQueue: ReservationQueue {
         do throws(ReactorError) {
             reactor = try Reactor()
         } catch {
-            throw QueueError(.misconfigured, "No queue can be made: \(error); raise the limit of open files.")
+            throw QueueError(
+                .misconfigured, "The queue cannot create its event loop: \(error); raise the limit of open files.")
         }
         do throws(RedisError) {
             router = try RedisRouter(
@@ -386,8 +387,8 @@ extension QueueError {
         }
         self.init(
             .misconfigured,
-            "The stream \(stream) holds an entry that is too large to be read. It is none of this library's: its line stands "
-                + "still until you delete it with XDEL.")
+            "The stream \(stream) holds an entry that is too large to be read. Another program wrote it, and its partition stands "
+                + "still until you delete the entry with XDEL.")
     }
 
     fileprivate init(_ error: RedisError) {
@@ -409,5 +410,7 @@ extension QueueError {
     }
 
     fileprivate static let nonsense = QueueError(
-        .misconfigured, "The queue's server holds entries that this version has not written.")
+        .misconfigured,
+        "The queue's server sent an unexpected reply: check that it is Redis 6.2 or newer, and that no other program uses the queue's keys."
+    )
 }

@@ -41,7 +41,7 @@ package struct StoredClaim: Sendable {
     }
 
     private static var unreadable: StoreError {
-        StoreError(.failed, "What was written down of a request cannot be read.")
+        StoreError(.failed, "A request that is saved in the store cannot be read.")
     }
 
     private static func fields(of text: String) -> [String]? {
@@ -130,7 +130,7 @@ extension StoreError {
         do {
             return try JSONDecoder().decode(form, from: Data(text.utf8))
         } catch {
-            throw StoreError(.failed, "What was written down of a request cannot be read.")
+            throw StoreError(.failed, "A request that is saved in the store cannot be read.")
         }
     }
 
@@ -138,7 +138,7 @@ extension StoreError {
         do {
             return String(decoding: try JSONEncoder().encode(form), as: UTF8.self)
         } catch {
-            throw StoreError(.failed, "A request cannot be written down.")
+            throw StoreError(.failed, "A request cannot be encoded for the store.")
         }
     }
 }

@@ -16,7 +16,7 @@
 public struct Ticket: Sendable {
     /// The holder who made the request.
     public let holder: String
-    /// The request's idempotency key.
+    /// The idempotency key that the holder gave the request.
     ///
     /// Any process can find the ticket again by passing this key and the holder to
     /// ``ReservationService/ticket(_:for:)``.
@@ -106,8 +106,8 @@ public struct Ticket: Sendable {
     /// If the request has been decided, the method changes nothing and reports that decision. In particular, it does
     /// not cancel a hold. The method is idempotent.
     ///
-    /// - Returns: `nil` if the request was withdrawn, by this call or an earlier one. If the request had already got a
-    ///   reservation, that reservation.
+    /// - Returns: `nil` if the request was withdrawn, by this call or an earlier one. If the request already had a
+    ///   reservation, the method returns that reservation.
     /// - Throws: The reason why there is no reservation if the request had already been refused or skipped, or had
     ///   failed, as for ``reservation()``. ``ReservationError/Code/notFound`` if the store has forgotten the request.
     ///   ``ReservationError/Code/busy``, ``ReservationError/Code/unavailable`` or
@@ -153,7 +153,7 @@ public struct QueueStanding: Hashable, Sendable {
 /// The result of ``ReservationService/submit(_:for:ttl:key:)``: a reservation, or a ticket to wait for one.
 public enum Submission: Sendable {
     /// The request has its reservation without waiting, because its items have no waiting line, or because an earlier
-    /// request with the same idempotency key has already got one.
+    /// request with the same idempotency key already created one.
     case reserved(Reservation)
     /// The request is waiting for its turn. Use the ticket to follow it.
     case queued(Ticket)

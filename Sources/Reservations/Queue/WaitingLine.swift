@@ -3,8 +3,7 @@ import RedisLocks
 import ServiceLifecycle
 import Synchronization
 
-/// A waiting line: queues requests and decides them in the order of their arrival, for the strategy
-/// ``Strategy/queued(_:)``.
+/// A service that queues the requests of the strategy ``Strategy/queued(_:)``, and decides them in order of arrival.
 ///
 /// ```swift
 /// let queue = try RedisStreamQueue("redis://localhost:6379", logger: logger)
@@ -22,7 +21,7 @@ import Synchronization
 /// ```
 ///
 /// A waiting line consists of several queues, called partitions, and each item belongs to one of them. A request is
-/// accepted when the store has recorded it and given it a number. Every accepted request is decided exactly once. The
+/// accepted when the store has recorded it and given it a number. No accepted request is lost or decided twice. The
 /// requests of one partition are decided in the order in which they entered the queue.
 ///
 /// A distributed lock elects one process as the partition's owner, which decides the requests in batches. Everything
@@ -45,7 +44,7 @@ public final class WaitingLine: Service, Sendable {
     private let asker = Int64.random(in: 1...Int64.max)
     private let doorway = Doorway()
 
-    /// Creates a waiting line.
+    /// Creates a waiting line from a store, a queue and a lock client.
     ///
     /// The waiting line accepts and decides no requests until you call ``run()``, usually through a `ServiceGroup`.
     ///
@@ -112,7 +111,8 @@ public final class WaitingLine: Service, Sendable {
         // Until now, callers could not show their presence here.
         interruptPresence()
         guard let signals = board.open() else {
-            throw ReservationError(.misconfigured, "The waiting line runs already: add it to one service group, once.")
+            throw ReservationError(
+                .misconfigured, "The waiting line is already running: add it to only one service group, and only once.")
         }
         defer { board.close() }
         await cancelWhenGracefulShutdown {
@@ -349,7 +349,12 @@ public final class WaitingLine: Service, Sendable {
     func enter(
         _ claim: Claim, until limit: ContinuousClock.Instant? = nil
     ) async throws(StoreError) -> (partition: Int, asker: Int64, IntakeOutcome, AsyncStream<TicketNews>?) {
-        guard board.isOpen else { throw StoreError(.unavailable, "The waiting line is not open.", attempts: 0) }
+        guard board.isOpen else {
+            throw StoreError(
+                .unavailable,
+                "The waiting line is not open in this process: call its run() first, or use another process.",
+                attempts: 0)
+        }
         var claim = claim
         let name = claim.name
         let isLeft = doorway.comes(name)

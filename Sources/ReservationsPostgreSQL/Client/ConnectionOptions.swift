@@ -48,7 +48,7 @@ package struct ConnectionOptions: Sendable {
                 .invalidURL, "The database URL sets `\(bad)`, which is not supported here: leave it out.")
         }
         guard let seconds = Int(given.removeValue(forKey: "connect_timeout") ?? "0") else {
-            throw DatabaseError(.invalidURL, "The database URL's `connect_timeout` is no whole number of seconds.")
+            throw DatabaseError(.invalidURL, "The database URL's `connect_timeout` must be a whole number of seconds.")
         }
         // To libpq, 0 means for ever.
         connectTimeout = seconds > 0 ? .seconds(min(seconds, 86_400)) : nil
@@ -65,11 +65,13 @@ package struct ConnectionOptions: Sendable {
         guard names.count == 1 || names.count == count, ports.count == 1 || ports.count == count,
             numeric == nil || numeric?.count == count
         else {
-            throw DatabaseError(.invalidURL, "The database URL's hosts, addresses and ports do not match in number.")
+            throw DatabaseError(
+                .invalidURL,
+                "The database URL has different numbers of hosts, addresses and ports: give one for each server.")
         }
         for port in ports where !port.isEmpty {
             guard let number = Int(port), (1...65_535).contains(number) else {
-                throw DatabaseError(.invalidURL, "The database URL's port is no number from 1 to 65535.")
+                throw DatabaseError(.invalidURL, "The database URL's port must be a number from 1 to 65535.")
             }
         }
         hosts = (0..<count).map {
@@ -132,7 +134,9 @@ package struct ConnectionOptions: Sendable {
     // MARK: From C
 
     private static func parse(_ url: String) throws(DatabaseError) -> [String: String] {
-        guard !url.utf8.contains(0) else { throw DatabaseError(.invalidURL, "The database URL has a zero byte.") }
+        guard !url.utf8.contains(0) else {
+            throw DatabaseError(.invalidURL, "The database URL must not contain a zero byte.")
+        }
         var complaint: UnsafeMutablePointer<CChar>?
         let options = PQconninfoParse(url, &complaint)
         // libpq's complaint quotes the URL.
@@ -140,7 +144,7 @@ package struct ConnectionOptions: Sendable {
         guard let options else {
             throw DatabaseError(
                 .invalidURL,
-                "The database URL makes no sense to libpq: write postgresql://user:password@host:port/database, percent-encode "
+                "libpq cannot parse the database URL: write postgresql://user:password@host:port/database, percent-encode "
                     + "the password, and leave out other clients' parameters, such as pgbouncer= and schema=.")
         }
         defer { PQconninfoFree(options) }

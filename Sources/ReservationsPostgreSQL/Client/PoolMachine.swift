@@ -72,7 +72,7 @@ struct PoolMachine {
         if let refusal = standingRefusal(at: now) { return actions + [.refuse(waiter, refusal)] }
         let coming = isUrgent ? comingConnections : min(comingConnections, max(freeForAll, 0))
         guard (isUrgent ? urgent : waiters).count < limits.maximumWaiters + coming else {
-            let text = "\(waiterCount) others wait for a database connection already."
+            let text = "\(waiterCount) other calls are already waiting for a database connection: try again later."
             return actions + [.refuse(waiter, DatabaseError(.exhausted, text))]
         }
         if isUrgent { urgent.append(waiter) } else { waiters.append(waiter) }

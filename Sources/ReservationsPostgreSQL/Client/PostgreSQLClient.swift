@@ -38,7 +38,7 @@ package actor PostgreSQLClient {
         do throws(ReactorError) {
             return try Reactor(name: "postgresql")
         } catch {
-            throw DatabaseError(.connectFailed, "There is no Reactor to run on: \(error).")
+            throw DatabaseError(.connectFailed, "The store cannot create its event loop: \(error).")
         }
     }
 
@@ -66,7 +66,7 @@ package actor PostgreSQLClient {
         _ sql: String, _ parameters: [String?] = [], mayCommit: Bool = true, isUrgent: Bool = false
     ) async throws(DatabaseError) -> Rows {
         let results = try await run([Statement(sql, parameters)], mayCommit: mayCommit, isUrgent: isUrgent)
-        guard let rows = results.last else { throw DatabaseError(.failed, "PostgreSQL answered nothing.") }
+        guard let rows = results.last else { throw DatabaseError(.failed, "PostgreSQL returned no result.") }
         return rows
     }
 
@@ -138,7 +138,7 @@ package actor PostgreSQLClient {
         _ start: (Pool, Pool.Call, @escaping (Result<Answer, DatabaseError>) -> Void) -> Void
     ) async throws(DatabaseError) -> Answer {
         guard !Task.isCancelled else {
-            throw DatabaseError(.cancelled, "The task was cancelled before it asked anything.")
+            throw DatabaseError(.cancelled, "The task was cancelled before it sent a statement.")
         }
         let ticket = Ticket(Pool.Call())
         let result: Result<Answer, DatabaseError> = await withTaskCancellationHandler {
@@ -209,7 +209,7 @@ package struct Transaction: Sendable {
     package func run(_ sql: String, _ parameters: [String?] = []) async throws(DatabaseError) -> Rows {
         let results = try await client.run(
             [Statement(sql, parameters)], on: connection, mayCommit: false, timeout: timeout)
-        guard let rows = results.last else { throw DatabaseError(.failed, "PostgreSQL answered nothing.") }
+        guard let rows = results.last else { throw DatabaseError(.failed, "PostgreSQL returned no result.") }
         return rows
     }
 
@@ -223,7 +223,7 @@ package struct Transaction: Sendable {
         let results = try await client.run([Statement("COMMIT")], on: connection, mayCommit: true, timeout: timeout)
         // The server's answer to a `COMMIT` after an error is no error.
         guard results.last?.isRollback == false else {
-            throw DatabaseError(.failed, "The transaction was rolled back, for one of its statements had failed.")
+            throw DatabaseError(.failed, "The transaction was rolled back, because one of its statements had failed.")
         }
     }
 }

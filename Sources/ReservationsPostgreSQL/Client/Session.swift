@@ -81,7 +81,7 @@ final class Session: ReadinessHandler {
         state = .connecting(deadline: deadline, completion)
         failConnecting(at: deadline)
         guard let connection = LibPQ.start(keywords) else {
-            return fail(DatabaseError(.connectFailed, "There was no memory to connect to PostgreSQL."))
+            return fail(DatabaseError(.connectFailed, "There is not enough memory to connect to PostgreSQL."))
         }
         self.connection = connection
         // Carries the SQLSTATE of a refused login, which libpq tells in no other way.
@@ -120,7 +120,7 @@ final class Session: ReadinessHandler {
         guard let connection, case .connecting(let deadline, let completion) = state else { return }
         watchSocket(for: .readable)
         guard PQsetnonblocking(connection, 1) == 0, PQenterPipelineMode(connection) == 1 else {
-            return fail(DatabaseError(.connectFailed, "libpq refuses to work without blocking."))
+            return fail(DatabaseError(.connectFailed, "libpq could not switch the connection to non-blocking mode."))
         }
         state = .idle
         let setup = configuration.settings(keptBy: PQbackendPID(connection))

@@ -59,7 +59,7 @@ struct Migration {
             throw DatabaseError(
                 .refused,
                 "The schema has version \(version), which is not supported and accepts invalid data: save what "
-                    + "you need of it, drop it with DROP SCHEMA \(quoted) CASCADE, and migrate again.")
+                    + "you need from it, drop it with DROP SCHEMA \(quoted) CASCADE, and migrate again.")
         }
         // Steps come with a revision, and need the same rights.
         guard version > 0 else {
@@ -142,7 +142,7 @@ struct Migration {
         guard !isNew else {
             throw DatabaseError(
                 .refused,
-                "The database has the encoding \(encoding), and reservations need UTF8: make one by "
+                "The database has the encoding \(encoding), but reservations need UTF8: create a database with "
                     + "CREATE DATABASE shop ENCODING 'UTF8' TEMPLATE template0.")
         }
         logger.warning(
@@ -157,8 +157,8 @@ struct Migration {
         else {
             throw DatabaseError(
                 .refused,
-                "The schema has version \(version), and this program knows \(SchemaSource.latestVersion): install a newer "
-                    + "version of it.")
+                "The schema has version \(version), but this program supports only up to \(SchemaSource.latestVersion): install a newer "
+                    + "version of the program.")
         }
     }
 

@@ -1,45 +1,62 @@
-/// Keeps late lock holders from writing: remembers the greatest fencing token so far, and refuses smaller ones.
-///
-/// In a table it is a column, and the rule stands in the statement that writes: `docs/fencing.md`. This type is the
-/// rule itself, for whatever lives in memory, in a file, or behind an interface that hands over a token.
+/// A guard that rejects the writes of a lock holder whose lease has passed to someone else.
 ///
 /// ```swift
 /// var fence = Fence()
-/// try fence.admit(lease.fencingToken)  // throws StaleFence for a token that is smaller than one before
+/// try fence.admit(lease.fencingToken)  // Throws StaleFence if a greater token was admitted before.
 /// ```
+///
+/// A fence remembers the greatest fencing token that it has admitted, and refuses smaller ones. Use this type for data
+/// that lives in memory, in a file, or behind an interface that receives a token. It does no locking of its own, so
+/// admit the token and write the data in one atomic step.
+///
+/// For a database table, use a column instead, and compare it in the statement that writes. See `docs/fencing.md`.
 public struct Fence: Hashable, Sendable, Codable {
-    /// The greatest token that was admitted; 0 for none.
+    /// The greatest fencing token that the fence has admitted. It is 0 for a new fence, unless you pass another value.
     public private(set) var seen: Int64
 
-    /// Makes a fence that has seen this token.
+    /// Creates a fence that refuses tokens below the given one.
+    ///
+    /// - Parameter seen: the greatest token that was admitted so far, or 0 if there was none.
     public init(seen: Int64 = 0) {
         self.seen = seen
     }
 
-    /// Admits a token that is not smaller than the greatest so far. The same holder may come again.
+    /// Checks a fencing token before a write, and remembers it as the greatest so far.
     ///
-    /// - Throws: ``StaleFence`` when a greater token was admitted before: the holder has lost its lease, and must not
-    ///   write.
+    /// A token that equals ``seen`` is admitted, so one holder can write several times. A refused token leaves the
+    /// fence unchanged.
+    ///
+    /// - Parameter token: the fencing token of the writer's lease.
+    /// - Throws: ``StaleFence`` if a greater token was admitted before. The holder has then lost its lease, and must
+    ///   not write.
     public mutating func admit(_ token: Int64) throws(StaleFence) {
         guard token >= seen else { throw StaleFence(token: token, seen: seen) }
         seen = token
     }
 }
 
-/// A write was refused because a holder with a greater fencing token had been there. Nothing was written.
+/// An error that reports a write that was refused because the data had already seen a greater fencing token.
+///
+/// Nothing was written. Throw this error from the body of `withFence` to run the body again under a new lease.
 public struct StaleFence: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The token of the write that was refused.
+    /// The fencing token of the refused write.
     public let token: Int64
-    /// The greater one, if the store said which: then `withFence` sees to it that the next token is greater still.
+    /// The greater token that the data had seen, or `nil` if your store did not report it.
+    ///
+    /// If it is set, `withFence` asks the lock servers to issue tokens above it.
     public let seen: Int64?
 
-    /// Makes the error: for the code that finds that its statement changed no row.
+    /// Creates the error, for example after a fenced SQL statement has changed no row.
+    ///
+    /// - Parameters:
+    ///   - token: the fencing token of the refused write.
+    ///   - seen: the fence of the row that refused the write, or `nil` if you do not know it.
     public init(token: Int64, seen: Int64? = nil) {
         self.token = token
         self.seen = seen
     }
 
-    /// One sentence with both tokens.
+    /// An English description of the refusal, with both tokens if they are known.
     public var description: String {
         let greater = seen.map { "\($0)" } ?? "a greater one"
         return "The write with fencing token \(token) was refused: \(greater) had been there. Its lease is over."

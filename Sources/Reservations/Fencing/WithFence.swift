@@ -2,7 +2,8 @@ import Metrics
 import RedisLocks
 
 extension RedisLocks {
-    /// Runs `body` under the lock with its fencing token, and anew with another lease when the row refused the token.
+    /// Runs `body` under a lock with the lease's fencing token, and retries with a new lease if your store refuses the
+    /// token.
     ///
     /// ```swift
     /// try await locks.withFence("account:7") { token in
@@ -12,23 +13,26 @@ extension RedisLocks {
     /// }
     /// ```
     ///
-    /// A ``StaleFence`` means that this process was paused past its lease, or that the lock's servers lost their memory: the
-    /// work is dropped, counted as `reservations_stale_fences_total`, and done again from its beginning, never written around
-    /// the row. With ``StaleFence/seen`` the servers are told what the row has seen, so that the next token is greater.
+    /// A ``StaleFence`` means that this process was paused until its lease had expired, or that the lock servers have
+    /// lost their data. The method counts it in the metric `reservations_stale_fences_total`, acquires the lock again,
+    /// and runs `body` from the beginning. It never bypasses the fence. If the error has ``StaleFence/seen``, the
+    /// method passes that token to the servers, so that their next token is greater.
     ///
-    /// Once the body has returned, its result counts, although the lease may have been lost meanwhile: the row has checked the token.
-    /// `LockError.Code.leaseLost` means that the body has thrown, because it was cancelled or for a reason of its own
-    /// (`LockError.bodyError`): what it has written by then is there, and to repeat it may write it twice.
+    /// Once `body` has returned, the method returns its result even if the lease was lost in the meantime, because your
+    /// store has checked the token. So `LockError.Code.leaseLost` always means that `body` has thrown, either because
+    /// it was cancelled or with an error of its own (`LockError.bodyError`). Whatever it had committed by then remains,
+    /// and repeating the call may write it twice.
     ///
     /// - Parameters:
-    ///   - name: the lock's name.
-    ///   - ttl: how long a crashed process blocks the name.
-    ///   - wait: how long to wait for the lock, each time.
-    ///   - attempts: how often the body may be run, at least once.
+    ///   - name: the name of the lock.
+    ///   - ttl: how long the lock stays taken if this process crashes. If it is `nil`, the client's `ttl` applies.
+    ///   - wait: how long each attempt waits for the lock. If it is `nil`, the client's `wait` applies.
+    ///   - attempts: the maximum number of times to run `body`. A value below 1 counts as 1.
     ///   - isolation: the caller's actor, on which `body` runs.
-    ///   - body: reads and writes under the token. It must commit before it returns, and throw ``StaleFence`` when its
-    ///     statement changed no row because of the fence.
-    /// - Throws: what `withLock` and `body` throw; ``StaleFence`` when the last attempt was refused as well.
+    ///   - body: the work to do with the fencing token. It must commit before it returns, and must throw ``StaleFence``
+    ///     if the fence has refused its write.
+    /// - Returns: the value that `body` returns.
+    /// - Throws: ``StaleFence`` if the last attempt was refused as well, or any other error of `withLock` or `body`.
     public func withFence<Result>(
         _ name: String, ttl: Duration? = nil, wait: Wait? = nil, attempts: Int = 3,
         isolation: isolated (any Actor)? = #isolation,
@@ -62,7 +66,19 @@ extension RedisLocks {
         }
     }
 
-    /// The same as the form with `isolation`, for a body that is isolated to no actor.
+    /// Runs a body that is not isolated to an actor under a lock, and retries if your store refuses the fencing token.
+    ///
+    /// In every other respect, this method behaves like the form of `withFence` that has an `isolation` parameter.
+    ///
+    /// - Parameters:
+    ///   - name: the name of the lock.
+    ///   - ttl: how long the lock stays taken if this process crashes. If it is `nil`, the client's `ttl` applies.
+    ///   - wait: how long each attempt waits for the lock. If it is `nil`, the client's `wait` applies.
+    ///   - attempts: the maximum number of times to run `body`. A value below 1 counts as 1.
+    ///   - body: the work to do with the fencing token. It must commit before it returns, and must throw ``StaleFence``
+    ///     if the fence has refused its write.
+    /// - Returns: the value that `body` returns.
+    /// - Throws: ``StaleFence`` if the last attempt was refused as well, or any other error of `withLock` or `body`.
     @_disfavoredOverload
     public func withFence<Result: Sendable>(
         _ name: String, ttl: Duration? = nil, wait: Wait? = nil, attempts: Int = 3,

@@ -1,21 +1,45 @@
-/// Stock in bulk, and the terms of items: ``ReservationService/inventory``. Needs an ``InventoryStore``.
+/// The calls that set stock in bulk, and manage the terms and seat layouts of items.
+///
+/// ```swift
+/// let seats = (1...500).map { StockLevel(.seat("concert", "A\($0)"), capacity: 1) }
+/// try await service.inventory.set(seats, terms: [ItemTerms("concert", limitPerBuyer: 4)], actor: "box office")
+/// ```
+///
+/// Get this value from ``ReservationService/inventory``. The store must conform to ``InventoryStore``, and to
+/// ``SeatingStore`` if you use the locations of seats.
 public struct Inventory: Sendable {
     let service: ReservationService
 
     private var caller: StoreCaller { service.caller }
 
-    /// How many levels, and how many terms, one call may set.
+    /// The maximum number of levels, and of terms, that one call can set: 500,000 of each.
+    ///
+    /// In a stocktake, the limit applies to the counts and the levels together.
     public static let maximumLevels = 500_000
 
-    /// Sets capacities and terms, all or none. It is idempotent, and what you do not name stays as it is.
+    /// Sets the capacities of buckets and the terms of items, in one transaction.
+    ///
+    /// The call changes everything or nothing, and leaves the buckets and items that you do not name unchanged. It is
+    /// idempotent: if you call it again with the same arguments, nothing changes.
+    ///
+    /// Buyers of the affected stock wait until the call has finished, and on SQLite all buyers do.
+    /// ``ReservationService/Configuration/timeout`` does not apply to it.
     ///
     /// - Parameters:
-    ///   - levels: each bucket once. Those that are not there are made.
-    ///   - terms: each item once. They replace the item's terms; a closed item stays closed.
-    ///   - actor: who does it, and why: for the ledger.
-    ///   - dryRun: whether only to tell what would happen.
-    /// - Returns: what changed, in the order of the levels. After a lost answer, the repetition finds nothing to change.
-    /// - Throws: as ``ReservationService/restock(_:by:actor:key:)``; a flaw points to `/levels/INDEX` or `/terms/INDEX`.
+    ///   - levels: the new capacities, with at most one level for each bucket. Buckets that do not exist are created.
+    ///   - terms: the new terms, with at most one entry for each item. They replace the item's terms as a whole, but do
+    ///     not reopen a closed item.
+    ///   - actor: who changes the stock, and optionally why. The ledger records this text.
+    ///   - dryRun: whether to only report what would happen, without changing anything.
+    /// - Returns: the buckets that were created or got a different capacity, in the order of `levels`. If the call was
+    ///   repeated after a lost response, the array is empty, because the first attempt has made the changes.
+    /// - Throws: one of the common errors that ``ReservationService`` lists, or one of these:
+    ///   - ``ReservationError/Code/capacityBelowCommitments(_:committed:)`` if a capacity is less than the number of
+    ///     held and sold units.
+    ///   - ``ReservationError/Code/invalidRequest(_:)`` if the actor, a level or an item's terms are invalid, a bucket
+    ///     or item appears twice, two seats would share a location, or the call exceeds ``maximumLevels``. The names of
+    ///     new buckets must follow the rules of ``ReservationService/restock(_:by:actor:key:)``. For an invalid
+    ///     element, the flaw's pointer is `/levels/INDEX` or `/terms/INDEX`.
     @discardableResult
     public func set(
         _ levels: [StockLevel] = [], terms: [ItemTerms] = [], actor: String, dryRun: Bool = false
@@ -40,18 +64,28 @@ public struct Inventory: Sendable {
         }
     }
 
-    /// Applies a stocktake: each item's capacity becomes its sold units plus its count. It changes everything or nothing.
+    /// Applies a stocktake, which sets each item's capacity to its sold units plus the units that you have counted.
+    ///
+    /// The call changes everything or nothing, in one transaction. If you repeat it with the same key, it skips the
+    /// counts, because applying them after further sales would invent units. It sets the levels and terms every time.
+    /// ``ReservationService/Configuration/timeout`` does not apply to it.
     ///
     /// - Parameters:
     ///   - counts: the units on the shelf, for at least one item.
     ///   - levels: capacities to set in the same transaction, as in ``set(_:terms:actor:dryRun:)``.
     ///   - terms: terms to set in the same transaction.
-    ///   - actor: who has counted, for the ledger.
-    ///   - key: the idempotency key, which is never forgotten. If you repeat the call, the counts are skipped: after further
-    ///     sales they would invent units. Levels and terms are set every time.
-    ///   - dryRun: whether only to report what would happen.
-    /// - Throws: ``ReservationError/Code/capacityBelowCommitments(_:committed:)`` if more units are held than were counted;
-    ///   ``ReservationError/Code/idempotencyKeyReused`` if the key was used for other counts; otherwise the same as `set`.
+    ///   - actor: who has counted. The ledger records this text.
+    ///   - key: the idempotency key. All actors share the keys of stocktakes, and the store never deletes them.
+    ///   - dryRun: whether to only report what would happen. A dry run does not use up the key.
+    /// - Returns: the changed capacities, the units that are for sale afterwards, and whether the counts were skipped.
+    /// - Throws: one of the common errors that ``ReservationService`` lists, or one of these:
+    ///   - ``ReservationError/Code/capacityBelowCommitments(_:committed:)`` if more units are held than you have
+    ///     counted, or a level is less than the number of held and sold units.
+    ///   - ``ReservationError/Code/idempotencyKeyReused`` if the key was used for different counts.
+    ///   - ``ReservationError/Code/idempotencyInProgress`` if another call with this key is still running.
+    ///   - ``ReservationError/Code/invalidRequest(_:)`` if `counts` is empty, a count is negative or too large, the key
+    ///     is invalid, or for any of the reasons in ``set(_:terms:actor:dryRun:)``. For an invalid count, the flaw's
+    ///     pointer is `/counts/INDEX`.
     @discardableResult
     public func count(
         _ counts: [StockCount], levels: [StockLevel] = [], terms: [ItemTerms] = [], actor: String, key: String,
@@ -137,14 +171,31 @@ public struct Inventory: Sendable {
         }
     }
 
-    /// Offers an item no more. Its reservations stay, and can still be confirmed, reduced and ended.
+    /// Stops the sale of an item until you reopen it.
     ///
-    /// - Throws: ``ReservationError/Code/unknownBucket(_:)`` for an item that was never stocked.
+    /// Requests for more units of a closed item throw ``ReservationError/Code/itemClosed(_:)``. Its existing
+    /// reservations remain, and you can still confirm, extend, reduce, cancel and return them. The call is idempotent.
+    ///
+    /// - Parameters:
+    ///   - item: the name of the item.
+    ///   - actor: who closes the item. The ledger records this text.
+    /// - Throws: one of the common errors that ``ReservationService`` lists, or one of these:
+    ///   - ``ReservationError/Code/unknownBucket(_:)`` if the item was never stocked.
+    ///   - ``ReservationError/Code/invalidRequest(_:)`` if the item's name or the actor is invalid.
     public func close(_ item: String, actor: String) async throws(ReservationError) {
         try await setClosed(true, item, actor: actor)
     }
 
-    /// Undoes ``close(_:actor:)``.
+    /// Resumes the sale of an item that was closed with ``close(_:actor:)``.
+    ///
+    /// The call is idempotent. It does not change the item's terms, so a ``SaleWindow`` still applies.
+    ///
+    /// - Parameters:
+    ///   - item: the name of the item.
+    ///   - actor: who reopens the item. The ledger records this text.
+    /// - Throws: one of the common errors that ``ReservationService`` lists, or one of these:
+    ///   - ``ReservationError/Code/unknownBucket(_:)`` if the item was never stocked.
+    ///   - ``ReservationError/Code/invalidRequest(_:)`` if the item's name or the actor is invalid.
     public func reopen(_ item: String, actor: String) async throws(ReservationError) {
         try await setClosed(false, item, actor: actor)
     }
@@ -161,19 +212,40 @@ public struct Inventory: Sendable {
         }
     }
 
-    /// Returns the seats of an item with their stored locations, in no particular order. It needs a ``SeatingStore``.
+    /// Reads the seats of an item with their stored locations.
+    ///
+    /// The store must conform to ``SeatingStore``. To find out which seats are free, use
+    /// ``ReservationService/allBuckets(of:)``.
+    ///
+    /// - Parameter item: the name of the item.
+    /// - Returns: all seats of the item, in no particular order. The array is empty if the item has no seats.
+    /// - Throws: ``ReservationError/Code/invalidRequest(_:)`` if the item's name is invalid. It can also throw the
+    ///   common errors that ``ReservationService`` lists.
     public func seats(of item: String) async throws(ReservationError) -> [Seat] {
         try service.limits.check(item: item)
         let store = try caller.store(as: (any SeatingStore).self)
         return try await caller.query("seats") { () async throws(StoreError) in try await store.seats(ofItem: item) }
     }
 
-    /// Returns the sections and rows of an item, as ``ReservationService/reserve(best:for:ttl:key:)`` sees them.
+    /// Reads the sections and rows of an item, for example to draw a seat map.
+    ///
+    /// ``ReservationService/reserve(best:for:ttl:key:)`` chooses seats by the same layout. The layout does not say
+    /// which seats are free. The store must conform to ``SeatingStore``.
+    ///
+    /// - Parameter item: the name of the item.
+    /// - Returns: the layout, which is empty if the item has no seats.
+    /// - Throws: ``ReservationError/Code/invalidRequest(_:)`` if the item's name is invalid. It can also throw the
+    ///   common errors that ``ReservationService`` lists.
     public func layout(of item: String) async throws(ReservationError) -> SeatLayout {
         SeatLayout(try await seats(of: item))
     }
 
-    /// The items that have terms, or were ever closed, sorted by their bytes.
+    /// Reads the items that have terms or have ever been closed.
+    ///
+    /// Items that only have stock are not included.
+    ///
+    /// - Returns: the terms of each item and whether it is closed, sorted by the bytes of the items' names.
+    /// - Throws: only the common errors that ``ReservationService`` lists.
     public func items() async throws(ReservationError) -> [ItemState] {
         let store = try caller.store(as: (any InventoryStore).self)
         return try await caller.query("items") { () async throws(StoreError) in

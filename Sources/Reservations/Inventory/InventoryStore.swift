@@ -1,75 +1,130 @@
-/// A store that sets stock in bulk, and keeps terms for items. The promises of ``ReservationStore`` hold here, too.
+/// The protocol that authors of stores implement to support bulk changes of stock and the terms of items.
 ///
-/// Whatever takes units is checked against the terms if there is enough stock, and refused with a ``Shortage/restriction``.
+/// Applications use these features through ``Inventory``. All guarantees of ``ReservationStore`` apply to the methods
+/// of this protocol, too.
+///
+/// A conforming store must enforce the terms in every operation that takes units. It checks the stock first. If there
+/// are enough units but the terms forbid the request, the store refuses it with a ``Shortage`` that has a
+/// ``Shortage/restriction``.
 public protocol InventoryStore: ReservationStore {
-    /// Sets capacities and terms, all or none; makes buckets that are not there. No bucket or item stands twice. Each change of
-    /// a bucket is an entry of the ledger.
+    /// Sets capacities and terms in one transaction, or changes nothing.
+    ///
+    /// The store creates the buckets that do not exist, and writes a ledger entry for each bucket that it changes.
+    ///
+    /// - Parameters:
+    ///   - levels: the new capacities. No bucket appears twice.
+    ///   - terms: the terms that replace those of each item. No item appears twice.
+    ///   - actor: the actor to record in the ledger.
+    ///   - dryRun: whether to return the outcome without changing anything.
+    /// - Returns: the changed capacities, or the buckets whose levels are too low.
     func setStock(
         _ levels: [StockLevel], terms: [ItemTerms], actor: String, dryRun: Bool
     ) async throws(StoreError) -> StockLevelOutcome
 
-    /// Closes or reopens an item. If that is news, its first bucket gets a `stock` entry of 0, and a new version.
+    /// Closes or reopens an item.
     ///
-    /// - Returns: whether the item has buckets. If not, nothing is done.
+    /// If this changes the item's state, the store writes a ledger entry of the kind `stock` with a delta of 0 for the
+    /// item's first bucket, and raises that bucket's version.
+    ///
+    /// - Parameters:
+    ///   - isClosed: `true` to close the item, or `false` to reopen it.
+    ///   - item: the name of the item.
+    ///   - actor: the actor to record in the ledger.
+    /// - Returns: whether the item has any buckets. If it has none, the store must change nothing.
     func setClosed(_ isClosed: Bool, item: String, actor: String) async throws(StoreError) -> Bool
 
-    /// The items that have terms, or were ever closed, sorted by their bytes, at most `limit` after `last`.
+    /// Reads a page of the items that have terms or have ever been closed.
+    ///
+    /// - Parameters:
+    ///   - last: the name after which the page begins, or `nil` for the first page.
+    ///   - limit: the maximum number of items to return.
+    /// - Returns: the items, sorted by the bytes of their names.
     func itemStates(after last: String?, limit: Int) async throws(StoreError) -> [ItemState]
 
-    /// Like ``setStock(_:terms:actor:dryRun:)``, where each count gives its bucket the capacity of its sold units plus the count.
+    /// Applies a stocktake in one transaction, or changes nothing.
     ///
-    /// The key is stored with the effect and never forgotten. If it is known, the counts are skipped, and only the levels and
-    /// terms are set. The default implementation throws ``StoreError/Code/misconfigured``.
+    /// The method works like ``setStock(_:terms:actor:dryRun:)``, and also sets the capacity of each counted bucket to
+    /// its sold units plus the count.
+    ///
+    /// The store must write the idempotency key in the same transaction, and must never delete it. If it already has
+    /// the key, it skips the counts, and sets only the levels and terms. The default implementation throws
+    /// ``StoreError/Code/misconfigured``.
+    ///
+    /// - Parameter stocktake: the counts, levels and terms, with the idempotency key.
+    /// - Returns: the result of the stocktake, or the reason why nothing was changed.
     func count(_ stocktake: Stocktake) async throws(StoreError) -> StocktakeOutcome
 }
 
 extension InventoryStore {
-    /// Throws ``StoreError/Code/misconfigured``.
+    /// Throws ``StoreError/Code/misconfigured``, because a store supports stocktakes only if it implements this method.
     public func count(_ stocktake: Stocktake) async throws(StoreError) -> StocktakeOutcome {
         throw StoreError(.misconfigured, "The store, or a wrapper around it, must implement `count(_:)` for this.")
     }
 }
 
-/// The capacity that a bucket is to have.
+/// The capacity that you want a bucket to have, for ``Inventory/set(_:terms:actor:dryRun:)``.
+///
+/// ```swift
+/// let shirts = StockLevel(.counted("shirt"), capacity: 200)
+/// let seat = StockLevel(.seat("gala", "A1"), at: SeatLocation(row: "A", position: 1))
+/// ```
 public struct StockLevel: Sendable, Hashable {
-    /// Which bucket.
+    /// The bucket whose capacity is set.
     public let bucket: Bucket
-    /// With what is held and sold: 0 ... ``Bucket/maximumCapacity``.
+    /// The total number of units, including those that are held and sold, from 0 to ``Bucket/maximumCapacity``.
     public let capacity: Int
-    /// Where a seat is. With `nil`, it keeps the location that it has. Only a ``SeatingStore`` keeps locations.
+    /// The location of a seat in its hall, or `nil` to keep the location that is stored.
+    ///
+    /// Only seats can have a location, and only a ``SeatingStore`` can store it.
     public var location: SeatLocation?
 
-    /// Makes a level.
+    /// Creates a level that sets the capacity of a bucket.
+    ///
+    /// - Parameters:
+    ///   - bucket: the bucket whose capacity is set.
+    ///   - capacity: the total number of units, including those that are held and sold.
     public init(_ bucket: Bucket, capacity: Int) {
         (self.bucket, self.capacity) = (bucket, capacity)
     }
 
-    /// Makes the level of a seat with a location.
+    /// Creates a level that sets the capacity and the location of a seat.
+    ///
+    /// - Parameters:
+    ///   - bucket: the seat.
+    ///   - capacity: 1 to offer the seat, or 0 to withhold it from sale.
+    ///   - location: the seat's location, or `nil` to keep the location that is stored.
     public init(_ bucket: Bucket, capacity: Int = 1, at location: SeatLocation?) {
         self.init(bucket, capacity: capacity)
         self.location = location
     }
 }
 
-/// A bucket that is new, or has another capacity.
+/// A report that a bucket was created or got a different capacity.
 public struct CapacityChange: Sendable, Hashable {
-    /// Which bucket.
+    /// The bucket that was created or changed.
     public let bucket: Bucket
-    /// `nil` for a new one.
+    /// The previous capacity, or `nil` if the bucket is new.
     public let before: Int?
-    /// Its new capacity.
+    /// The capacity after the change.
     public let after: Int
 
-    /// For stores.
+    /// Creates a change. Only authors of stores need this initializer.
+    ///
+    /// - Parameters:
+    ///   - bucket: the bucket that was created or changed.
+    ///   - before: the previous capacity, or `nil` if the bucket is new.
+    ///   - after: the capacity after the change.
     public init(bucket: Bucket, before: Int?, after: Int) {
         (self.bucket, self.before, self.after) = (bucket, before, after)
     }
 }
 
-/// What came of setting capacities.
+/// The result of ``InventoryStore/setStock(_:terms:actor:dryRun:)``, which only authors of stores need.
 public enum StockLevelOutcome: Sendable, Hashable {
-    /// What changed, or would, in the order of the levels.
+    /// The levels and terms were set, or would be in a dry run. The value lists the changed capacities in the order of
+    /// the levels.
     case done([CapacityChange])
-    /// These buckets have so many held and sold, which is more than their levels. Nothing was changed.
+    /// Nothing was changed, because some levels are too low. Each line has such a bucket and the number of its held and
+    /// sold units.
     case belowCommitments([Line])
 }

@@ -1,44 +1,76 @@
-/// How an item is sold.
+/// The conditions under which an item is sold: a limit for each buyer, a sale window, and attributes of your own.
+///
+/// ```swift
+/// let terms = ItemTerms("concert", limitPerBuyer: 4, attributes: ["title": "Spring concert"])
+/// try await service.inventory.set(terms: [terms], actor: "box office")
+/// ```
+///
+/// New terms replace an item's previous terms as a whole.
 public struct ItemTerms: Sendable, Hashable {
-    /// Which item.
+    /// The name of the item to which the terms apply.
     public var item: String
-    /// How many units one holder may have, held and sold, over all of its seats or nights: 1 ... 1,000,000,000; `nil` for any
-    /// number. Who has more already keeps them.
+    /// The maximum number of units that one holder may have, or `nil` for no limit.
+    ///
+    /// The limit counts held and sold units over all seats or nights of the item. It must be from 1 to 1,000,000,000,
+    /// and the default is `nil`. Holders who already have more units keep them.
     public var limitPerBuyer: Int?
-    /// The application's own, such as a title: at most 4,096 bytes in all.
+    /// Your application's own data about the item, such as a title.
+    ///
+    /// The keys and values may have 4,096 bytes of UTF-8 in total. The dictionary is empty by default.
     public var attributes: [String: String]
-    /// When it is on sale. By default it always is.
+    /// The period in which the item is on sale. By default, it is always on sale.
     public var window: SaleWindow = SaleWindow()
 
-    /// Makes terms.
+    /// Creates the terms of an item that has no sale window.
+    ///
+    /// - Parameters:
+    ///   - item: the name of the item.
+    ///   - limitPerBuyer: the maximum number of units that one holder may have, or `nil` for no limit.
+    ///   - attributes: your application's own data about the item.
     public init(_ item: String, limitPerBuyer: Int? = nil, attributes: [String: String] = [:]) {
         (self.item, self.limitPerBuyer, self.attributes) = (item, limitPerBuyer, attributes)
     }
 
-    /// Makes terms for an item that is on sale only for some time.
+    /// Creates the terms of an item that is on sale only for a period.
+    ///
+    /// - Parameters:
+    ///   - item: the name of the item.
+    ///   - limitPerBuyer: the maximum number of units that one holder may have, or `nil` for no limit.
+    ///   - attributes: your application's own data about the item.
+    ///   - window: the period in which the item is on sale.
     public init(_ item: String, limitPerBuyer: Int? = nil, attributes: [String: String] = [:], window: SaleWindow) {
         self.init(item, limitPerBuyer: limitPerBuyer, attributes: attributes)
         self.window = window
     }
 }
 
-/// An item as a store has it.
+/// The stored terms of an item and whether it is closed, as ``Inventory/items()`` returns them.
 public struct ItemState: Sendable, Hashable {
-    /// How it is sold.
+    /// The item's name and the conditions under which it is sold.
     public let terms: ItemTerms
-    /// Whether it is offered no more.
+    /// Whether the item was closed with ``Inventory/close(_:actor:)`` and has not been reopened.
+    ///
+    /// The item's ``SaleWindow`` does not affect this value.
     public let isClosed: Bool
 
-    /// For stores.
+    /// Creates the state of an item. Only authors of stores need this initializer.
+    ///
+    /// - Parameters:
+    ///   - terms: the item's terms.
+    ///   - isClosed: whether the item is closed.
     public init(terms: ItemTerms, isClosed: Bool) {
         (self.terms, self.isClosed) = (terms, isClosed)
     }
 }
 
-/// Why a holder may not have units that are free. New cases may come: always have a `default`.
+/// The reason why an item's terms forbid a request for free units, which only authors of stores need.
+///
+/// A store reports it in ``Shortage/restriction``. New cases may come: always have a `default`.
 public enum ItemRestriction: Sendable, Hashable, Codable {
-    /// The item is closed, or outside its ``SaleWindow``. Before the window opens, ``Shortage/opensAt`` says when.
+    /// The item is closed, or the time is outside its ``SaleWindow``.
+    ///
+    /// If the window has not opened yet, ``Shortage/opensAt`` has the opening time.
     case closed
-    /// The holder has `current` units of the item, and would have more than `limit`.
+    /// The holder has `current` units of the item, and the request would take them above `limit`.
     case buyerLimit(limit: Int, current: Int)
 }

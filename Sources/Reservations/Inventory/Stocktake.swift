@@ -1,27 +1,39 @@
-/// How many units of a counted item are on the shelf.
+/// The number of units of a counted item that are on the shelf, for
+/// ``Inventory/count(_:levels:terms:actor:key:dryRun:)``.
 public struct StockCount: Sendable, Hashable {
-    /// The item's only bucket.
+    /// The counted bucket of the item.
     public let bucket: Bucket
-    /// The units that are not sold yet, including those that are held.
+    /// The number of units that are not sold yet, including those that buyers hold.
+    ///
+    /// It must be at least 0. Together with the sold units, it must not exceed ``Bucket/maximumCapacity``.
     public let onHand: Int
 
-    /// Makes a count.
+    /// Creates the count of one item.
+    ///
+    /// - Parameters:
+    ///   - item: the name of the counted item.
+    ///   - onHand: the number of units that are not sold yet, including those that buyers hold.
     public init(_ item: String, onHand: Int) {
         bucket = .counted(item)
         self.onHand = onHand
     }
 }
 
-/// The result of ``Inventory/count(_:levels:terms:actor:key:dryRun:)``.
+/// The result of a stocktake with ``Inventory/count(_:levels:terms:actor:key:dryRun:)``.
 public struct StocktakeResult: Sendable, Hashable {
-    /// Whether the counts were skipped, because they had been applied under this key before.
+    /// Whether the counts were skipped, because they had already been applied with this idempotency key.
     public let isRepetition: Bool
     /// The capacities that changed: first those of the counts, then those of the levels.
     public let changes: [CapacityChange]
-    /// For each count, how many units are for sale afterwards.
+    /// The number of units that are for sale after the stocktake, for each count in the order in which you passed them.
     public let available: [Int]
 
-    /// Makes a result. Stores call this.
+    /// Creates a result. Only authors of stores need this initializer.
+    ///
+    /// - Parameters:
+    ///   - isRepetition: whether the counts were skipped.
+    ///   - changes: the capacities that changed: first those of the counts, then those of the levels.
+    ///   - available: the number of units that are for sale afterwards, for each count.
     public init(isRepetition: Bool, changes: [CapacityChange], available: [Int]) {
         self.isRepetition = isRepetition
         self.changes = changes
@@ -29,30 +41,35 @@ public struct StocktakeResult: Sendable, Hashable {
     }
 }
 
-/// What a store gets in ``InventoryStore/count(_:)``. No bucket and no item stands twice.
+/// The request that the service passes to ``InventoryStore/count(_:)``, which only authors of stores need.
+///
+/// The service has validated it: no bucket appears twice among the counts and levels, and no item appears twice among
+/// the terms.
 public struct Stocktake: Sendable, Hashable {
-    /// There is at least one count.
+    /// The counted units. The array has at least one element.
     public let counts: [StockCount]
-    /// Capacities to set in the same transaction.
+    /// The capacities that the store must set in the same transaction.
     public let levels: [StockLevel]
-    /// Terms to set in the same transaction.
+    /// The terms that the store must set in the same transaction.
     public let terms: [ItemTerms]
-    /// Who has counted, for the ledger.
+    /// The actor that the store records in the ledger.
     public let actor: String
-    /// The idempotency key of the counts.
+    /// The idempotency key, which applies to the counts but not to the levels and terms.
     public let request: RequestKey
-    /// Whether the store only reports what would happen.
+    /// Whether the store must only report what would happen, without changing anything or storing the key.
     public let isDryRun: Bool
 }
 
-/// What a store answers to ``InventoryStore/count(_:)``. Only ``done(_:)`` changes anything.
+/// The result of ``InventoryStore/count(_:)``, which only authors of stores need.
+///
+/// With any outcome other than ``done(_:)``, the store must have changed nothing.
 public enum StocktakeOutcome: Sendable, Hashable {
-    /// The stocktake was applied, or would be.
+    /// The stocktake was applied, or would be in a dry run.
     case done(StocktakeResult)
-    /// These buckets have this many units held and sold, which is more than their new capacities.
+    /// Some new capacities are too low. Each line has such a bucket and the number of its held and sold units.
     case belowCommitments([Line])
-    /// With its sold units, this bucket would exceed ``Bucket/maximumCapacity``.
+    /// The count and the sold units of this bucket together would exceed ``Bucket/maximumCapacity``.
     case aboveMaximum(Bucket)
-    /// The key cannot be used.
+    /// The idempotency key was used for different counts, or another request with it is still running.
     case key(KeyProblem)
 }

@@ -1,4 +1,4 @@
-/// Hears what a service or a waiting line does, for your own statistics, logs or response headers.
+/// A type that is notified of what a service or a waiting line does, for your own statistics, logs or response headers.
 ///
 /// ```swift
 /// struct TokenLog: ReservationObserver {
@@ -10,40 +10,53 @@
 /// configuration.observer = TokenLog()
 /// ```
 ///
-/// Use an observer in place of a wrapper around the store: a wrapper gets every call by itself, and so loses group commit.
-/// The methods are called from many tasks at once, and must return quickly. By default they do nothing.
+/// Set ``ReservationService/Configuration/observer`` to receive `didClaim` and `didReplay`. Set
+/// ``WaitingLine/Configuration/observer`` to receive `didEnqueue` and `didDecide`. The methods are called from many
+/// tasks at once, and must return quickly. By default they do nothing.
+///
+/// Prefer an observer to a wrapper around the store. A wrapper receives each call separately, which turns off group
+/// commit.
 public protocol ReservationObserver: Sendable {
-    /// A strategy has brought a claim to the store, or a read has found its cart sold out. One `reserve` may do this several times,
-    /// for example after a lost answer. The method sees the caller's task-local values, also if the claim was part of a batch.
+    /// Called when a strategy has the result of a claim, or when a read has found that the claim's cart is sold out.
+    ///
+    /// One call of `reserve` can cause several notifications, for example if it retries after a lost response. The
+    /// method sees the caller's task-local values, even if the claim was part of a batch.
     ///
     /// - Parameters:
-    ///   - claim: what was asked for.
-    ///   - result: the store's answer, with the number of attempts and the fencing token.
+    ///   - claim: the request for a hold.
+    ///   - result: the store's outcome or error, with the number of attempts and the fencing token.
     ///   - duration: how long the caller waited for this result.
     func didClaim(_ claim: Claim, result: StrategyResult, duration: Duration)
 
-    /// A call got the answer of an earlier request, and changed nothing. The method sees the caller's task-local values.
+    /// Called when a call has returned the result of an earlier request, and has changed nothing.
     ///
-    /// - Parameter operation: as in the metrics: `reserve`, `confirm`, `restock` and so on.
+    /// The method sees the caller's task-local values.
+    ///
+    /// - Parameter operation: the name of the operation as it appears in the metrics, such as `reserve`, `confirm` or
+    ///   `restock`.
     func didReplay(operation: String)
 
-    /// A waiting line has accepted these claims in this process.
+    /// Called when a waiting line has accepted requests in this process.
+    ///
+    /// - Parameter claims: the accepted requests.
     func didEnqueue(_ claims: [Claim])
 
-    /// This process has decided these requests of a waiting line. Another process may have accepted them.
+    /// Called when this process has decided requests of a waiting line.
+    ///
+    /// - Parameter verdicts: the decision on each request. Another process may have accepted these requests.
     func didDecide(_ verdicts: [BatchOutcome.Verdict])
 }
 
 extension ReservationObserver {
-    /// Does nothing.
+    /// Ignores the claim. This is the default implementation.
     public func didClaim(_ claim: Claim, result: StrategyResult, duration: Duration) {}
 
-    /// Does nothing.
+    /// Ignores the repeated request. This is the default implementation.
     public func didReplay(operation: String) {}
 
-    /// Does nothing.
+    /// Ignores the accepted requests. This is the default implementation.
     public func didEnqueue(_ claims: [Claim]) {}
 
-    /// Does nothing.
+    /// Ignores the decisions. This is the default implementation.
     public func didDecide(_ verdicts: [BatchOutcome.Verdict]) {}
 }

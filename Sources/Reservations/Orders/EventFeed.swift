@@ -1,20 +1,36 @@
-/// Reports what happens to reservations in all processes. Get it from ``ReservationService/feed``. It needs an ``OrderStore``.
+/// A feed that reports what happens to reservations, in all processes that share the store.
 ///
-/// The feed never skips a committed event, and the events of a reservation come in their order. To continue later, store the
-/// ``ReservationEvent/bookmark`` of the last event that you have handled.
+/// ```swift
+/// for try await event in service.feed.events(after: savedBookmark) where event.kind == .confirmed {
+///     try await ship(event.reservation, saving: event.bookmark)
+/// }
+/// ```
+///
+/// Get the feed from ``ReservationService/feed``. The store must conform to ``OrderStore``.
+///
+/// The feed never skips a committed event, and it delivers the events of each reservation in order. It does not
+/// remember how far you have read. To continue later, store the ``ReservationEvent/bookmark`` of the last event that
+/// you have handled.
 public struct EventFeed: Sendable {
     let service: ReservationService
 
     private static let pollInterval: Duration = .milliseconds(200)
 
-    /// Returns the events that follow a bookmark. Even if the page is not full, more events may follow it.
+    /// Reads a page of the events that follow a bookmark.
+    ///
+    /// Even if the page is not full, more events may follow it. If there are no events yet, the call polls the store
+    /// every 200 ms until one arrives or `wait` has passed.
     ///
     /// - Parameters:
-    ///   - bookmark: the bookmark of the last event or page that you have handled, or `"0"` for the store's beginning.
-    ///   - limit: the greatest number of events to return, from 1 to 1,000.
-    ///   - wait: how long to wait if there are no events, up to a day.
-    /// - Throws: ``ReservationError/Code/invalidRequest(_:)`` if the text is no bookmark, or if the store has lost that part of
-    ///   its history in a restore or a failover.
+    ///   - bookmark: the bookmark of the last event or page that you have handled, or `"0"` for the beginning of the
+    ///     feed.
+    ///   - limit: the maximum number of events to return. It is clamped to the range from 1 to 1,000.
+    ///   - wait: how long to wait if there are no events, up to a day. By default, the call does not wait.
+    /// - Returns: the events, oldest first, and the bookmark for the next call. The page is empty if no event arrived
+    ///   in time.
+    /// - Throws: ``ReservationError/Code/invalidRequest(_:)`` if the text is not a bookmark, or if the store has lost
+    ///   that part of its history in a restore or a failover. It can also throw the common errors that
+    ///   ``ReservationService`` lists.
     public func page(
         after bookmark: String, limit: Int = 100, wait: Duration = .zero
     ) async throws(ReservationError) -> EventPage {
@@ -26,13 +42,19 @@ public struct EventFeed: Sendable {
         return try await page(from: start, limit: limit, wait: wait)
     }
 
-    /// Returns the events that follow a numeric cursor. Prefer a bookmark: after a restore, a cursor can skip events.
+    /// Reads a page of the events that follow a numeric cursor.
+    ///
+    /// Prefer the form that takes a bookmark. A cursor cannot detect that the store was restored, so it can then skip
+    /// events. In every other respect, the two forms behave alike.
     ///
     /// - Parameters:
-    ///   - cursor: the cursor of the last event or page that you have handled, or 0 for the store's beginning.
-    ///   - limit: the greatest number of events to return, from 1 to 1,000.
-    ///   - wait: how long to wait if there are no events, up to a day.
-    /// - Throws: ``ReservationError/Code/invalidRequest(_:)`` for a cursor that the store has not reached.
+    ///   - cursor: the cursor of the last event or page that you have handled, or 0 for the beginning of the feed.
+    ///   - limit: the maximum number of events to return. It is clamped to the range from 1 to 1,000.
+    ///   - wait: how long to wait if there are no events, up to a day. By default, the call does not wait.
+    /// - Returns: the events, oldest first, and the position for the next call. The page is empty if no event arrived
+    ///   in time.
+    /// - Throws: ``ReservationError/Code/invalidRequest(_:)`` if the store has not reached this cursor. It can also
+    ///   throw the common errors that ``ReservationService`` lists.
     public func page(
         after cursor: Int64 = 0, limit: Int = 100, wait: Duration = .zero
     ) async throws(ReservationError) -> EventPage {
@@ -88,14 +110,30 @@ public struct EventFeed: Sendable {
         )
     }
 
-    /// Returns the past and future events that follow a bookmark. The sequence throws if the store has lost that bookmark.
+    /// Returns a sequence of the past and future events that follow a bookmark.
+    ///
+    /// Nothing is read until you iterate. The iteration throws ``ReservationError/Code/invalidRequest(_:)`` if the text
+    /// is not a bookmark, or if the store has lost that part of its history.
+    ///
+    /// - Parameter bookmark: the bookmark of the last event or page that you have handled, or `"0"` for the beginning
+    ///   of the feed.
+    /// - Returns: a sequence that delivers events until its task is cancelled.
     public func events(after bookmark: String) -> Events { Events(feed: self, bookmark: bookmark) }
 
-    /// Returns the past and future events that follow a numeric cursor, by default all events.
+    /// Returns a sequence of the past and future events that follow a numeric cursor, or of all events by default.
+    ///
+    /// To continue after a restart, prefer the form that takes a bookmark. A cursor cannot detect that the store was
+    /// restored, so it can then skip events.
+    ///
+    /// - Parameter cursor: the cursor of the last event or page that you have handled, or 0 for the beginning of the
+    ///   feed.
+    /// - Returns: a sequence that delivers events until its task is cancelled.
     public func events(after cursor: Int64 = 0) -> Events { events(after: Bookmark(cursor: cursor).text) }
 
-    /// Waits through an outage of the store, and ends when its task is cancelled. It throws other errors, also if a restore
-    /// removes events that it has delivered.
+    /// An asynchronous sequence that delivers the events of the feed, and waits for new ones.
+    ///
+    /// The sequence retries while the store is busy or unreachable, and finishes when its task is cancelled. It throws
+    /// all other errors. In particular, it throws if a restore has removed events that it has already delivered.
     public struct Events: AsyncSequence, AsyncIteratorProtocol, Sendable {
         fileprivate let feed: EventFeed
         fileprivate var bookmark: String
@@ -103,10 +141,20 @@ public struct EventFeed: Sendable {
         /// The first read does not wait, so that a plain cursor becomes a bookmark at once.
         fileprivate var wait = Duration.zero
 
-        /// Every iterator begins at the same place.
+        /// Creates an iterator. Every iterator of a sequence starts at the same position.
+        ///
+        /// - Returns: an independent copy of the sequence.
         public func makeAsyncIterator() -> Events { self }
 
-        /// Waits for the next event.
+        /// Returns the next event, and waits for it if necessary.
+        ///
+        /// - Returns: the next event, or `nil` if the task is cancelled.
+        /// - Throws: a ``ReservationError`` with one of these codes:
+        ///   - ``ReservationError/Code/invalidRequest(_:)`` if the bookmark is invalid, or the store's history does not
+        ///     contain the current position.
+        ///   - ``ReservationError/Code/closed`` if the store has been closed.
+        ///   - ``ReservationError/Code/misconfigured`` or ``ReservationError/Code/failed``, as ``ReservationService``
+        ///     describes them.
         public mutating func next() async throws(ReservationError) -> ReservationEvent? {
             while !Task.isCancelled {
                 if let event = unread.popFirst() { return event }

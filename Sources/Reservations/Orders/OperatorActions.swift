@@ -1,31 +1,70 @@
-/// Ends anybody's reservations: ``ReservationService/acting(as:reason:)``. The ledger and the feed say `actor: reason`.
+/// The calls with which an operator confirms, cancels, returns or exchanges the reservations of any holder.
 ///
-/// Each call answers and throws as the buyer's does.
+/// ```swift
+/// try await service.acting(as: "support", reason: "concert moved").giveBack(order.id)
+/// ```
+///
+/// Get this value from ``ReservationService/acting(as:reason:)``. Each call behaves like the corresponding call for
+/// buyers, but does not check the holder. The ledger and the feed record `actor: reason` as the actor. If the actor or
+/// the reason is invalid, each call throws ``ReservationError/Code/invalidRequest(_:)``.
 public struct OperatorActions: Sendable {
     let service: ReservationService
     let actor: String
     let reason: String
 
-    /// Sells what is held. The reference is the key of ``ReservationService/confirm(_:for:key:)``: one payment may come both ways.
+    /// Confirms any holder's hold, which turns its held units into sold units.
+    ///
+    /// The reference is the same idempotency key as the `key` of ``ReservationService/confirm(_:for:key:)``. If one
+    /// payment reaches you through both calls, it is therefore recognized as a repetition, not as a second payment.
+    ///
+    /// - Parameters:
+    ///   - id: the id of the hold.
+    ///   - reference: the idempotency key, normally the payment's id. It is stored as ``Reservation/reference``. If it
+    ///     is `nil`, the call also succeeds for a reservation that is already confirmed.
+    /// - Returns: the reservation in its current state.
+    /// - Throws: the same errors as ``ReservationService/confirm(_:for:key:)``.
     @discardableResult
     public func confirm(_ id: ReservationID, reference: String? = nil) async throws(ReservationError) -> Reservation {
         if let reference { try service.limits.check(reference: reference) }
         return try await resolve(.confirm, id, key: reference)
     }
 
-    /// Ends a hold.
+    /// Cancels any holder's hold and frees its units.
+    ///
+    /// The call is idempotent: it also succeeds if the hold was cancelled before.
+    ///
+    /// - Parameter id: the id of the hold.
+    /// - Returns: the cancelled reservation.
+    /// - Throws: the same errors as ``ReservationService/cancel(_:for:key:)``.
     @discardableResult
     public func cancel(_ id: ReservationID) async throws(ReservationError) -> Reservation {
         try await resolve(.cancel, id, key: nil)
     }
 
-    /// Takes back all that was sold.
+    /// Returns all units of any holder's confirmed reservation to the stock.
+    ///
+    /// The call is idempotent: it also succeeds if the reservation was returned before. It does not refund the payment.
+    ///
+    /// - Parameter id: the id of the confirmed reservation.
+    /// - Returns: the reservation in the state `returned`.
+    /// - Throws: the same errors as ``ReservationService/giveBack(_:for:key:)``.
     @discardableResult
     public func giveBack(_ id: ReservationID) async throws(ReservationError) -> Reservation {
         try await resolve(.return, id, key: nil)
     }
 
-    /// Takes back a part: see ``Orders/giveBack(_:of:for:key:)``.
+    /// Returns some units of any holder's confirmed reservation to the stock, in one transaction.
+    ///
+    /// The call behaves like ``Orders/giveBack(_:of:for:key:)``, and shares its idempotency keys. Refund the units only
+    /// if the call succeeds.
+    ///
+    /// - Parameters:
+    ///   - lines: the units that the buyer gives back.
+    ///   - id: the id of the confirmed reservation.
+    ///   - key: the idempotency key of this return. It is valid for all ids of the order.
+    /// - Returns: a confirmed reservation of the remaining units, with **a new id** and the same reference. If no units
+    ///   remain, it is the old reservation in the state `returned`.
+    /// - Throws: the same errors as ``Orders/giveBack(_:of:for:key:)``.
     @discardableResult
     public func giveBack(_ lines: [Line], of id: ReservationID, key: String) async throws(ReservationError)
         -> Reservation
@@ -33,7 +72,17 @@ public struct OperatorActions: Sendable {
         try await service.orders.giveBack(lines, of: id, holder: nil, actor: signature(), key: key)
     }
 
-    /// Exchanges what was sold for other units: see ``Orders/exchange(_:to:for:key:)``.
+    /// Exchanges the units of any holder's confirmed reservation for other units, in one transaction.
+    ///
+    /// The call behaves like ``Orders/exchange(_:to:for:key:)``, and shares its idempotency keys. If the exchange is
+    /// refused, the buyer keeps the old units.
+    ///
+    /// - Parameters:
+    ///   - id: the id of the confirmed reservation.
+    ///   - lines: all units that the buyer has after the exchange.
+    ///   - key: the idempotency key of this exchange. It is valid for all ids of the order.
+    /// - Returns: a confirmed reservation with **a new id** and the same reference.
+    /// - Throws: the same errors as ``Orders/exchange(_:to:for:key:)``.
     @discardableResult
     public func exchange(_ id: ReservationID, to lines: [Line], key: String) async throws(ReservationError)
         -> Reservation

@@ -1,34 +1,41 @@
-/// What the audit found wrong with changes and buyers' limits.
+/// An inconsistency that the audit has found in changed reservations, the terms of items, or the locations of seats.
+///
+/// ``AuditReport/orderFindings`` lists these findings.
 public struct OrderFinding: Sendable, Hashable, Codable {
-    /// Which rule is broken. New cases may come: always have a `default`.
+    /// The rules that a reservation can violate. New cases may come: always have a `default`.
     public enum Rule: String, Sendable, Hashable, Codable, CaseIterable {
-        /// Two linked reservations do not name each other, or have different holders, or the replaced one lives.
+        /// A reservation and its replacement do not refer to each other, have different holders, or the replaced one is
+        /// still held or confirmed.
         case link
-        /// A change has extended the hard deadline.
+        /// A reservation has a later hard deadline than the one that it replaces.
         case deadline
-        /// The rest of a partial return has more than was bought.
+        /// The reservation that remains after a partial return has more units of a bucket than the original.
         case partialReturn
-        /// A holder came to have more of an item than its limit, after that was set.
+        /// A holder has acquired more units of an item than its limit allows, after the limit was set.
         case buyerLimit
-        /// An exchange does not replace a returned reservation with the same reference.
+        /// A reservation is marked as an exchange, but does not replace a returned reservation with the same reference.
         case exchange
-        /// Units were taken outside their item's ``SaleWindow``, after that was set.
+        /// Units were reserved outside their item's ``SaleWindow``, after the window was set.
         case saleWindow
-        /// A live reservation has a seat whose location is also that of another seat.
+        /// A held or confirmed reservation has a seat that shares its location with another seat.
         case seatLocation
     }
 
-    /// Which rule is broken.
+    /// The rule that is violated.
     public let rule: Rule
-    /// By which reservation.
+    /// The id of the reservation that violates the rule.
     public let reservation: ReservationID
 
-    /// For stores.
+    /// Creates a finding. Only authors of stores need this initializer.
+    ///
+    /// - Parameters:
+    ///   - rule: the rule that is violated.
+    ///   - reservation: the id of the reservation that violates it.
     public init(_ rule: Rule, _ reservation: ReservationID) {
         (self.rule, self.reservation) = (rule, reservation)
     }
 
-    /// One sentence.
+    /// An English sentence that describes the finding and names the reservation.
     public var detail: String {
         switch rule {
         case .link: "Reservation \(reservation) does not agree with one that it is linked to."

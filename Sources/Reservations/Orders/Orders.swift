@@ -1,4 +1,15 @@
-/// Changes and finds reservations: ``ReservationService/orders``. Needs an ``OrderStore``.
+/// The calls that change, exchange, partly return and search for reservations.
+///
+/// ```swift
+/// let seats = [Line(.seat("concert", "A1")), Line(.seat("concert", "A2"))]
+/// let changed = try await service.orders.change(hold.id, to: seats, for: "buyer-7", key: "click-2")
+/// // From here on, use `changed.id`.
+/// ```
+///
+/// Get this value from ``ReservationService/orders``. The store must conform to ``OrderStore``.
+///
+/// The lines of a reservation never change. A change, an exchange or a partial return therefore replaces the
+/// reservation with one that has a new id. ``Reservation/replaces`` and ``Reservation/replacedBy`` link the two.
 public struct Orders: Sendable {
     let service: ReservationService
 
@@ -6,17 +17,34 @@ public struct Orders: Sendable {
     private var caller: StoreCaller { service.caller }
     private var resolver: Resolver { service.resolver }
 
-    /// Gives a hold other lines. If that cannot be done, the buyer keeps what they had.
+    /// Replaces a hold with one that has different lines, in one transaction.
+    ///
+    /// The old hold is cancelled, and the new one expires when the old one would have. If the change is refused, the
+    /// buyer keeps the old hold. Only the additional units have to be free and on sale.
+    ///
+    /// The call is idempotent: if you repeat it with the same id and key, it returns the reservation that the first
+    /// call created.
     ///
     /// - Parameters:
-    ///   - id: which hold. It is cancelled.
-    ///   - lines: all that the buyer wants from now on.
-    ///   - holder: whose it is.
-    ///   - key: the idempotency key.
-    /// - Returns: a hold with **a new id**, which ends when the old one would have.
-    /// - Throws: as ``ReservationService/reserve(_:for:ttl:key:)``, about what is wanted in addition;
-    ///   ``ReservationError/Code/invalidRequest(_:)`` if that has a waiting line; ``ReservationError/Code/alreadyChanged(to:)``,
-    ///   ``ReservationError/Code/holdExpired(at:)`` and the like when it is not held any more.
+    ///   - id: the id of the hold to replace.
+    ///   - lines: the complete new cart, including the lines that the buyer keeps.
+    ///   - holder: the buyer who owns the hold.
+    ///   - key: the idempotency key of this change.
+    /// - Returns: the new hold, which has **a new id**.
+    /// - Throws: one of the common errors that ``ReservationService`` lists, or one of these:
+    ///   - ``ReservationError/Code/outOfStock(_:)``,
+    ///     ``ReservationError/Code/seatUnavailable(conflicts:yours:alternatives:)`` or
+    ///     ``ReservationError/Code/unknownBucket(_:)`` if the additional units are not available.
+    ///   - ``ReservationError/Code/itemClosed(_:)``, ``ReservationError/Code/itemNotOpen(_:opensAt:)`` or
+    ///     ``ReservationError/Code/buyerLimit(item:limit:current:)`` if an item's terms refuse the additional units.
+    ///   - ``ReservationError/Code/holdExpired(at:)``, ``ReservationError/Code/alreadyConfirmed(at:)``,
+    ///     ``ReservationError/Code/alreadyCancelled(at:)``, ``ReservationError/Code/alreadyReturned(at:)`` or
+    ///     ``ReservationError/Code/alreadyChanged(to:)`` if the reservation is not held any more.
+    ///   - ``ReservationError/Code/notFound`` if the holder has no reservation with this id.
+    ///   - ``ReservationError/Code/idempotencyKeyReused`` if the key was used to change this hold to different lines.
+    ///   - ``ReservationError/Code/idempotencyInProgress`` if another call with this key is still running.
+    ///   - ``ReservationError/Code/invalidRequest(_:)`` if an argument is invalid or exceeds a limit, or if the change
+    ///     adds units of an item that has a waiting line.
     public func change(
         _ id: ReservationID, to lines: [Line], for holder: String, key: String
     ) async throws(ReservationError) -> Reservation {
@@ -31,19 +59,38 @@ public struct Orders: Sendable {
         }
     }
 
-    /// Exchanges what was sold for other units, in one transaction. If those cannot be had, the buyer keeps the old ones.
+    /// Exchanges the units of a confirmed reservation for other units, in one transaction.
     ///
-    /// Call it from your backend, once you have settled any difference in price. The buyer's limit counts only the result.
+    /// The old reservation is returned, and the new one is confirmed at once. If the exchange is refused, the buyer
+    /// keeps the old units. An item's limit for each buyer counts only what the buyer has afterwards. The call involves
+    /// no payment, so call it from your backend once you have settled any difference in price.
+    ///
+    /// The call is idempotent, and its key is valid for all ids of the order. A repeated call changes nothing, even if
+    /// it names the id of a later reservation.
     ///
     /// - Parameters:
-    ///   - id: which confirmed reservation. It is returned.
-    ///   - lines: all that the buyer has afterwards. Units that are in both are kept.
-    ///   - holder: whose it is.
-    ///   - key: the idempotency key. It counts for the whole order: a repetition that names a later id changes nothing.
-    /// - Returns: a confirmed reservation with **a new id**, the same reference, and ``Reservation/isExchange``.
-    /// - Throws: as ``ReservationService/reserve(_:for:ttl:key:)``, about the new units;
-    ///   ``ReservationError/Code/invalidRequest(_:)`` if there are none, or if they have a waiting line;
-    ///   ``ReservationError/Code/notConfirmed``, ``ReservationError/Code/alreadyChanged(to:)`` and the like if it is not confirmed.
+    ///   - id: the id of the confirmed reservation.
+    ///   - lines: all units that the buyer has after the exchange. The buyer keeps those that are also in the old
+    ///     reservation.
+    ///   - holder: the buyer who owns the reservation.
+    ///   - key: the idempotency key of this exchange.
+    /// - Returns: a confirmed reservation with **a new id** and the same reference. Its ``Reservation/isExchange`` is
+    ///   `true`.
+    /// - Throws: one of the common errors that ``ReservationService`` lists, or one of these:
+    ///   - ``ReservationError/Code/outOfStock(_:)``,
+    ///     ``ReservationError/Code/seatUnavailable(conflicts:yours:alternatives:)`` or
+    ///     ``ReservationError/Code/unknownBucket(_:)`` if the new units are not available.
+    ///   - ``ReservationError/Code/itemClosed(_:)``, ``ReservationError/Code/itemNotOpen(_:opensAt:)`` or
+    ///     ``ReservationError/Code/buyerLimit(item:limit:current:)`` if an item's terms refuse the new units.
+    ///   - ``ReservationError/Code/notConfirmed``, ``ReservationError/Code/holdExpired(at:)`` or
+    ///     ``ReservationError/Code/alreadyCancelled(at:)`` if the reservation was never confirmed.
+    ///   - ``ReservationError/Code/alreadyReturned(at:)`` or ``ReservationError/Code/alreadyChanged(to:)`` if the
+    ///     reservation was returned or replaced.
+    ///   - ``ReservationError/Code/notFound`` if the holder has no reservation with this id.
+    ///   - ``ReservationError/Code/idempotencyKeyReused`` if the key was used for a different exchange of this order.
+    ///   - ``ReservationError/Code/idempotencyInProgress`` if another call with this key is still running.
+    ///   - ``ReservationError/Code/invalidRequest(_:)`` if an argument is invalid or exceeds a limit, if `lines` has no
+    ///     new unit, or if a new unit belongs to an item that has a waiting line.
     public func exchange(
         _ id: ReservationID, to lines: [Line], for holder: String, key: String
     ) async throws(ReservationError) -> Reservation {
@@ -104,18 +151,32 @@ public struct Orders: Sendable {
         try await caller.withRetry { () async throws(StoreError) in try await caller.store.hasRequest(request.name) }
     }
 
-    /// Takes back a part of what was sold.
+    /// Returns some units of a confirmed reservation to the stock, in one transaction.
+    ///
+    /// The old reservation gets the state `returned`, and a new confirmed reservation has the remaining units. The call
+    /// does not refund the payment. Refund the units only if the call succeeds.
+    ///
+    /// The call is idempotent, and its key is valid for all ids of the order, also across exchanges. A repeated call
+    /// returns no further units, even if it names the id of a later reservation.
     ///
     /// - Parameters:
-    ///   - lines: what is given back.
-    ///   - id: which reservation. It is returned.
-    ///   - holder: whose it is.
-    ///   - key: the idempotency key. It counts for the whole order, also across exchanges: a repetition that names a later id
-    ///     returns nothing more.
-    /// - Returns: the rest, confirmed, with **a new id** and the same reference; the returned reservation if nothing is left.
-    /// - Throws: as ``ReservationService/giveBack(_:for:key:)``; ``ReservationError/Code/invalidRequest(_:)`` for more than it has;
-    ///   ``ReservationError/Code/alreadyChanged(to:)`` or ``ReservationError/Code/alreadyReturned(at:)`` if a return with another
-    ///   key came first. Do not refund in those cases.
+    ///   - lines: the units that the buyer gives back.
+    ///   - id: the id of the confirmed reservation.
+    ///   - holder: the buyer who owns the reservation.
+    ///   - key: the idempotency key of this return.
+    /// - Returns: a confirmed reservation of the remaining units, with **a new id** and the same reference. If no units
+    ///   remain, it is the old reservation in the state `returned`.
+    /// - Throws: one of the common errors that ``ReservationService`` lists, or one of these:
+    ///   - ``ReservationError/Code/alreadyChanged(to:)`` or ``ReservationError/Code/alreadyReturned(at:)`` if another
+    ///     request, such as a return with a different key, has replaced or returned the reservation first. Do not
+    ///     refund in that case.
+    ///   - ``ReservationError/Code/notConfirmed``, ``ReservationError/Code/holdExpired(at:)`` or
+    ///     ``ReservationError/Code/alreadyCancelled(at:)`` if the reservation was never confirmed.
+    ///   - ``ReservationError/Code/notFound`` if the holder has no reservation with this id.
+    ///   - ``ReservationError/Code/idempotencyKeyReused`` if the key was used to return different units of this order.
+    ///   - ``ReservationError/Code/idempotencyInProgress`` if another call with this key is still running.
+    ///   - ``ReservationError/Code/invalidRequest(_:)`` if an argument is invalid, or `lines` has more units than the
+    ///     reservation.
     public func giveBack(
         _ lines: [Line], of id: ReservationID, for holder: String, key: String
     ) async throws(ReservationError) -> Reservation {
@@ -177,17 +238,32 @@ public struct Orders: Sendable {
         }
     }
 
-    /// Like ``ReservationService/status(_:for:)``, for anybody's reservation.
+    /// Reads the current state of a reservation, whoever its holder is.
+    ///
+    /// The call behaves like ``ReservationService/status(_:for:)``, but does not check the holder. Use it for operators
+    /// and backends, not on behalf of a buyer.
+    ///
+    /// - Parameter id: the id of the reservation.
+    /// - Returns: the reservation. If a hold was confirmed after it had expired, this is the reservation that replaced
+    ///   it.
+    /// - Throws: ``ReservationError/Code/notFound`` if there is no reservation with this id. It can also throw the
+    ///   common errors that ``ReservationService`` lists.
     public func reservation(_ id: ReservationID) async throws(ReservationError) -> Reservation {
         try await service.status(id, holder: nil)
     }
 
-    /// One page of reservations, the newest first, by the millisecond in their ids.
+    /// Searches for reservations, one page at a time.
+    ///
+    /// The newest reservations come first, ordered by the millisecond timestamp in their ids. Even if a page is not
+    /// full, more may follow: continue until ``SearchPage/next`` is `nil`.
     ///
     /// - Parameters:
-    ///   - query: which reservations to find.
-    ///   - last: ``SearchPage/next`` of the page before.
-    ///   - limit: how many at most: 1 ... 1,000.
+    ///   - query: the conditions that a reservation must meet. By default, all reservations match.
+    ///   - last: the ``SearchPage/next`` of the previous page, or `nil` for the first page.
+    ///   - limit: the maximum number of reservations to return. It is clamped to the range from 1 to 1,000.
+    /// - Returns: the matching reservations, and the position of the next page.
+    /// - Throws: ``ReservationError/Code/invalidRequest(_:)`` if the query's holder, item or reference is invalid. It
+    ///   can also throw the common errors that ``ReservationService`` lists.
     public func find(
         _ query: ReservationQuery = ReservationQuery(), after last: ReservationID? = nil, limit: Int = 100
     ) async throws(ReservationError) -> SearchPage {
@@ -205,10 +281,10 @@ public struct Orders: Sendable {
     }
 }
 
-/// A part of what ``Orders/find(_:after:limit:)`` finds.
+/// One page of the results of ``Orders/find(_:after:limit:)``.
 public struct SearchPage: Sendable, Hashable {
-    /// The newest first.
+    /// The matching reservations, newest first.
     public let reservations: [Reservation]
-    /// Where the next page begins; `nil` after the last.
+    /// The value to pass as `after` to read the next page, or `nil` if this is the last page.
     public let next: ReservationID?
 }

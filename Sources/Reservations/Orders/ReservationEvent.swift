@@ -4,64 +4,91 @@
     import Foundation
 #endif
 
-/// What happened to a reservation.
+/// An event of the ``EventFeed``, which reports one step in the life of a reservation.
 public struct ReservationEvent: Sendable, Hashable, Codable {
-    /// What happened. New cases may come: always have a `default`.
+    /// The kinds of event in the feed. New cases may come: always have a `default`.
     public enum Kind: String, Sendable, Hashable, Codable, CaseIterable {
-        /// It was made.
+        /// A buyer has reserved units, and the reservation was created as a hold.
         case held
-        /// It took the place of ``Reservation/replaces``, by a change, a partial return or an exchange. That one's end has no event.
+        /// The reservation has replaced another one, through a change, a partial return or an exchange.
+        ///
+        /// ``Reservation/replaces`` has the id of the old reservation, which gets no event for being replaced.
         case changed
-        /// It was sold. After a late confirmation this is its first event, and ``Reservation/replaces`` is the hold.
+        /// The reservation was confirmed, and its units were sold.
+        ///
+        /// After a late confirmation, this is the reservation's first event, and ``Reservation/replaces`` has the id of
+        /// the expired hold.
         case confirmed
-        /// It was given back before it was confirmed.
+        /// The hold was cancelled, and its units were freed.
         case cancelled
-        /// Its time ran out, and its units were freed.
+        /// The hold has expired, and its units were freed.
         case expired
-        /// All of it was given back after it was confirmed.
+        /// All units of the confirmed reservation were returned to the stock.
         case returned
     }
 
-    /// The event's number. Later events have greater numbers, with gaps. To continue after this event, prefer ``bookmark``.
+    /// The event's number in the feed.
+    ///
+    /// Later events have greater numbers, but the numbers have gaps. To continue after this event, prefer ``bookmark``.
     public let cursor: Int64
-    /// What happened.
+    /// What happened to the reservation.
     public let kind: Kind
-    /// As it stands now: its state may be a later one, but its lines never change.
+    /// The reservation in the state that it had when you read the event.
+    ///
+    /// The state may have changed since the event, but the lines of a reservation never change.
     public let reservation: Reservation
-    /// See ``LedgerEntry/actor``.
+    /// Who caused the event: the holder, an operator or the sweeper. See ``LedgerEntry/actor``.
     public let actor: String
-    /// When, by the store's clock.
+    /// The time of the event, by the store's clock.
     public let at: Date
 
-    /// Opaque, URL-safe text that you store to continue after this event. Unlike a cursor, it is refused if the store has
-    /// lost the event in a restore.
+    /// An opaque, URL-safe text that you store to continue after this event.
+    ///
+    /// Unlike a cursor, a bookmark is refused if the store has lost the event in a restore.
     public var bookmark: String { Bookmark(self).text }
 
-    /// Whether it is a ``Kind/changed`` that gave back sold units, and no change of a hold.
+    /// Whether this ``Kind/changed`` event is a return of some sold units, as opposed to a changed hold or an exchange.
+    ///
+    /// It is `false` for all other kinds of event.
     public var isPartialReturn: Bool { kind == .changed && reservation.continuesSale && !reservation.isExchange }
 
-    /// Whether it is a ``Kind/changed`` by which the buyer got other sold units in place of the earlier ones.
+    /// Whether this ``Kind/changed`` event is an exchange of sold units for other ones.
+    ///
+    /// It is `false` for all other kinds of event.
     public var isExchange: Bool { kind == .changed && reservation.isExchange }
 
-    /// For stores, and for tests of code that handles events.
+    /// Creates an event, in a store of your own or in a test of code that handles events.
+    ///
+    /// - Parameters:
+    ///   - cursor: the event's number in the feed.
+    ///   - kind: what happened to the reservation.
+    ///   - reservation: the reservation in its current state.
+    ///   - actor: who caused the event.
+    ///   - at: the time of the event, by the store's clock.
     public init(cursor: Int64, kind: Kind, reservation: Reservation, actor: String, at: Date) {
         (self.cursor, self.kind, self.reservation, self.actor, self.at) = (cursor, kind, reservation, actor, at)
     }
 }
 
-/// Events, and where to go on.
+/// A page of events from the ``EventFeed``, with the position at which the next page begins.
 public struct EventPage: Sendable, Hashable {
-    /// The oldest first.
+    /// The events of the page, oldest first.
     public let events: [ReservationEvent]
-    /// The number up to which the feed was read. It may advance without events. To read the next page, prefer ``bookmark``.
+    /// The number up to which the feed was read.
+    ///
+    /// It can advance even if the page has no events. To read the next page, prefer ``bookmark``.
     public let cursor: Int64
     /// The last ledger entry up to the cursor, if the store has named it.
     var end: Bookmark?
 
-    /// Opaque, URL-safe text that you pass as `after` to read the next page.
+    /// An opaque, URL-safe text that you pass as `after` to read the next page.
     public var bookmark: String { (end ?? Bookmark(cursor: cursor)).text }
 
-    /// For stores.
+    /// Creates a page. Only authors of stores need this initializer.
+    ///
+    /// - Parameters:
+    ///   - events: the events, oldest first.
+    ///   - cursor: the number up to which the store has read its events.
     public init(events: [ReservationEvent], cursor: Int64) {
         (self.events, self.cursor) = (events, cursor)
         end = events.last.map(Bookmark.init)

@@ -1,16 +1,16 @@
-/// The result of ``ReservationService/eraseHolder(_:)``.
+/// The result of erasing a buyer with ``ReservationService/eraseHolder(_:)``.
 public struct HolderErasure: Sendable, Hashable {
-    /// The random name that the holder's reservations have from now on.
+    /// The random name that has replaced the holder's id in their reservations.
     public let pseudonym: String
-    /// How many reservations were the holder's. It is 0 for a holder who is unknown, or was erased before.
+    /// The number of reservations that the holder had. It is 0 if the holder is unknown or was already erased.
     public let reservations: Int
 }
 
-/// What a store answers to ``OrderStore/erase(holder:pseudonym:)``.
+/// The result of ``OrderStore/erase(holder:pseudonym:)``, which only authors of stores need.
 public enum ErasureOutcome: Sendable, Hashable {
-    /// The holder is stored no more, and this many reservations have the pseudonym.
+    /// The holder's id was removed. The value is the number of reservations that have the pseudonym.
     case erased(reservations: Int)
-    /// Nothing was changed, because the holder has this many live holds and waiting requests.
+    /// Nothing was changed, because the holder has this many live holds and this many requests in waiting lines.
     case active(holds: Int, waiting: Int)
 }
 

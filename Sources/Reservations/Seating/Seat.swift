@@ -1,21 +1,42 @@
-/// Where a seat is in its hall. You store it with ``StockLevel/location``.
+/// The place of a seat in its hall, which determines the seat's neighbours and how good it is.
+///
+/// ```swift
+/// let location = SeatLocation(section: "Stalls", row: "A", position: 12)
+/// try await service.inventory.set([StockLevel(.seat("gala", "Stalls A12"), at: location)], actor: "box office")
+/// ```
+///
+/// You store a location with ``StockLevel/location``. No two seats of an item may have the same section, row and
+/// position. The texts must not contain control characters.
 public struct SeatLocation: Sendable, Hashable, Codable {
-    /// The part of the hall, such as `Stalls`: at most 128 bytes, and empty in a hall without sections.
+    /// The part of the hall, such as `Stalls`, in at most 128 bytes. It is empty in a hall without sections.
     public var section: String
-    /// The row's name within its section, such as `A`: at most 128 bytes.
+    /// The name of the row within its section, such as `A`, in at most 128 bytes.
     public var row: String
-    /// What people call the seat within its row, such as `12`: at most 128 bytes.
+    /// The number that buyers see for the seat within its row, such as `12`, in at most 128 bytes.
     public var number: String
-    /// The seat's place in its row, from the left: 0 ... 100,000. Seats with consecutive positions are neighbours, so leave a gap
-    /// for an aisle.
+    /// The seat's place in its row, counted from the left, from 0 to 100,000.
+    ///
+    /// Seats with consecutive positions are neighbours, so skip a position for an aisle.
     public var position: Int
-    /// Sorts the rows of the whole hall, from the best to the worst: 0 ... 1,000,000. Rows with equal values go by their names.
+    /// The order of the row among all rows of the hall, from 0 to 1,000,000. A lower value is better.
+    ///
+    /// The default is 0. Rows with equal values are sorted by their sections and names.
     public var rowOrder: Int
-    /// How good the seat is, where less is better: 0 ... 1,000,000,000. Seats without a rank come after those that have one. Among
-    /// them ``rowOrder`` decides, and the middle of a row is best.
+    /// How good the seat is, from 0 to 1,000,000,000, or `nil` for no rank. A lower value is better.
+    ///
+    /// The default is `nil`. Seats without a rank come after all seats that have one. Among them, ``rowOrder`` decides,
+    /// and the middle of a row is best.
     public var rank: Int?
 
-    /// Makes a location. The seat's ``number`` is its position, unless you pass another.
+    /// Creates the location of a seat.
+    ///
+    /// - Parameters:
+    ///   - section: the part of the hall, or an empty text in a hall without sections.
+    ///   - row: the name of the row within its section.
+    ///   - position: the seat's place in its row, counted from the left.
+    ///   - number: the number that buyers see, or `nil` to use the position.
+    ///   - rowOrder: the order of the row among all rows of the hall. A lower value is better.
+    ///   - rank: how good the seat is, where a lower value is better, or `nil` for no rank.
     public init(
         section: String = "", row: String, position: Int, number: String? = nil, rowOrder: Int = 0, rank: Int? = nil
     ) {
@@ -49,32 +70,51 @@ public struct SeatLocation: Sendable, Hashable, Codable {
     package var spot: SeatLocation { SeatLocation(section: section, row: row, position: position) }
 }
 
-/// One seat of an item, as a store has it.
+/// A seat of an item with its stored location, as ``Inventory/seats(of:)`` returns it.
 public struct Seat: Sendable, Hashable {
-    /// The label of its bucket.
+    /// The ``Bucket/label`` that identifies the seat within its item.
     public let label: String
-    /// `nil` if none was stored.
+    /// The seat's place in its hall, or `nil` if no location is stored.
     public let location: SeatLocation?
 
-    /// Makes a seat.
+    /// Creates a seat, in a store of your own or to build a ``SeatLayout``.
+    ///
+    /// - Parameters:
+    ///   - label: the label that identifies the seat within its item.
+    ///   - location: the seat's place in its hall, or `nil` if it has none.
     public init(_ label: String, location: SeatLocation? = nil) {
         self.label = label
         self.location = location
     }
 }
 
-/// A request for the best free seats of an item: see ``ReservationService/reserve(best:for:ttl:key:)``.
+/// A request for the best free seats of an item, for ``ReservationService/reserve(best:for:ttl:key:)``.
+///
+/// ```swift
+/// let seats = BestSeats("gala", count: 4, section: "Stalls")
+/// let hold = try await service.reserve(best: seats, for: "buyer-7", key: "click-1")
+/// ```
 public struct BestSeats: Sendable, Hashable {
-    /// The event.
+    /// The name of the item whose seats you want, such as a concert.
     public var item: String
-    /// How many seats: 1 ... ``ReservationLimits/linesPerRequest``.
+    /// The number of seats, from 1 to ``ReservationLimits/linesPerRequest``.
+    ///
+    /// The item's strategy can have a lower limit: see ``Strategy/locked(_:options:)``.
     public var count: Int
-    /// If set, only seats of this section are given.
+    /// The section from which all seats must come, or `nil` for the whole hall. The default is `nil`.
     public var section: String?
-    /// Whether the party may be split when no block is large enough. It then gets as few blocks as possible.
+    /// Whether the party may be split if no free block is large enough. The default is `false`.
+    ///
+    /// A party that is split gets as few blocks as possible.
     public var allowsApart: Bool
 
-    /// Makes a request.
+    /// Creates a request for the best seats.
+    ///
+    /// - Parameters:
+    ///   - item: the name of the item whose seats you want.
+    ///   - count: the number of seats.
+    ///   - section: the section from which all seats must come, or `nil` for the whole hall.
+    ///   - allowsApart: whether the party may be split if no free block is large enough.
     public init(_ item: String, count: Int, section: String? = nil, allowsApart: Bool = false) {
         self.item = item
         self.count = count

@@ -1,33 +1,45 @@
-/// The rows of a hall, and how good each seat is. Get it from ``Inventory/layout(of:)``.
+/// The sections and rows of a hall, for drawing a seat map and for choosing the best seats.
 ///
-/// If no seat of a hall has a stored location, they are read from labels such as `A12` or `Balcony C-7`.
+/// ```swift
+/// let layout = try await service.inventory.layout(of: "gala")
+/// for row in layout.rows {
+///     print(row.section, row.name, row.seats.map(\.label))
+/// }
+/// ```
+///
+/// Get a layout from ``Inventory/layout(of:)``. If no seat of the hall has a stored location, the layout derives the
+/// locations from labels such as `A12` or `Balcony C-7`.
 public struct SeatLayout: Sendable {
-    /// One row of one section.
+    /// One row of seats in one section of a hall.
     public struct Row: Sendable {
-        /// Empty in a hall without sections.
+        /// The name of the row's section. It is empty in a hall without sections.
         public let section: String
-        /// The row's name within its section.
+        /// The name of the row within its section.
         public let name: String
-        /// From the left.
+        /// The seats of the row, from left to right.
         public let seats: [Place]
     }
 
-    /// One seat in its row.
+    /// A seat in a row of the layout.
     public struct Place: Sendable {
-        /// The label of its bucket.
+        /// The ``Bucket/label`` that identifies the seat within its item.
         public let label: String
-        /// Where it is.
+        /// The seat's location, as it was stored or derived from the label.
         public let location: SeatLocation
         /// Less is better.
         let score: Int
     }
 
-    /// In the order of ``SeatLocation/rowOrder``.
+    /// The rows of all sections, sorted by ``SeatLocation/rowOrder``, and then by section and name.
     public let rows: [Row]
-    /// The labels of the seats that have no location, sorted. They are nobody's neighbours, and come last.
+    /// The labels of the seats that have no location, sorted by length and then alphabetically.
+    ///
+    /// These seats have no neighbours, and rank below all other seats when the service chooses the best ones.
     public let unplaced: [String]
 
-    /// Makes the layout of these seats.
+    /// Creates a layout by arranging seats into rows.
+    ///
+    /// - Parameter seats: all seats of one item, in any order.
     public init(_ seats: [Seat]) {
         let seats = seats.contains { $0.location != nil } ? seats : LabelReader.locate(seats)
         let placed = seats.compactMap { seat in seat.location.map { (label: seat.label, location: $0) } }
@@ -46,7 +58,7 @@ public struct SeatLayout: Sendable {
         unplaced = seats.filter { $0.location == nil }.map(\.label).sorted { ($0.count, $0) < ($1.count, $1) }
     }
 
-    /// The names of the sections, that with the best seat first.
+    /// The names of the sections, ordered by their best seats, so that the section with the best seat comes first.
     public var sections: [String] {
         var seen: Set<String> = []
         let best = rows.map { (section: $0.section, score: $0.seats.map(\.score).min() ?? .max) }

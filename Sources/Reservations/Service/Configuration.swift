@@ -1,55 +1,104 @@
 extension ReservationService {
-    /// How reservations behave.
+    /// The limits, strategies and timeouts of a reservation service.
+    ///
+    /// ```swift
+    /// var configuration = ReservationService.Configuration()
+    /// configuration.hold = .seconds(600)
+    /// configuration.strategies["room"] = .pessimistic(lockTimeout: .milliseconds(500))
+    /// let service = try ReservationService(store: store, configuration: configuration)
+    /// ```
+    ///
+    /// The service's initializer throws ``ReservationError/Code/invalidRequest(_:)`` if a setting is out of range.
     public struct Configuration: Sendable {
-        /// What to do with a confirmation that comes after the hold is over.
+        /// The ways to handle a confirmation that arrives after its hold has expired.
         public enum LateConfirmation: Sendable, Hashable {
-            /// Too late is too late: ``ReservationError/Code/holdExpired(at:)``.
+            /// Refuses the confirmation with ``ReservationError/Code/holdExpired(at:)``.
             case reject
-            /// Takes the units again if they are still there, in the same transaction: the answer is a new, confirmed
-            /// reservation. However late: see `docs/reservations.md#payments`. If they are not, ``ReservationError/Code/outOfStock(_:)`` or
-            /// ``ReservationError/Code/seatUnavailable(conflicts:yours:alternatives:)``: the payment is to be refunded.
+            /// Sells the units anyway if they are still free, however late the confirmation is.
             ///
-            /// A refusal is not remembered. Record the refund first, and never confirm with a refunded payment again: if the
-            /// units are free by then, it sells them.
+            /// One transaction takes the units again and confirms them as a reservation with a new id. If the units are
+            /// taken, the confirmation throws ``ReservationError/Code/outOfStock(_:)`` or
+            /// ``ReservationError/Code/seatUnavailable(conflicts:yours:alternatives:)``, and the item's terms can
+            /// refuse it, too. Refund the payment then, or try again later if ``ReservationError/isRetryable`` is
+            /// `true`.
+            ///
+            /// The store does not remember a refusal. So record the refund first, and never confirm with a refunded
+            /// payment again: if the units are free by then, the call sells them. See `docs/reservations.md#payments`.
             case rehold
         }
 
-        /// How long a hold lasts when the request does not say. Default 5 min.
-        public var hold: Duration = .seconds(300)
-        /// What requests and holders may ask for.
-        public var limits = ReservationLimits()
-        /// The strategy of items that have none of their own. Default ``Strategy/atomic``.
-        public var strategy: Strategy = .atomic
-        /// The strategies of items that need another one. A cart with several goes by that of its first bucket; but an item that
-        /// waits in a line (``Strategy/queued(_:)``) must be reserved by itself: with something else beside it, its line could be
-        /// passed by. Only where ``strategy`` is a line, items that have no other one here may be in one cart. Unlike everywhere
-        /// else, two spellings of one letter are one item here.
-        public var strategies: [String: Strategy] = [:]
-        /// What to do with a confirmation that comes too late. Default ``LateConfirmation/reject``.
-        public var lateConfirmation: LateConfirmation = .reject
-        /// How long a request may wait for a final answer after its connection to the database broke: 0 ... 10 min. The
-        /// broken attempt may still take effect, so a refusal is final only after ``ReservationStore/settlingTime``. If
-        /// that takes longer than this, the request fails with ``ReservationError/Code/outcomeUnknown`` at once.
-        /// Default 20 s.
-        public var settlingPatience: Duration = .seconds(20)
-        /// How long a call may take with all its tries: 1 ms ... 2 days. Then it is cancelled, and fails as
-        /// ``ReservationError/Code/busy`` if nothing was changed, else as ``ReservationError/Code/outcomeUnknown``. To learn which
-        /// may take up to 4 s more. Audits, sweeps and the wait for a ``Ticket`` have no limit.
+        /// How long a hold lasts if the request has no `ttl`.
         ///
-        /// By default 30 s; or 10 s more than one of these, if it is above 20 s: ``settlingPatience``, the store's
-        /// ``ReservationStore/settlingTime``, or how long `reserve` may wait for a row, a lock or its turn in a line. With a strategy
-        /// of your own, `reserve` has no limit by default.
+        /// The value must be from ``ReservationLimits/minimumHold`` to ``ReservationLimits/maximumHold``. The default
+        /// is 5 minutes.
+        public var hold: Duration = .seconds(300)
+        /// The limits on the size of a request, the length of a hold, and the number of holds for each holder.
+        public var limits = ReservationLimits()
+        /// The strategy for items that have no entry in ``strategies``. The default is ``Strategy/atomic``.
+        public var strategy: Strategy = .atomic
+        /// The strategies for individual items, by the item's name. The dictionary is empty by default.
+        ///
+        /// A cart with several items uses the strategy of its first bucket in sorted order. An item that has a waiting
+        /// line (``Strategy/queued(_:)``) must be reserved by itself, because a buyer could otherwise bypass the queue
+        /// by adding another item. There is one exception: if ``strategy`` has a waiting line, items that have no entry
+        /// here may share a cart.
+        ///
+        /// The keys are compared as Swift strings. So two Unicode spellings of a name share an entry here, although
+        /// they are different items everywhere else.
+        public var strategies: [String: Strategy] = [:]
+        /// How to handle a confirmation that arrives after its hold has expired. The default is
+        /// ``LateConfirmation/reject``.
+        public var lateConfirmation: LateConfirmation = .reject
+        /// How long a call may wait for a definite result after its connection to the database broke.
+        ///
+        /// The interrupted attempt may still commit, so a refusal of the next attempt is final only after the store's
+        /// ``ReservationStore/settlingTime``. If that wait would be longer than this value, the call throws
+        /// ``ReservationError/Code/outcomeUnknown`` at once.
+        ///
+        /// The value must be from 0 to 10 minutes. The default is 20 seconds.
+        public var settlingPatience: Duration = .seconds(20)
+        /// How long a call may take, including all its retries, or `nil` to derive the limit from other settings.
+        ///
+        /// The value must be from 1 millisecond to 2 days. A call that exceeds it is cancelled. It throws
+        /// ``ReservationError/Code/busy`` if nothing was changed, and ``ReservationError/Code/outcomeUnknown``
+        /// otherwise. Finding out which of the two applies can take up to 4 seconds more.
+        ///
+        /// With the default, `nil`, the limit is 10 seconds more than the longest of these times, so it is usually 30
+        /// seconds:
+        ///
+        /// - 20 seconds
+        /// - ``settlingPatience``
+        /// - the store's ``ReservationStore/settlingTime``
+        /// - for `reserve`, the time that its strategy may wait for a row, a lock or its turn in a queue
+        ///
+        /// The service does not know how long a strategy of your own may wait. Unless that strategy has a waiting line,
+        /// a call that reserves with it has no limit by default.
+        ///
+        /// These calls have no time limit, whatever you set:
+        ///
+        /// - ``Inventory/set(_:terms:actor:dryRun:)`` and ``Inventory/count(_:levels:terms:actor:key:dryRun:)``
+        /// - ``ReservationService/eraseHolder(_:)``
+        /// - ``ReservationService/audit()``
+        /// - ``ReservationService/sweep()`` and ``ReservationService/run()``
+        /// - ``Ticket/reservation()`` and ``Ticket/updates``, which wait for a request's turn
+        /// - the wait for new events in an ``EventFeed``, although the limit applies to each of its reads
         public var timeout: Duration?
-        /// How often ``ReservationService/run()`` ends holds whose time is up: 100 ms ... 1 h. Default 1 s.
+        /// How long ``ReservationService/run()`` pauses between two sweeps for expired holds.
+        ///
+        /// The value must be from 100 milliseconds to 1 hour. The default is 1 second.
         public var sweepInterval: Duration = .seconds(1)
-        /// How long answers to keyed requests are kept: 1 h ... 10 years, and not less than ``ReservationLimits/maximumTotalHold``, or
-        /// a repeated request could hold twice. Default 7 days. An ``OrderStore`` knows a confirmation's key for
-        /// ever; another store refuses one that it has forgotten as a second payment.
+        /// How long the store keeps an idempotency key and its result before ``ReservationService/run()`` deletes them.
+        ///
+        /// The value must be from 1 hour to 10 years. It must also be at least ``ReservationLimits/maximumTotalHold``,
+        /// because a repeated request could otherwise create a second hold beside the first. The default is 7 days.
+        ///
+        /// An ``OrderStore`` keeps the key of a confirmation permanently. Any other store refuses a repeated
+        /// confirmation as a second payment once its key has been deleted.
         public var requestRetention: Duration = .seconds(7 * 86_400)
-        /// Hears of claims and of repeated requests. None by default.
+        /// An observer that is notified of claims and repeated requests. The default is `nil`, for no observer.
         public var observer: (any ReservationObserver)?
 
-        /// The defaults.
+        /// Creates a configuration with the default settings.
         public init() {}
 
         func check() throws(ReservationError) {

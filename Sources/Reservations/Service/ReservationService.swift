@@ -1,20 +1,47 @@
 import Logging
 import ServiceLifecycle
 
-/// Reservations of inventory that cannot oversell.
+/// A service that holds and sells stock, and never sells more than there is.
 ///
 /// ```swift
 /// let service = try ReservationService(store: store, logger: logger)
 /// let hold = try await service.reserve([Line(.seat("concert", "A12"))], for: "buyer-7", key: "click-1")
-/// // ... the buyer pays, outside any transaction ...
+/// // The buyer pays, outside any transaction.
 /// _ = try await service.confirm(hold.id, for: "buyer-7", key: paymentID)
 /// ```
 ///
-/// Hold, pay, confirm: nothing is locked while somebody pays, and a hold that is neither confirmed nor cancelled ends by
-/// itself. Every call may be cancelled and leaves no half effect; one that was cancelled, or whose answer got lost, may be
-/// repeated with the same key, and answers what it did the first time.
+/// A purchase has three steps: you hold the units, the buyer pays, and you confirm the hold. Nothing is locked during
+/// the payment. A hold that is neither confirmed nor cancelled expires by itself.
 ///
-/// Make one service and share it: its concurrent calls for one item are committed together.
+/// Create one service in each process and share it, so that concurrent calls for the same item can share a commit. Call
+/// ``run()`` in a task or a `ServiceGroup` to free the units of expired holds.
+///
+/// You can cancel any call, and no call leaves a partial effect. If a call was cancelled or its response was lost,
+/// repeat it with the same idempotency key: the request takes effect only once. Holders, keys, actors and references
+/// are texts of 1 to ``ReservationLimits/textLength`` bytes of UTF-8, without control characters.
+///
+/// ## Common errors
+///
+/// The methods throw ``ReservationError``, and each one documents the codes that are specific to it. Every call that
+/// uses the store, including those of ``orders``, ``inventory``, ``feed`` and ``OperatorActions``, can also throw these
+/// codes:
+///
+/// - ``ReservationError/Code/busy`` if there was too much contention, or the call exceeded ``Configuration/timeout``.
+///   Nothing was changed.
+/// - ``ReservationError/Code/unavailable`` if the store or the Redis servers that the strategy needs are
+///   unreachable. Nothing was changed.
+/// - ``ReservationError/Code/outcomeUnknown`` if the call may have taken effect or may still do so, for example because
+///   the connection broke during the commit.
+/// - ``ReservationError/Code/cancelled`` if the task was cancelled before anything was changed.
+/// - ``ReservationError/Code/closed`` if the store has been closed.
+/// - ``ReservationError/Code/misconfigured`` if the store cannot work until you change a setting, or does not conform
+///   to a protocol that the call needs. The message says what to change.
+/// - ``ReservationError/Code/failed`` if the store failed for another reason, which the message gives. Nothing was
+///   changed.
+///
+/// After any of the first five, you can repeat the call with the same arguments, including its idempotency key.
+/// ``ReservationError/retryAfter`` suggests how long to wait. If this process is shutting down, send the request to
+/// another one.
 public final class ReservationService: Service, Sendable {
     let caller: StoreCaller
     let resolver: Resolver
@@ -27,9 +54,17 @@ public final class ReservationService: Service, Sendable {
     private var store: any ReservationStore { caller.store }
     private var queue: QueueClient { QueueClient(caller: caller, reserver: reserver) }
 
-    /// Makes a service. It does not bring the schema up to date: call ``ReservationStore/migrate()`` for that.
+    /// Creates a service that keeps its stock and reservations in a store.
     ///
-    /// - Throws: ``ReservationError/Code/invalidRequest(_:)`` for limits that make no sense, and for a waiting line on another store.
+    /// The initializer does not create or upgrade the store's schema. Call ``ReservationStore/migrate()`` before you
+    /// use the service.
+    ///
+    /// - Parameters:
+    ///   - store: the store for stock, reservations and the ledger.
+    ///   - configuration: the limits, strategies and timeouts of the service.
+    ///   - logger: the logger for the service's messages. By default, nothing is logged.
+    /// - Throws: ``ReservationError/Code/invalidRequest(_:)`` if a setting is out of range, or if a configured
+    ///   ``WaitingLine`` uses a different store.
     public init(
         store: any ReservationStore, configuration: Configuration = Configuration(),
         logger: Logger = Logger(label: "reservations", factory: { _ in SwiftLogNoOpLogHandler() })
@@ -50,34 +85,70 @@ public final class ReservationService: Service, Sendable {
     /// For tests: how many callers wait for a batch that has not begun.
     package var waitingWriters: Int { reserver.waitingCount + resolver.waitingCount }
 
-    /// Changes and finds reservations.
+    /// The calls that change, exchange, partly return and search for reservations.
     public var orders: Orders { Orders(service: self) }
-    /// Sets stock in bulk, and the terms and layouts of items.
+    /// The calls that set stock in bulk, and manage the terms and seat layouts of items.
     public var inventory: Inventory { Inventory(service: self) }
-    /// Tells what happens to reservations.
+    /// The feed of events, which reports what happens to reservations in all processes.
     public var feed: EventFeed { EventFeed(service: self) }
 
-    /// Acts on anybody's reservations. Actor and reason have 1 to ``ReservationLimits/textLength`` bytes each, and are kept for ever.
+    /// Returns the calls with which an operator acts on the reservations of any holder.
+    ///
+    /// The ledger keeps the actor and the reason permanently. This method does not validate them: if one is invalid,
+    /// each action throws ``ReservationError/Code/invalidRequest(_:)``.
+    ///
+    /// - Parameters:
+    ///   - actor: the operator's name, of 1 to ``ReservationLimits/textLength`` bytes.
+    ///   - reason: the reason for the action, of 1 to ``ReservationLimits/textLength`` bytes.
+    /// - Returns: the actions, which record `actor: reason` as the actor in the ledger.
     public func acting(as actor: String, reason: String) -> OperatorActions {
         OperatorActions(service: self, actor: actor, reason: reason)
     }
 
     // MARK: For buyers
 
-    /// Holds all lines, or none.
+    /// Holds all lines of a cart for a buyer, or none of them.
+    ///
+    /// The units stay held until you confirm or cancel the reservation, or until it expires. The call is idempotent: if
+    /// you repeat it with the same key within ``Configuration/requestRetention``, it returns the first reservation and
+    /// holds nothing more. If the request is refused, you can send it again with the same key.
+    ///
+    /// If the cart's strategy has a waiting line, the call waits for its turn, and throws
+    /// ``ReservationError/Code/busy`` after ``WaitingLine/Configuration/maximumWait``. Cancelling the call gives up its
+    /// place in the queue. To get a ticket instead of waiting, use ``submit(_:for:ttl:key:)``.
     ///
     /// - Parameters:
-    ///   - lines: what is wanted. Lines for the same bucket are added up.
-    ///   - holder: whose it will be: 1 to ``ReservationLimits/textLength`` bytes. Use an opaque id, not a name or an address:
-    ///     it is stored until you call ``eraseHolder(_:)``.
-    ///   - ttl: for how long, within the limits; ``Configuration/hold`` by default.
-    ///   - key: the idempotency key, 1 to ``ReservationLimits/textLength`` bytes. Make a new one for each purchase,
-    ///     before the first call, and keep it until there is an answer. A call that is repeated with the same key
-    ///     returns the first reservation; with another key it makes another one. Keys of other calls are
-    ///     separate: you may use the same text here and in ``confirm(_:for:key:)``.
-    /// - Returns: the reservation as it stands: `held`, unless the key was used before and something has happened since.
-    /// - Throws: ``ReservationError``: out of stock, seats taken, too many holds, busy, a key that is used otherwise, or a
-    ///   request that makes no sense.
+    ///   - lines: the units to hold. Lines for the same bucket are added up.
+    ///   - holder: the buyer's id, of 1 to ``ReservationLimits/textLength`` bytes. Use an opaque id, not a name or an
+    ///     address, because it is stored until you call ``eraseHolder(_:)``.
+    ///   - ttl: how long the hold lasts, from ``ReservationLimits/minimumHold`` to ``ReservationLimits/maximumHold``.
+    ///     If it is `nil`, ``Configuration/hold`` applies.
+    ///   - key: the idempotency key, of 1 to ``ReservationLimits/textLength`` bytes. Create a new one for each purchase
+    ///     before the first call, and keep it until you have a result. A call with another key creates another
+    ///     reservation. Each holder and each operation has its own keys, so you can use the same text here and in
+    ///     ``confirm(_:for:key:)``.
+    /// - Returns: the reservation in its current state. That is `held`, unless you repeat the call after the state has
+    ///   changed.
+    /// - Throws: one of the common errors that ``ReservationService`` lists, or one of these:
+    ///   - ``ReservationError/Code/outOfStock(_:)`` if a bucket has too few free units.
+    ///   - ``ReservationError/Code/seatUnavailable(conflicts:yours:alternatives:)`` if all the missing units are seats.
+    ///   - ``ReservationError/Code/unknownBucket(_:)`` if a bucket was never stocked.
+    ///   - ``ReservationError/Code/itemClosed(_:)`` or ``ReservationError/Code/itemNotOpen(_:opensAt:)`` if an item is
+    ///     not on sale.
+    ///   - ``ReservationError/Code/buyerLimit(item:limit:current:)`` if the holder would exceed an item's
+    ///     ``ItemTerms/limitPerBuyer``.
+    ///   - ``ReservationError/Code/holdLimit(limit:current:)`` if the holder has reached
+    ///     ``ReservationLimits/liveHoldsPerHolder``.
+    ///   - ``ReservationError/Code/idempotencyKeyReused`` if the holder has used the key for a different request, such
+    ///     as other lines or another `ttl`.
+    ///   - ``ReservationError/Code/idempotencyInProgress`` if another call with this key is still running.
+    ///   - ``ReservationError/Code/invalidRequest(_:)`` if an argument is invalid or exceeds a limit, or if the cart
+    ///     combines an item that must be reserved by itself with another one (see ``Configuration/strategies``).
+    ///   - ``ReservationError/Code/queueFull(waiting:)``, ``ReservationError/Code/queueLimit(limit:current:)`` or
+    ///     ``ReservationError/Code/lineClosed`` if a waiting line does not accept the request. The last of these also
+    ///     occurs if the waiting line stops in this process while the call waits.
+    ///   - ``ReservationError/Code/withdrawn`` or ``ReservationError/Code/turnMissed`` if the request was withdrawn
+    ///     from the queue, or was skipped because the buyer was absent.
     public func reserve(
         _ lines: [Line], for holder: String, ttl: Duration? = nil, key: String
     ) async throws(ReservationError) -> Reservation {
@@ -93,20 +164,38 @@ public final class ReservationService: Service, Sendable {
         }
     }
 
-    /// Holds the best free seats of an item that are next to each other. It needs a ``SeatingStore``.
+    /// Chooses the best free seats that are next to each other, and holds them.
     ///
     /// ```swift
     /// let hold = try await service.reserve(best: BestSeats("gala", count: 4), for: "buyer-7", key: "click-1")
     /// ```
     ///
-    /// Of equally good blocks, it prefers one that leaves no single seat. Concurrent callers get different blocks. While other
-    /// processes compete for the same seats, a block may be a few rows behind the best.
+    /// The result is an ordinary hold, as from ``reserve(_:for:ttl:key:)``. The call is idempotent: if you repeat it
+    /// with the same key, it returns the same seats. The store must conform to ``SeatingStore``.
     ///
-    /// - Parameters: as for ``reserve(_:for:ttl:key:)``. A call that is repeated with the same key returns the same seats.
-    /// - Throws: as ``reserve(_:for:ttl:key:)``;
-    ///   ``ReservationError/Code/noSeatsTogether(item:requested:largestBlock:available:)`` if no such block is free;
-    ///   ``ReservationError/Code/busy`` if others were faster too often; ``ReservationError/Code/invalidRequest(_:)`` for an
-    ///   unknown section, a hall without a layout, or an item with a waiting line.
+    /// Among equally good blocks, the service prefers one that leaves no isolated seat. Concurrent callers get
+    /// different blocks. While other processes compete for the same seats, your block may be a few rows behind the best
+    /// one.
+    ///
+    /// - Parameters:
+    ///   - best: the item, the number of seats, and optionally a section.
+    ///   - holder: the buyer's id. Use an opaque id, not a name or an address.
+    ///   - ttl: how long the hold lasts. If it is `nil`, ``Configuration/hold`` applies.
+    ///   - key: the idempotency key. Create a new one for each purchase.
+    /// - Returns: the reservation in its current state. Its lines name the chosen seats.
+    /// - Throws: one of the common errors that ``ReservationService`` lists, or one of these:
+    ///   - ``ReservationError/Code/noSeatsTogether(item:requested:largestBlock:available:)`` if no block of that size
+    ///     is free. If you allow seats apart, it means that too few seats are free.
+    ///   - ``ReservationError/Code/busy`` if other buyers took the chosen seats first on every try.
+    ///   - ``ReservationError/Code/unknownBucket(_:)`` if the item has no seats.
+    ///   - ``ReservationError/Code/itemClosed(_:)``, ``ReservationError/Code/itemNotOpen(_:opensAt:)`` or
+    ///     ``ReservationError/Code/buyerLimit(item:limit:current:)`` if the item's terms refuse the request.
+    ///   - ``ReservationError/Code/holdLimit(limit:current:)`` if the holder has reached
+    ///     ``ReservationLimits/liveHoldsPerHolder``.
+    ///   - ``ReservationError/Code/idempotencyKeyReused`` if the holder has used the key for a different request.
+    ///   - ``ReservationError/Code/idempotencyInProgress`` if another call with this key is still running.
+    ///   - ``ReservationError/Code/invalidRequest(_:)`` if an argument is invalid, the section does not exist, the item
+    ///     has a waiting line, or you ask for adjacent seats in a hall without a layout.
     public func reserve(
         best: BestSeats, for holder: String, ttl: Duration? = nil, key: String
     ) async throws(ReservationError) -> Reservation {
@@ -117,42 +206,87 @@ public final class ReservationService: Service, Sendable {
         }
     }
 
-    /// Sells what is held.
+    /// Confirms a hold after the buyer has paid, which turns its held units into sold units.
+    ///
+    /// Pass the payment's id as the key. If you repeat the call with the same key, it returns the same reservation. A
+    /// call with another key is refused as a second payment. Without keys, the service cannot tell a second payment
+    /// from a repeated call, and both succeed.
+    ///
+    /// By default, you cannot confirm a hold that has expired. With ``Configuration/LateConfirmation/rehold``, the call
+    /// sells the units anyway if they are still free, and returns a reservation with a new id. The store does not
+    /// remember that it has refused such a late confirmation. So record a refund first, and never confirm with a
+    /// refunded payment again: if the units are free by then, the call sells them.
     ///
     /// - Parameters:
-    ///   - id: which reservation.
-    ///   - holder: whose it is.
-    ///   - key: the payment's id. It is kept as ``Reservation/reference``, and a call that is repeated with it gets
-    ///     the same answer. A call with another key is refused as a second payment. Without keys, the service cannot
-    ///     tell a second payment from a repeated call: both get the same answer.
-    /// - Returns: the reservation as it stands: `confirmed`, unless the key was used before and something has happened since.
-    /// - Throws: ``ReservationError/Code/alreadyConfirmed(at:)`` when another payment has confirmed it already: refund
-    ///   the new one. ``ReservationError/Code/alreadyCancelled(at:)`` and ``ReservationError/Code/alreadyReturned(at:)``:
-    ///   refund the payment. ``ReservationError/Code/holdExpired(at:)`` when it is too late: refund the payment. With
-    ///   ``Configuration/LateConfirmation/rehold`` the units are taken again if they are still there; if not, it throws
-    ///   ``ReservationError/Code/outOfStock(_:)`` or ``ReservationError/Code/seatUnavailable(conflicts:yours:alternatives:)``.
-    ///   Refund then, too. A refusal is not remembered. Record the refund first, and never confirm with a refunded payment
-    ///   again: if the units are free by then, it sells them.
+    ///   - id: the id of the hold.
+    ///   - holder: the buyer who owns the hold.
+    ///   - key: the idempotency key, normally the payment's id. It is stored as ``Reservation/reference``.
+    /// - Returns: the reservation in its current state. That is `confirmed`, unless you repeat the call after the state
+    ///   has changed.
+    /// - Throws: one of the common errors that ``ReservationService`` lists, or one of these:
+    ///   - ``ReservationError/Code/alreadyConfirmed(at:)`` if another payment has confirmed the reservation. Refund the
+    ///     new payment.
+    ///   - ``ReservationError/Code/holdExpired(at:)`` if the hold has expired. Refund the payment.
+    ///   - ``ReservationError/Code/alreadyCancelled(at:)``, ``ReservationError/Code/alreadyReturned(at:)`` or
+    ///     ``ReservationError/Code/alreadyChanged(to:)`` if the reservation was cancelled, returned or replaced. Refund
+    ///     the payment.
+    ///   - ``ReservationError/Code/outOfStock(_:)`` or
+    ///     ``ReservationError/Code/seatUnavailable(conflicts:yours:alternatives:)`` if the units of a late confirmation
+    ///     are taken. Refund the payment, or try again later if ``ReservationError/isRetryable`` is `true`.
+    ///   - ``ReservationError/Code/itemClosed(_:)``, ``ReservationError/Code/itemNotOpen(_:opensAt:)`` or
+    ///     ``ReservationError/Code/buyerLimit(item:limit:current:)`` if an item's terms refuse a late confirmation. The
+    ///     same advice applies.
+    ///   - ``ReservationError/Code/notFound`` if the holder has no reservation with this id.
+    ///   - ``ReservationError/Code/idempotencyInProgress`` if another call with this key is still running.
+    ///   - ``ReservationError/Code/invalidRequest(_:)`` if the holder or the key is invalid.
     public func confirm(
         _ id: ReservationID, for holder: String, key: String? = nil
     ) async throws(ReservationError) -> Reservation {
         try await resolve(.confirm, id, holder: holder, key: key)
     }
 
-    /// Ends a hold that was not confirmed; its units are free again. Repeated, it answers the same.
+    /// Cancels a hold and frees its units.
     ///
-    /// - Throws: ``ReservationError/Code/holdExpired(at:)``, ``ReservationError/Code/alreadyConfirmed(at:)`` (then
-    ///   ``giveBack(_:for:key:)`` is the way), ``ReservationError/Code/alreadyReturned(at:)``, ``ReservationError/Code/notFound``.
+    /// The call is idempotent, with or without a key: if the hold is already cancelled, it returns the hold again. To
+    /// undo a sale, use ``giveBack(_:for:key:)``.
+    ///
+    /// - Parameters:
+    ///   - id: the id of the hold.
+    ///   - holder: the buyer who owns the hold.
+    ///   - key: an optional idempotency key.
+    /// - Returns: the cancelled reservation.
+    /// - Throws: one of the common errors that ``ReservationService`` lists, or one of these:
+    ///   - ``ReservationError/Code/holdExpired(at:)`` if the hold has expired.
+    ///   - ``ReservationError/Code/alreadyConfirmed(at:)`` or ``ReservationError/Code/alreadyReturned(at:)`` if the
+    ///     hold was confirmed, or confirmed and then returned.
+    ///   - ``ReservationError/Code/alreadyChanged(to:)`` if another reservation has replaced this one.
+    ///   - ``ReservationError/Code/notFound`` if the holder has no reservation with this id.
+    ///   - ``ReservationError/Code/idempotencyInProgress`` if another call with this key is still running.
+    ///   - ``ReservationError/Code/invalidRequest(_:)`` if the holder or the key is invalid.
     public func cancel(
         _ id: ReservationID, for holder: String, key: String? = nil
     ) async throws(ReservationError) -> Reservation {
         try await resolve(.cancel, id, holder: holder, key: key)
     }
 
-    /// Takes back what was sold: the units are there for others again. Repeated, it answers the same.
+    /// Returns all units of a confirmed reservation to the stock, so that others can buy them.
     ///
-    /// - Throws: ``ReservationError/Code/notConfirmed`` for what is only held, ``ReservationError/Code/holdExpired(at:)``,
-    ///   ``ReservationError/Code/alreadyCancelled(at:)``, ``ReservationError/Code/notFound``.
+    /// The call is idempotent, with or without a key: it also succeeds if the reservation was returned before. It does
+    /// not refund the payment. To return only some units, use ``Orders/giveBack(_:of:for:key:)``.
+    ///
+    /// - Parameters:
+    ///   - id: the id of the confirmed reservation.
+    ///   - holder: the buyer who owns the reservation.
+    ///   - key: an optional idempotency key.
+    /// - Returns: the reservation in the state `returned`.
+    /// - Throws: one of the common errors that ``ReservationService`` lists, or one of these:
+    ///   - ``ReservationError/Code/notConfirmed`` if the reservation is only held.
+    ///   - ``ReservationError/Code/holdExpired(at:)`` or ``ReservationError/Code/alreadyCancelled(at:)`` if the hold
+    ///     expired or was cancelled.
+    ///   - ``ReservationError/Code/alreadyChanged(to:)`` if another reservation has replaced this one.
+    ///   - ``ReservationError/Code/notFound`` if the holder has no reservation with this id.
+    ///   - ``ReservationError/Code/idempotencyInProgress`` if another call with this key is still running.
+    ///   - ``ReservationError/Code/invalidRequest(_:)`` if the holder or the key is invalid.
     public func giveBack(
         _ id: ReservationID, for holder: String, key: String? = nil
     ) async throws(ReservationError) -> Reservation {
@@ -168,11 +302,28 @@ public final class ReservationService: Service, Sendable {
         }
     }
 
-    /// Holds on for `ttl` from now (``Configuration/hold`` by default), at most until the reservation's hard deadline. Never
-    /// makes a hold shorter.
+    /// Extends a hold, so that it expires `ttl` from now.
     ///
-    /// - Throws: ``ReservationError/Code/extensionLimit(hardDeadline:)`` when it is held until then already;
-    ///   ``ReservationError/Code/holdExpired(at:)`` and the like when it is not held any more; ``ReservationError/Code/notFound``.
+    /// The call never shortens a hold, and never extends it beyond its ``Reservation/hardDeadline``. If you repeat the
+    /// call with the same key, it does not extend the hold again. Without a key, every call counts `ttl` from the
+    /// current time.
+    ///
+    /// - Parameters:
+    ///   - id: the id of the hold.
+    ///   - holder: the buyer who owns the hold.
+    ///   - ttl: how long the hold lasts from now, from ``ReservationLimits/minimumHold`` to
+    ///     ``ReservationLimits/maximumHold``. If it is `nil`, ``Configuration/hold`` applies.
+    ///   - key: an optional idempotency key.
+    /// - Returns: the reservation in its current state, with its new ``Reservation/expiresAt``.
+    /// - Throws: one of the common errors that ``ReservationService`` lists, or one of these:
+    ///   - ``ReservationError/Code/extensionLimit(hardDeadline:)`` if the hold already lasts until its hard deadline.
+    ///   - ``ReservationError/Code/holdExpired(at:)``, ``ReservationError/Code/alreadyConfirmed(at:)``,
+    ///     ``ReservationError/Code/alreadyCancelled(at:)``, ``ReservationError/Code/alreadyReturned(at:)`` or
+    ///     ``ReservationError/Code/alreadyChanged(to:)`` if the reservation is not held any more.
+    ///   - ``ReservationError/Code/notFound`` if the holder has no reservation with this id.
+    ///   - ``ReservationError/Code/idempotencyKeyReused`` if the key was used to extend this hold by a different `ttl`.
+    ///   - ``ReservationError/Code/idempotencyInProgress`` if another call with this key is still running.
+    ///   - ``ReservationError/Code/invalidRequest(_:)`` if the holder or the key is invalid, or `ttl` is out of range.
     public func extend(
         _ id: ReservationID, for holder: String, ttl: Duration? = nil, key: String? = nil
     ) async throws(ReservationError) -> Reservation {
@@ -185,10 +336,18 @@ public final class ReservationService: Service, Sendable {
         }
     }
 
-    /// The current state of a reservation. If a hold was confirmed after it had expired, this is the reservation that
-    /// replaced it.
+    /// Reads the current state of a buyer's reservation.
     ///
-    /// - Throws: ``ReservationError/Code/notFound``, also for somebody else's.
+    /// If the hold was confirmed after it had expired, the call returns the reservation that replaced it. It does not
+    /// follow a change, a partial return or an exchange: after those, ``Reservation/replacedBy`` has the new id.
+    ///
+    /// - Parameters:
+    ///   - id: the id of the reservation.
+    ///   - holder: the buyer who owns the reservation.
+    /// - Returns: the reservation. A hold whose time is up has the state `expired`, even if it has not been swept yet.
+    /// - Throws: one of the common errors that ``ReservationService`` lists, or one of these:
+    ///   - ``ReservationError/Code/notFound`` if the reservation does not exist or belongs to another holder.
+    ///   - ``ReservationError/Code/invalidRequest(_:)`` if the holder is invalid.
     public func status(_ id: ReservationID, for holder: String) async throws(ReservationError) -> Reservation {
         try limits.check(holder: holder, key: nil)
         return try await status(id, holder: holder)
@@ -200,13 +359,31 @@ public final class ReservationService: Service, Sendable {
         }
     }
 
-    /// All buckets of an item, sorted. Empty for an item that was never stocked. Each 10,000 are read at a moment of their own.
+    /// Reads the stock of all buckets of an item.
+    ///
+    /// The call reads 10,000 buckets at a time, so the result for a larger item is not a single snapshot.
+    ///
+    /// - Parameter item: the name of the item.
+    /// - Returns: the states of the item's buckets, sorted by bucket. The array is empty if the item was never stocked.
+    /// - Throws: ``ReservationError/Code/invalidRequest(_:)`` if the item's name is invalid. It can also throw the
+    ///   common errors that ``ReservationService`` lists.
     public func allBuckets(of item: String) async throws(ReservationError) -> [BucketState] {
         try await availability(of: item, limit: .max)
     }
 
-    /// One page of ``allBuckets(of:)``: the first `limit` (at least 1) behind `last`. After a full page there may be more: ask
-    /// again with its last bucket.
+    /// Reads the stock of an item, one page of buckets at a time.
+    ///
+    /// If the page is full, more buckets may follow: call the method again with the page's last bucket. To read all
+    /// pages at once, use ``allBuckets(of:)``.
+    ///
+    /// - Parameters:
+    ///   - item: the name of the item.
+    ///   - last: the last bucket of the previous page, or `nil` for the first page.
+    ///   - limit: the maximum number of buckets to return. A value below 1 counts as 1.
+    /// - Returns: the states of the buckets that follow `last`, sorted by bucket. The array is empty if the item was
+    ///   never stocked.
+    /// - Throws: ``ReservationError/Code/invalidRequest(_:)`` if `item` or `last` is invalid. It can also throw the
+    ///   common errors that ``ReservationService`` lists.
     public func availability(
         of item: String, after last: Bucket? = nil, limit: Int = 1_000
     ) async throws(ReservationError) -> [BucketState] {
@@ -221,12 +398,29 @@ public final class ReservationService: Service, Sendable {
 
     // MARK: For buyers in waiting lines
 
-    /// Asks for a reservation without waiting for its turn: where the strategy has a line, the answer is a ticket.
-    /// What is sold out is refused at once, without one.
+    /// Requests a hold, and returns a ticket instead of waiting if the cart has a waiting line.
     ///
-    /// - Parameters: as for ``reserve(_:for:ttl:key:)``; the ticket is found again by the key.
-    /// - Throws: as ``reserve(_:for:ttl:key:)``, and ``ReservationError/Code/queueFull(waiting:)`` and
-    ///   ``ReservationError/Code/queueLimit(limit:current:)``, and ``ReservationError/Code/lineClosed``.
+    /// Use the ``Ticket`` to show buyers their position and to receive the result. If the cart's strategy has no
+    /// waiting line, this method behaves like ``reserve(_:for:ttl:key:)``. A request for units that are sold out is
+    /// refused at once, without a ticket.
+    ///
+    /// The call is idempotent: if you repeat it with the same key, a waiting request keeps its place, and a request
+    /// that has succeeded returns its reservation. A request that was refused, skipped or withdrawn joins the end of
+    /// the queue.
+    ///
+    /// - Parameters:
+    ///   - lines: the units to hold. Lines for the same bucket are added up.
+    ///   - holder: the buyer's id. Use an opaque id, not a name or an address.
+    ///   - ttl: how long the hold lasts once it is created. If it is `nil`, ``Configuration/hold`` applies.
+    ///   - key: the idempotency key. You also pass it to ``ticket(_:for:)`` and ``withdraw(_:for:)``.
+    /// - Returns: ``Submission/queued(_:)`` with a ticket if the request waits, or ``Submission/reserved(_:)`` with the
+    ///   reservation if it did not have to wait.
+    /// - Throws: one of the common errors that ``ReservationService`` lists, or one of these:
+    ///   - ``ReservationError/Code/queueFull(waiting:)`` if the queue is full, or the estimated wait is too long.
+    ///   - ``ReservationError/Code/queueLimit(limit:current:)`` if the holder has too many waiting requests.
+    ///   - ``ReservationError/Code/lineClosed`` if the waiting line is not running in this process.
+    ///   - Any error of ``reserve(_:for:ttl:key:)``, if the request is refused at once. A refusal at the request's turn
+    ///     is reported through the ticket.
     public func submit(
         _ lines: [Line], for holder: String, ttl: Duration? = nil, key: String
     ) async throws(ReservationError) -> Submission {
@@ -235,18 +429,42 @@ public final class ReservationService: Service, Sendable {
         return try await queue.submit(claim, to: line, by: strategy)
     }
 
-    /// The state of a ticket. Asking for it shows that the buyer is present: see ``WaitingLine/Configuration/silence``.
+    /// Looks up a request that was put into a waiting line, by this process or any other.
     ///
-    /// - Throws: ``ReservationError/Code/notFound`` for a request that was never in a line, or whose answer was forgotten;
-    ///   ``ReservationError/Code/lineClosed`` for one that still waits, in a line that this service does not have.
+    /// Each call also records that the buyer is still present. If you poll, do so at least once in every
+    /// ``WaitingLine/Configuration/silence``, or the request is skipped at its turn.
+    ///
+    /// - Parameters:
+    ///   - key: the idempotency key with which the request was submitted.
+    ///   - holder: the buyer who submitted the request.
+    /// - Returns: ``TicketStatus/waiting(_:)`` with the current ticket, or ``TicketStatus/decided(_:)`` with the
+    ///   result. If the request was refused, the error is in that result and is not thrown.
+    /// - Throws: one of the common errors that ``ReservationService`` lists, or one of these:
+    ///   - ``ReservationError/Code/notFound`` if the request was never in a queue, or its result was deleted after
+    ///     ``Configuration/requestRetention``.
+    ///   - ``ReservationError/Code/lineClosed`` if the request still waits, but in a waiting line that is not in this
+    ///     service's configuration.
+    ///   - ``ReservationError/Code/invalidRequest(_:)`` if the holder or the key is invalid.
     public func ticket(_ key: String, for holder: String) async throws(ReservationError) -> TicketStatus {
         try await queue.ticket(key, for: holder)
     }
 
-    /// Leaves the line, unless the request was decided.
+    /// Removes a request from its waiting line, unless it has already been decided.
     ///
-    /// - Returns: the reservation that was made before; `nil` when the place was given up, now or before.
-    /// - Throws: ``ReservationError/Code/notFound``; why there is no reservation, when that was decided before.
+    /// The call is idempotent. It does not cancel a hold that the request has already received: it returns that
+    /// reservation, which you can pass to ``cancel(_:for:key:)``.
+    ///
+    /// - Parameters:
+    ///   - key: the idempotency key with which the request was submitted.
+    ///   - holder: the buyer who submitted the request.
+    /// - Returns: `nil` if this call or an earlier one has withdrawn the request, or the reservation if the request had
+    ///   already succeeded.
+    /// - Throws: one of the common errors that ``ReservationService`` lists, or one of these:
+    ///   - ``ReservationError/Code/notFound`` if the request was never in a queue, or its result was deleted after
+    ///     ``Configuration/requestRetention``.
+    ///   - ``ReservationError/Code/turnMissed`` if the request was skipped because the buyer was absent.
+    ///   - The error with which the request was refused at its turn, such as ``ReservationError/Code/outOfStock(_:)``.
+    ///   - ``ReservationError/Code/invalidRequest(_:)`` if the holder or the key is invalid.
     @discardableResult
     public func withdraw(_ key: String, for holder: String) async throws(ReservationError) -> Reservation? {
         try await queue.withdraw(key, for: holder)
@@ -254,17 +472,27 @@ public final class ReservationService: Service, Sendable {
 
     // MARK: For operators
 
-    /// Adds to a bucket's capacity, or takes away from it; makes the bucket if there is none.
+    /// Raises or lowers the capacity of a bucket, and creates the bucket if it does not exist.
+    ///
+    /// The call is idempotent for ``Configuration/requestRetention``: if you repeat it with the same key within that
+    /// time, the stock does not change again. After that, the key counts as new, so do not restock at every start of
+    /// your application. To set absolute capacities, or many at once, use ``Inventory/set(_:terms:actor:dryRun:)``.
     ///
     /// - Parameters:
-    ///   - bucket: which one.
-    ///   - delta: how many are added; negative to take away.
-    ///   - actor: who changes it, and why: for the ledger.
-    ///   - key: identifies this change of this bucket by this actor, such as the number of a delivery. A call that is
-    ///     repeated with the same key within ``Configuration/requestRetention`` does not change the stock again.
-    /// - Returns: the bucket as it stands.
-    /// - Throws: ``ReservationError/Code/capacityBelowCommitments(_:committed:)``; ``ReservationError/Code/invalidRequest(_:)`` for
-    ///   a new item or seat whose name begins or ends with white space, or differs from an existing one only by Unicode normalization.
+    ///   - bucket: the bucket to change.
+    ///   - delta: the number of units to add, or a negative number to remove units.
+    ///   - actor: who changes the stock, and optionally why. The ledger records this text.
+    ///   - key: the idempotency key, such as the number of a delivery. Each actor has its own keys for each bucket, so
+    ///     you can use one key for all buckets of a delivery.
+    /// - Returns: the current state of the bucket.
+    /// - Throws: one of the common errors that ``ReservationService`` lists, or one of these:
+    ///   - ``ReservationError/Code/capacityBelowCommitments(_:committed:)`` if the capacity would fall below the number
+    ///     of held and sold units, or below zero.
+    ///   - ``ReservationError/Code/idempotencyKeyReused`` if the key was used for this bucket with a different `delta`.
+    ///   - ``ReservationError/Code/idempotencyInProgress`` if another call with this key is still running.
+    ///   - ``ReservationError/Code/invalidRequest(_:)`` if an argument is invalid, or the capacity would exceed
+    ///     ``Bucket/maximumCapacity``. The name of a new item or seat is also invalid if it begins or ends with white
+    ///     space, or differs from an existing name only by Unicode normalization.
     @discardableResult
     public func restock(
         _ bucket: Bucket, by delta: Int, actor: String, key: String
@@ -272,9 +500,22 @@ public final class ReservationService: Service, Sendable {
         try await restock(bucket, by: delta, actor: actor, key: key, of: actor)
     }
 
-    /// The same for a key that is not the actor's: where the actor's text says why, too, and may be corrected in a repetition.
+    /// Raises or lowers the capacity of a bucket, with an idempotency key that belongs to a caller instead of the
+    /// actor.
     ///
-    /// The key is that of `caller`. If the actor has used the key as its own, that counts as well.
+    /// Use this form if the actor's text includes a reason that may be corrected when the request is repeated. With
+    /// ``restock(_:by:actor:key:)``, the corrected text would be a different actor, and the stock would change twice.
+    /// If `actor` has already used the key for this bucket as its own, this call counts as a repetition of that
+    /// request.
+    ///
+    /// - Parameters:
+    ///   - bucket: the bucket to change. It is created if it does not exist.
+    ///   - delta: the number of units to add, or a negative number to remove units.
+    ///   - actor: who changes the stock, and why. The ledger records this text.
+    ///   - key: the idempotency key, such as the number of a delivery.
+    ///   - caller: a stable name for whoever owns the key, of 1 to ``ReservationLimits/textLength`` bytes.
+    /// - Returns: the current state of the bucket.
+    /// - Throws: the same errors as ``restock(_:by:actor:key:)``.
     @discardableResult
     public func restock(
         _ bucket: Bucket, by delta: Int, actor: String, key: String, of caller: String
@@ -284,24 +525,44 @@ public final class ReservationService: Service, Sendable {
         return try await inventory.restock(change, orRepeat: underActorsKey)
     }
 
-    /// Replaces a holder by a random pseudonym in all reservations and ledger entries, in one transaction.
+    /// Replaces a holder's id with a random pseudonym in all reservations and ledger entries, in one transaction.
     ///
-    /// Counters, the feed and the audit stay intact. References and the reasons of operators stay as they are. The holder's
-    /// limits and idempotency keys begin anew. This needs an ``OrderStore``, and on PostgreSQL the rights of the tables' owner.
+    /// The stock counters, the feed and the audit stay intact. References and the reasons that operators gave are not
+    /// changed, so keep personal data out of them. If the same id buys again, it starts with fresh limits and
+    /// idempotency keys. You can safely repeat the call, which then finds no reservations. See
+    /// `docs/orders.md#erasing-a-buyer` for the traces that remain.
     ///
-    /// - Throws: ``ReservationError/Code/holderActive(holds:waiting:)`` while the holder has a live hold or a waiting request;
-    ///   ``ReservationError/Code/misconfigured`` if the rights are missing.
+    /// The store must conform to ``OrderStore``. On PostgreSQL, the call needs the rights of the tables' owner.
+    /// ``Configuration/timeout`` does not apply to it.
+    ///
+    /// - Parameter holder: the id of the buyer to erase.
+    /// - Returns: the pseudonym, and the number of reservations that received it.
+    /// - Throws: one of the common errors that ``ReservationService`` lists, or one of these:
+    ///   - ``ReservationError/Code/holderActive(holds:waiting:)`` if the holder has a live hold or a request in a
+    ///     waiting line.
+    ///   - ``ReservationError/Code/misconfigured`` if the database user lacks the rights.
+    ///   - ``ReservationError/Code/invalidRequest(_:)`` if the holder is invalid.
     @discardableResult
     public func eraseHolder(_ holder: String) async throws(ReservationError) -> HolderErasure {
         try await HolderEraser(caller: caller).erase(holder)
     }
 
-    /// The ledger, oldest first: the first `limit` (at least 1) entries whose ``LedgerEntry/sequence`` is greater than
-    /// `after`. Only fewer than `limit` mean that there are no more.
+    /// Reads a page of the ledger, which records every change of a bucket.
     ///
-    /// To follow the ledger, it is not enough to go on from the last number seen. PostgreSQL gives entries their numbers when
-    /// they are written, and shows them when their transactions commit: an entry may appear after one with a greater number.
-    /// Follow the ``feed`` instead.
+    /// If the call returns `limit` entries, more may follow: call it again with the ``LedgerEntry/sequence`` of the
+    /// last one.
+    ///
+    /// Do not use this method to follow new entries. PostgreSQL numbers an entry when it is written, but shows it only
+    /// when its transaction commits. An entry can therefore appear after one with a greater number, and you would miss
+    /// it. Follow the ``feed`` instead.
+    ///
+    /// - Parameters:
+    ///   - item: the item whose entries you want, or `nil` for all items.
+    ///   - sequence: the number after which the page begins, or 0 for the beginning of the ledger.
+    ///   - limit: the maximum number of entries to return. A value below 1 counts as 1.
+    /// - Returns: the entries, oldest first.
+    /// - Throws: ``ReservationError/Code/invalidRequest(_:)`` if the item's name is invalid. It can also throw the
+    ///   common errors that ``ReservationService`` lists.
     public func ledger(
         ofItem item: String? = nil, after sequence: Int64 = 0, limit: Int = 1_000
     ) async throws(ReservationError) -> [LedgerEntry] {
@@ -313,10 +574,14 @@ public final class ReservationService: Service, Sendable {
         }
     }
 
-    /// Checks that all tables agree with each other, and reports. Repairs nothing.
+    /// Checks that the buckets, the reservations and the ledger agree with each other.
     ///
-    /// Reads everything. On PostgreSQL, do not run it on the primary during a sale, for it slows down the claims of hot items:
-    /// see `docs/stores.md`.
+    /// The audit only reports, and repairs nothing. It reads the whole store, and ``Configuration/timeout`` does not
+    /// apply to it. On PostgreSQL, do not run it on the primary during a sale, because it slows down reservations of
+    /// popular items. See `docs/stores.md`.
+    ///
+    /// - Returns: the findings. ``AuditReport/isClean`` is `true` if there are none.
+    /// - Throws: only the common errors that ``ReservationService`` lists.
     public func audit() async throws(ReservationError) -> AuditReport {
         let grace = caller.configuration.sweepInterval * 3 + .seconds(5)
         return try await caller.query("audit", isLimited: false) { () async throws(StoreError) in
@@ -324,18 +589,28 @@ public final class ReservationService: Service, Sendable {
         }
     }
 
-    /// Ends the holds whose time is up. Returns how many.
+    /// Marks the holds whose time is up as expired, and frees their units.
     ///
-    /// ``run()`` calls this regularly, and a claim that finds too few units first ends the expired holds on its own
-    /// buckets.
+    /// You rarely need to call this method outside tests. ``run()`` calls it regularly, and a request that finds too
+    /// few free units first frees the expired holds on its own buckets.
+    ///
+    /// The sweep works in batches, each in its own transaction, so the batches before an error stay committed.
+    /// ``Configuration/timeout`` does not apply to it.
+    ///
+    /// - Returns: the number of holds that this call has marked as expired.
+    /// - Throws: only the common errors that ``ReservationService`` lists.
     @discardableResult
     public func sweep() async throws(ReservationError) -> Int {
         try await Sweeper(caller: caller).sweep()
     }
 
-    /// Ends holds whose time is up and forgets old answers, until the task is cancelled or the service group shuts down.
+    /// Runs the sweeper until the task is cancelled or the service group shuts down.
     ///
-    /// A store that is away does not end it: the next round tries again.
+    /// The sweeper calls ``sweep()`` once in every ``Configuration/sweepInterval``. It also deletes idempotency keys
+    /// that are older than ``Configuration/requestRetention``. You can run it in one process or in many.
+    ///
+    /// An error of the store, such as an outage, does not stop the sweeper: it logs the error and tries again in the
+    /// next round.
     public func run() async throws {
         await Sweeper(caller: caller).run()
     }

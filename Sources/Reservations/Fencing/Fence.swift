@@ -58,7 +58,7 @@ public struct StaleFence: Error, Hashable, Sendable, CustomStringConvertible {
 
     /// An English description of the refusal, with both tokens if they are known.
     public var description: String {
-        let greater = seen.map { "\($0)" } ?? "a greater one"
-        return "The write with fencing token \(token) was refused: \(greater) had been there. Its lease is over."
+        let greater = seen.map { "\($0)" } ?? "a greater token"
+        return "Fencing token \(token) was refused, because the data has seen \(greater). Acquire the lock again."
     }
 }

@@ -133,7 +133,9 @@ public struct Inventory: Sendable {
     }
 
     private static func tooLow(_ lines: [Line], attempts: Int) -> ReservationError {
-        guard let line = lines.first else { return ReservationError(.failed, "The store refused without a cause.") }
+        guard let line = lines.first else {
+            return ReservationError(.failed, "The store refused a capacity as too low, but did not name the bucket.")
+        }
         return .belowCommitments(line.bucket, committed: line.quantity, attempts: attempts)
     }
 

@@ -58,7 +58,9 @@ public protocol InventoryStore: ReservationStore {
 extension InventoryStore {
     /// Throws ``StoreError/Code/misconfigured``, because a store supports stocktakes only if it implements this method.
     public func count(_ stocktake: Stocktake) async throws(StoreError) -> StocktakeOutcome {
-        throw StoreError(.misconfigured, "The store, or a wrapper around it, must implement `count(_:)` for this.")
+        throw StoreError(
+            .misconfigured,
+            "The store does not support stocktakes. Implement `count(_:)` in the store and in any wrapper around it.")
     }
 }
 

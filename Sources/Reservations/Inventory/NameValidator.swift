@@ -54,7 +54,7 @@ actor NameValidator {
         let space = ends.first { $0.properties.isWhitespace || [0x200B, 0x2060, 0xFEFF].contains($0.value) }
         return space.map(code).map {
             Wording(
-                "\"\(name)\" begins or ends with white space (\($0)): leave that out.",
+                "\"\(name)\" begins or ends with white space (\($0)). Remove the white space.",
                 korean: "'\(name)' 값의 앞이나 뒤에 있는 공백(\($0))을 지워 주세요.")
         }
     }
@@ -88,7 +88,7 @@ actor NameValidator {
     private static func twins(_ name: String, _ other: String) -> Wording {
         let spelled = { (text: String) in text.unicodeScalars.map(Self.code).joined(separator: " ") }
         return Wording(
-            "\"\(name)\" is spelled \(spelled(name)), and the existing \"\(other)\" is spelled \(spelled(other)): use that one.",
+            "\"\(name)\" is spelled \(spelled(name)), and the existing \"\(other)\" is spelled \(spelled(other)). They differ only in Unicode normalization, so use the existing name.",
             korean: "'\(name)'(\(spelled(name))) 값은 이미 있는 '\(other)'(\(spelled(other))) 값과 유니코드 표기만 다릅니다. 기존 표기를 써 주세요."
         )
     }

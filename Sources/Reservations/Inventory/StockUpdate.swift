@@ -14,7 +14,9 @@ struct StockUpdate {
 
     func check() throws(ReservationError) {
         guard max(counts.count + levels.count, terms.count) <= Inventory.maximumLevels else {
-            throw .invalid("/levels", "At most \(Inventory.maximumLevels) can be set at once: set them in parts.")
+            throw .invalid(
+                "/levels",
+                "One call can set at most \(Inventory.maximumLevels) capacities, and as many terms. Use several calls.")
         }
         var seen: Set<Bucket> = []
         for (index, (bucket, units)) in zip(buckets, counts.map(\.onHand) + levels.map(\.capacity)).enumerated() {
@@ -23,12 +25,12 @@ struct StockUpdate {
                 throw .aboveMaximum(bucket, at: pointer(to: index))
             }
             guard seen.insert(bucket).inserted else {
-                throw .invalid(pointer(to: index), "\(bucket) stands twice: leave one out.")
+                throw .invalid(pointer(to: index), "\(bucket) is listed twice. Remove one of the entries.")
             }
         }
         try checkTerms()
         for (index, level) in levels.enumerated() where level.location != nil {
-            if let flaw = level.bucket.kind == .seat ? level.location?.flaw : "it is no seat" {
+            if let flaw = level.bucket.kind == .seat ? level.location?.flaw : "it is not a seat" {
                 throw .invalid("/levels/\(index)", "\(level.bucket) cannot have this location: \(flaw).")
             }
         }
@@ -52,7 +54,7 @@ struct StockUpdate {
             }
             throw .invalid(
                 "/levels/\(index)",
-                "\(level.bucket) would have the position of seat \(other) in its row: give one of them another.")
+                "\(level.bucket) would have the same row and position as seat \(other). Move one of the two seats.")
         }
     }
 
@@ -61,13 +63,15 @@ struct StockUpdate {
         for (index, terms) in terms.enumerated() {
             let (item, pointer) = (Bucket.counted(terms.item), "/terms/\(index)")
             if let flaw = item.flaw { throw .invalid(pointer, flaw) }
-            guard seen.insert(item).inserted else { throw .invalid(pointer, "\(item) stands twice: leave one out.") }
+            guard seen.insert(item).inserted else {
+                throw .invalid(pointer, "The terms of \(item) are listed twice. Remove one of the entries.")
+            }
             guard (1...item.maximumCapacity).contains(terms.limitPerBuyer ?? 1) else {
-                throw .invalid(pointer, "The limit of \(item) can be from 1 to \(item.maximumCapacity).")
+                throw .invalid(pointer, "The limit per buyer of \(item) must be from 1 to \(item.maximumCapacity).")
             }
             if let flaw = terms.window.flaw { throw .invalid(pointer, "The sale of \(item) \(flaw).") }
             guard terms.attributes.reduce(0, { $0 + $1.key.utf8.count + $1.value.utf8.count }) <= 4_096 else {
-                throw .invalid(pointer, "The attributes of \(item) can have 4,096 bytes at most.")
+                throw .invalid(pointer, "The attributes of \(item) can have at most 4,096 bytes in total.")
             }
         }
     }

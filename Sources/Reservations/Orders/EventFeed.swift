@@ -37,7 +37,7 @@ public struct EventFeed: Sendable {
         guard let start = Bookmark(bookmark) else {
             throw .invalid(
                 "/after",
-                "This is neither a bookmark nor a cursor. Pass the bookmark of an event or a page unchanged, or 0.")
+                "`after` is neither a bookmark nor a cursor. Pass the unchanged bookmark of an event or a page, or 0.")
         }
         return try await page(from: start, limit: limit, wait: wait)
     }
@@ -104,9 +104,9 @@ public struct EventFeed: Sendable {
     private static func lost(_ start: Bookmark) -> ReservationError {
         .invalid(
             "/after",
-            "The feed does not contain this \(start.isPlainCursor ? "cursor" : "bookmark"): the store was restored, a standby "
-                + "that lagged has taken over, or it belongs to another store. Continue from an earlier bookmark or from 0, "
-                + "and skip the events that you have handled. Sales since the backup or the failover are lost: book them again."
+            "The feed does not contain this \(start.isPlainCursor ? "cursor" : "bookmark"). Either it belongs to another "
+                + "store, or a restore or a failover has lost it. Continue from an earlier bookmark or from 0, and skip "
+                + "the events that you have handled. Sales since the backup or the failover are lost, so book them again."
         )
     }
 

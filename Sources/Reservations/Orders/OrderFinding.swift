@@ -38,13 +38,14 @@ public struct OrderFinding: Sendable, Hashable, Codable {
     /// An English sentence that describes the finding and names the reservation.
     public var detail: String {
         switch rule {
-        case .link: "Reservation \(reservation) does not agree with one that it is linked to."
-        case .deadline: "Reservation \(reservation) may be held for longer than the one that it replaces."
-        case .partialReturn: "Reservation \(reservation) has more than the confirmed one that it replaces."
-        case .buyerLimit: "With reservation \(reservation), its holder has more of an item than its limit."
-        case .exchange: "Reservation \(reservation) is an exchange, but continues no sale."
+        case .link: "Reservation \(reservation) is inconsistent with the one that it replaces or is replaced by."
+        case .deadline: "Reservation \(reservation) has a later hard deadline than the one that it replaces."
+        case .partialReturn: "Reservation \(reservation) has more units than before its partial return."
+        case .buyerLimit: "Reservation \(reservation) takes its holder above an item's limit per buyer."
+        case .exchange:
+            "Reservation \(reservation) is an exchange, but does not replace a returned one with the same reference."
         case .saleWindow: "Reservation \(reservation) took units of an item that was not on sale."
-        case .seatLocation: "Reservation \(reservation) has a seat that shares its place with another seat."
+        case .seatLocation: "Reservation \(reservation) has a seat that shares its location with another seat."
         }
     }
 }

@@ -72,13 +72,16 @@ public protocol OrderStore: ReservationStore {
 extension OrderStore {
     /// Throws ``StoreError/Code/misconfigured``, because a store supports exchanges only if it implements this method.
     public func exchange(_ replacement: Replacement) async throws(StoreError) -> ResolutionOutcome {
-        throw StoreError(.misconfigured, "The store, or a wrapper around it, must implement `exchange(_:)` for this.")
+        throw StoreError(
+            .misconfigured,
+            "The store does not support exchanges. Implement `exchange(_:)` in the store and in any wrapper around it.")
     }
 
     /// Throws ``StoreError/Code/misconfigured``, because a store supports erasure only if it implements this method.
     public func erase(holder: String, pseudonym: String) async throws(StoreError) -> ErasureOutcome {
         throw StoreError(
-            .misconfigured, "The store, or a wrapper around it, must implement `erase(holder:pseudonym:)` for this.")
+            .misconfigured,
+            "The store cannot erase holders. Implement `erase(holder:pseudonym:)` in it and in any wrapper around it.")
     }
 }
 

@@ -116,7 +116,7 @@ public struct Orders: Sendable {
                 else {
                     throw .invalid(
                         "/lines",
-                        "An exchange needs a seat or a unit that the reservation lacks. To give up units, return them.",
+                        "An exchange must add at least one new seat or unit. To give up units, return them instead.",
                         korean: "교환하려면 지금 예약에 없는 좌석이나 상품을 선택해 주세요.")
                 }
                 try checkWaitingLines(of: cart, after: old)
@@ -206,7 +206,7 @@ public struct Orders: Sendable {
                 guard old.state == .confirmed else { throw .conflict(old, request.operation, attempts: 1) }
             }
             throw .invalid(
-                "/lines", "The reservation does not have that many of \(excess.bucket).",
+                "/lines", "You cannot return more of \(excess.bucket) than the reservation has.",
                 korean: "'\(excess.bucket)' 수량을 예약하신 것보다 많이 반환할 수 없습니다.")
         }
     }

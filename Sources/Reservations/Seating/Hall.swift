@@ -169,12 +169,12 @@ final class Hall: Sendable {
         if !selector.hasRows, request.count > 1, !request.allowsApart {
             return .invalid(
                 "/best",
-                "The labels of \(item) do not tell which seats are neighbours: store their locations, or allow seats apart.",
+                "The labels of \(item) do not show which seats are neighbours. Either store their locations, or allow seats apart.",
                 korean: "'\(item)'의 좌석 배치 정보가 없어 붙어 있는 좌석을 찾을 수 없습니다.")
         }
         return ReservationError(
             .noSeatsTogether(item: item, requested: request.count, largestBlock: largest, available: free),
-            "\(item) has no \(request.count) free seats together: \(free) are free, and the largest block has \(largest).",
+            "\(item) has no block of \(request.count) adjacent free seats: \(free) are free, and the largest block has \(largest).",
             attempts: 1)
     }
 }

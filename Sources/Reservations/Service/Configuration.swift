@@ -104,7 +104,7 @@ extension ReservationService {
         func check() throws(ReservationError) {
             try limits.check()
             guard hold >= limits.minimumHold, hold <= limits.maximumHold else {
-                throw .invalid("/hold", "`hold` must be within `limits.minimumHold` and `limits.maximumHold`.")
+                throw .invalid("/hold", "`hold` must be from `limits.minimumHold` to `limits.maximumHold`.")
             }
             guard sweepInterval >= .milliseconds(100), sweepInterval <= .seconds(3600) else {
                 throw .invalid("/sweepInterval", "`sweepInterval` must be from 100 ms to 1 h.")
@@ -146,7 +146,8 @@ extension ReservationService {
                 guard type(of: store) is AnyObject.Type, type(of: store) == type(of: line.store) else { continue }
                 guard (store as AnyObject) !== (line.store as AnyObject) else { continue }
                 throw .invalid(
-                    "/strategy", "The waiting line has another store than the service; give both the same one.")
+                    "/strategy",
+                    "The service uses one store, and its waiting line uses another store. Pass the same store to both.")
             }
         }
 

@@ -89,9 +89,9 @@ final class DeadlineTimer: Sendable {
 
 extension ReservationError {
     fileprivate static func timedOut(_ code: Code, after limit: Duration, attempts: Int) -> ReservationError {
-        let effect = code == .busy ? "nothing was changed" : "it may have taken effect, or still may"
+        let effect = code == .busy ? "nothing was changed" : "it may have taken effect or may still do so"
         return ReservationError(
-            code, "The call was given up after its `timeout` of \(limit); \(effect).",
+            code, "The call exceeded its `timeout` of \(limit), and \(effect). Repeat it with the same arguments.",
             retryAfter: RetryAdvice.busy(attempts: attempts), attempts: attempts)
     }
 }

@@ -31,16 +31,16 @@ struct RequestBuilder: Sendable {
         let most = min(limits.linesPerRequest, strategy.implementation.maximumBuckets ?? .max)
         guard best.count >= 1, best.count <= most else {
             throw .invalid(
-                "/best/count", "\(best.count) seats were asked for; ask for 1 to \(most).",
+                "/best/count", "You asked for \(best.count) seats. The number must be from 1 to \(most).",
                 korean: "좌석은 1석부터 \(most)석까지 가능한데 \(best.count)석을 요청하셨습니다.")
         }
         guard best.section?.utf8.count ?? 0 <= Bucket.maximumLength else {
-            throw .invalid("/best/section", "A section has at most \(Bucket.maximumLength) bytes.")
+            throw .invalid("/best/section", "The name of a section can have at most \(Bucket.maximumLength) bytes.")
         }
         guard strategy.line == nil else {
             throw .invalid(
                 "/best",
-                "'\(best.item)' has a waiting line, which takes only requests that name their seats: choose the seats.",
+                "'\(best.item)' has a waiting line, which cannot choose seats for you. Ask for specific seats instead.",
                 korean: "'\(best.item)'은(는) 대기열로 판매되므로 좌석을 직접 선택해 주세요.")
         }
         try limits.check(holder: holder, key: key)

@@ -76,7 +76,8 @@ final class Resolver: Sendable {
         case .extensionLimit(let reservation):
             throw ReservationError(
                 .extensionLimit(hardDeadline: reservation.hardDeadline),
-                "Reservation \(reservation.id) is held for as long as it may be.", attempts: attempts)
+                "Reservation \(reservation.id) cannot be extended, because it is already held until its hard deadline.",
+                attempts: attempts)
         case .short(let shortages):
             let others = seats.isEmpty ? [] : await alternatives.find(for: shortages, asked: seats)
             throw .shortage(shortages, alternatives: others, attempts: attempts)

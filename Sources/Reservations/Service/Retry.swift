@@ -68,7 +68,8 @@ struct Retry {
                 guard rounds < maximumRounds, remainingDoubt <= maximumSettlingWait,
                     (try? await Task.sleep(until: doubtEndsAt, clock: .continuous)) != nil
                 else {
-                    let message = "An earlier attempt, whose answer was lost, may still take effect."
+                    let message =
+                        "An earlier attempt got no response, and may still take effect. Repeat the call with the same arguments."
                     throw StoreError(.unavailable, message, effect: .unknown, attempts: attempts)
                 }
             case .failure(let error):

@@ -66,7 +66,9 @@ final class StoreCaller: Sendable {
     func store<Store>(as type: Store.Type) throws(ReservationError) -> Store {
         guard let store = store as? Store else {
             throw ReservationError(
-                .misconfigured, "The store, or a wrapper around it, must conform to `\(type)` for this.")
+                .misconfigured,
+                "This call needs a store that conforms to `\(type)`. If you wrap the store, the wrapper must conform too."
+            )
         }
         return store
     }

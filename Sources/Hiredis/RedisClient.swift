@@ -46,7 +46,7 @@ package actor RedisClient {
         do throws(ReactorError) {
             return try Reactor()
         } catch {
-            throw RedisError(.connectFailed, "There is no Reactor to run on: \(error).")
+            throw RedisError(.connectFailed, "The client cannot start its thread: \(error).")
         }
     }
 

@@ -37,7 +37,7 @@ struct ServerFacts: Equatable {
             )
         }
         if hasAppendOnlyFile == false, !isGuarded {
-            caveats.append("has no append-only file: a restart forgets locks that are held, and exclusion with them")
+            caveats.append("has no append-only file: after a restart, it may grant a lock that is still held")
         }
         if info.eviction == .unknown {
             caveats.append(

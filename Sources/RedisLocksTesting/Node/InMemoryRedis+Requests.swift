@@ -135,7 +135,7 @@ extension InMemoryRedis {
         }
         // A sequence that someone else set beyond 2^53 is all that ends here.
         guard let converted = convert(elements) else {
-            return .failure(NodeFailure(.ambiguous, .refused("answered something else than was asked")))
+            return .failure(NodeFailure(.ambiguous, .refused("sent an unexpected reply")))
         }
         return .reply(converted)
     }

@@ -18,7 +18,8 @@ struct HolderRenaming {
         // Otherwise the old text would stay in the file's free space.
         try tables.db.execute(sql: "PRAGMA secure_delete = ON")
         try tables.run(
-            "UPDATE request SET caller = ?2 WHERE caller = ?1 AND operation = 'partial-return'", [holder, pseudonym])
+            "UPDATE request SET caller = ?2 WHERE caller = ?1 AND operation IN ('partial-return', 'exchange')",
+            [holder, pseudonym])
         try tables.run("DELETE FROM request WHERE caller = ? AND bucket_id IS NULL", [holder])
         try withoutGuards {
             try tables.run(

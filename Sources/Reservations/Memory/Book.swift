@@ -115,7 +115,7 @@ package struct Book: Sendable {
         for (name, row) in requests where name.caller.hasSameBytes(as: holder) {
             if case .bucket = row.state { continue }
             requests[name] = nil
-            guard row.key.operation == "partial-return" else { continue }
+            guard ["partial-return", "exchange"].contains(row.key.operation) else { continue }
             let key = RequestKey(
                 caller: pseudonym, key: name.key, operation: row.key.operation, fingerprint: row.key.fingerprint)
             write(RequestRow(key, row.state, since: row.since))

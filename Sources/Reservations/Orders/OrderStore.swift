@@ -55,8 +55,8 @@ public protocol OrderStore: ReservationStore {
     /// Replaces a holder with a pseudonym, unless the holder has a live hold or a waiting request.
     ///
     /// The store changes the holder of the reservations, and the actor of their ledger entries where that is the
-    /// holder. It deletes the holder's idempotency keys, except that the keys of partial returns pass to the pseudonym,
-    /// because an operator may repeat those requests.
+    /// holder. It deletes the holder's idempotency keys, except that the keys of partial returns and exchanges pass to
+    /// the pseudonym, because an operator may repeat those requests.
     ///
     /// Any other call for this holder must take effect entirely before or entirely after this one. The default
     /// implementation throws ``StoreError/Code/misconfigured``.

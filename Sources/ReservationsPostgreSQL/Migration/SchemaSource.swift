@@ -21,7 +21,7 @@ package enum SchemaSource {
 
     /// Raise it with every step, and every change of a function. Older programs go on calling them: one with other parameters or answers gets a new name.
     /// A function that is no longer needed is not dropped at once: a call that is under way during the migration may still use it.
-    package static let revision = 6
+    package static let revision = 7
 
     /// Needed by the steps.
     package static let triggerFunctions = text(PackageResources.triggers_sql)

@@ -22,7 +22,7 @@ struct UpgradeTests {
                 ],
                 "Add a step, and its digest.")
             #expect(
-                (SchemaSource.revision, digests.last) == (6, "744244e3487a99fc1e7f252974d82a46"),
+                (SchemaSource.revision, digests.last) == (7, "7fd8e8dde4f8a2508e8dc747473e4945"),
                 "Raise the revision, and write both here.")
         }
     }

@@ -4,6 +4,7 @@ enum ErasureChecks {
     static let all = [
         shopCheck("An erased holder is a pseudonym everywhere, and all else stays", everywhere),
         shopCheck("An erased holder's keys and limits begin anew, and no refund can be repeated", keys),
+        shopCheck("An exchange from before an erasure is not carried out again", exchangeKeys),
         shopCheck("A holder who is called like an actor is erased without that actor", namesakes),
         shopCheck("A purchase beside an erasure falls wholly before or after it", concurrent),
         StoreConformance.queueCheck("A holder with a live hold or a waiting request is not erased", active),
@@ -44,6 +45,17 @@ enum ErasureChecks {
         try same(try await support.giveBack(one, of: rest.id, key: "refund").id, rest.id, "The repeated refund")
         let new = try await shop.service.reserve(lines, for: "ann", key: "cart")
         try check(new.id != sale.id && new.state == .held, "The key's second use: \(new)")
+    }
+
+    private static func exchangeKeys(_ shop: ShopChecker) async throws {
+        let seats = try await shop.seats(3, limit: 1)
+        let support = shop.service.acting(as: "eve", reason: "view")
+        let second = try await support.exchange(shop.buy(Line(seats[0])).id, to: [Line(seats[1])], key: "first")
+        let third = try await support.exchange(second.id, to: [Line(seats[2])], key: "second")
+        try await shop.service.eraseHolder("ann")
+        let repeated = try await support.exchange(third.id, to: [Line(seats[1])], key: "first")
+        try same(repeated.id, second.id, "The repeated exchange")
+        try await shop.rig.expect(seats[2], held: 0, sold: 1)
     }
 
     private static func namesakes(_ shop: ShopChecker) async throws {

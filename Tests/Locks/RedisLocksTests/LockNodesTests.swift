@@ -32,7 +32,7 @@ struct LockNodesTests {
         #expect(refusal(.redlock([String]()))?.code == .misconfigured)
         let ten = refusal(.redlock(Self.closed(10)))
         #expect(ten?.code == .misconfigured)
-        #expect(ten?.message.contains("9 are the most") == true)
+        #expect(ten?.message.contains("the maximum is 9") == true)
     }
 
     @Test(

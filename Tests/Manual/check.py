@@ -94,6 +94,9 @@ def blocks(work, options):
     context = Path(__file__).with_name("Context.swift")
     module = ["-module-name", "Context", "-emit-module-path", work / "Context.swiftmodule"]
     yield context, run(*swiftc, "-parse-as-library", *module, context)
+    # The build of Examples has the starter's targets, but does not read the manifest that users copy.
+    starter = Path("Examples/Starter/Package.swift")
+    yield starter, compile_block(starter.read_text(encoding="utf-8"), work / "starter", swiftc)
     found = [
         (page, block)
         for page in [Path("README.md"), *files(Path("docs"), ".md")]

@@ -19,7 +19,7 @@ struct App {
     }
 
     static func serve(_ environment: Environment, logger: Logger) async throws {
-        let store: any ReservationStore = try PostgreSQLReservationStore(url: environment.require("DATABASE_URL"))
+        let store: PostgreSQLReservationStore = try .init(url: environment.require("DATABASE_URL"))
         try await store.migrate()
         let shop: Shop = try Shop(
             locks: RedisLocks(.node(environment.require("REDIS_URL")), logger: logger),

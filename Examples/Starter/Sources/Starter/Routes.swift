@@ -25,7 +25,7 @@ func makeRouter(_ shop: Shop) -> Router<BasicRequestContext> {
         return try context.responseEncoder.encode(hold, from: request, context: context)
     }
 
-    // In your server, let only your payment provider call this route.
+    // In your server, let only your payment provider call this route, and refund a payment that is refused.
     router.post("holds/:id/confirm") { request, context in
         guard let id: ReservationID = ReservationID(try context.parameters.require("id")) else {
             throw HTTPError(.notFound, message: "This is not the id of a reservation.")

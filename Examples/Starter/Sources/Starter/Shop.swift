@@ -10,8 +10,9 @@ struct Shop: Sendable {
     let documents: Documents
     let logger: Logger
 
-    /// Setting a capacity is idempotent, so every process may do it at every start.
+    /// Creates the tickets at the first start. `set` is idempotent, so two processes may start at the same time.
     func stock() async throws {
+        guard try await reservations.allBuckets(of: Self.ticket.item).isEmpty else { return }
         try await reservations.inventory.set([StockLevel(Self.ticket, capacity: 10)], actor: "starter")
     }
 
@@ -25,9 +26,9 @@ struct Shop: Sendable {
         }
     }
 
-    /// Every process calls this once a minute, and the first call in each hour runs the body.
+    /// Every process calls this once a minute, but the body runs only until it has succeeded once in each hour.
     func reportHourly() async throws {
-        try await locks.runOnce("hourly-report", every: .seconds(3600)) { _ in
+        try await locks.runOnce("hourly-report", every: .seconds(3600), guarantee: .untilDone) { _ in
             let report: String = try await updateReport()
             logger.info("Hourly report", metadata: ["report": "\(report)"])
         }

@@ -94,6 +94,7 @@ let package = Package(
                 "Reservations",
                 .product(name: "GRDB", package: "GRDB.swift"),
                 .product(name: "Logging", package: "swift-log"),
+                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
             ],
             resources: [.embedInCode("SQL")]
         ),
@@ -106,6 +107,7 @@ let package = Package(
                 "CLibPQ", "Reactor", "Reservations",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "DequeModule", package: "swift-collections"),
+                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
             ],
             resources: [.embedInCode("SQL")]
         ),

@@ -1,5 +1,6 @@
 import Logging
 import Reservations
+import ServiceLifecycle
 
 /// A store that keeps stock and reservations in PostgreSQL 14 or newer.
 ///
@@ -19,7 +20,7 @@ import Reservations
 ///
 /// The schema itself refuses to oversell, to sell a seat twice, to resolve a reservation twice or to change the ledger,
 /// whichever program writes to it. See `docs/stores.md#postgresql` for rights, poolers and standbys.
-public final class PostgreSQLReservationStore: ReservationStore {
+public final class PostgreSQLReservationStore: ReservationStore, Service {
     /// The schema, connection pool and timeouts of a PostgreSQL store.
     ///
     /// ```swift

@@ -6,6 +6,7 @@
 import GRDB
 import Logging
 import Reservations
+import ServiceLifecycle
 
 /// A store that keeps stock and reservations in a SQLite file, for the processes of one machine.
 ///
@@ -34,7 +35,7 @@ import Reservations
 /// The guarantees also hold against other programs that write to the file. Constraints and triggers refuse an oversell,
 /// negative stock, a seat that is sold twice, a reservation that is resolved twice, and any change to the ledger.
 /// See `docs/stores.md#sqlite` for backups and limits.
-public final class SQLiteReservationStore: ReservationStore {
+public final class SQLiteReservationStore: ReservationStore, Service {
     /// The timeouts, concurrency limits and clock of a SQLite store.
     ///
     /// ```swift

@@ -3,6 +3,7 @@
 #else
     import Foundation
 #endif
+import ServiceLifecycle
 import Synchronization
 
 /// A store that keeps all its data in memory, for tests.
@@ -21,7 +22,7 @@ import Synchronization
 /// This is the simplest implementation of ``ReservationStore``. Each method runs under one lock, which makes it a
 /// transaction. Nothing is written to disk, so the data is lost when the process exits. Use ``inject(_:times:)`` to
 /// simulate failures; see `docs/testing.md#reservations`.
-public final class InMemoryReservationStore: ReservationStore {
+public final class InMemoryReservationStore: ReservationStore, Service {
     /// A failure that a test can inject into the store.
     ///
     /// An affected call throws a ``StoreError`` with the code ``StoreError/Code/unavailable``.

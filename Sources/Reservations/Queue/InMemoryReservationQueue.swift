@@ -1,3 +1,4 @@
+import ServiceLifecycle
 import Synchronization
 
 /// A queue that keeps its entries in the memory of one process, for tests.
@@ -8,7 +9,7 @@ import Synchronization
 /// ```
 ///
 /// If you write your own queue, read this one first: it is the simplest implementation of ``ReservationQueue``.
-public final class InMemoryReservationQueue: ReservationQueue {
+public final class InMemoryReservationQueue: ReservationQueue, Service {
     /// Names a method, for faults.
     package enum Method: String, Sendable, Hashable, CaseIterable {
         case append, read, trim, announce, touch

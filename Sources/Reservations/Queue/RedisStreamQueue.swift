@@ -2,6 +2,7 @@ import Hiredis
 import Logging
 import Reactor
 import RedisLocks
+import ServiceLifecycle
 import Synchronization
 
 /// A queue for a ``WaitingLine`` that keeps each partition in a Redis stream.
@@ -21,7 +22,7 @@ import Synchronization
 /// The queue uses no consumer groups, because the store keeps each partition's position together with the decisions.
 /// Streams are trimmed by position (`XTRIM MINID`), never by length. See `docs/waiting-lines.md` for the rights that
 /// the Redis user needs.
-public final class RedisStreamQueue: ReservationQueue {
+public final class RedisStreamQueue: ReservationQueue, Service {
     /// The key prefix, timeout and credentials that the queue uses with its server.
     public struct Configuration: Sendable {
         /// The prefix of the names of all keys and channels, which must not contain braces. The default is `rsv:q:`.

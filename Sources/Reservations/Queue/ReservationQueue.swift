@@ -12,7 +12,7 @@ import ServiceLifecycle
 ///
 /// The queue also carries announcements of progress between processes, and records when each buyer was last present.
 /// Its methods report failures as a ``QueueError``.
-public protocol ReservationQueue: Service, Sendable {
+public protocol ReservationQueue: Sendable {
     /// Appends an entry for each request to a partition, and records that the requests' callers are present.
     ///
     /// - Parameters:
@@ -118,19 +118,12 @@ public protocol ReservationQueue: Service, Sendable {
     func close() async
 }
 
-extension ReservationQueue {
+extension ReservationQueue where Self: Service {
     /// Waits until the service group shuts down or the task is cancelled, and then calls ``close()``.
     ///
     /// A group stops its services in reverse order, so list the queue before the ``WaitingLine`` that uses it.
-    public func run() async throws {
-        try? await gracefulShutdown()
-        await close()
-    }
-}
-
-// Without this, a type that is both a store and a queue would have two default implementations, and would not compile.
-extension ReservationQueue where Self: ReservationStore {
-    /// Waits until the service group shuts down or the task is cancelled, and then closes the store and its queue.
+    ///
+    /// The library's queues conform to `Service`. Your own queue gets this method if you declare that conformance.
     public func run() async throws {
         try? await gracefulShutdown()
         await close()

@@ -28,7 +28,7 @@ import ServiceLifecycle
 ///   caller uses a key for another operation or with another fingerprint, the outcome is ``KeyProblem/reused``. A
 ///   request that had no effect is not stored, so its key can be used again.
 /// - **Methods are safe to call concurrently**, from any number of tasks, and do not block the calling thread.
-public protocol ReservationStore: Service, Sendable {
+public protocol ReservationStore: Sendable {
     /// Creates the store's schema, or upgrades it to the current version.
     ///
     /// Call this method at every start, before you use the store. Any number of processes may call it at the same time.
@@ -209,15 +209,6 @@ public protocol ReservationStore: Service, Sendable {
 }
 
 extension ReservationStore {
-    /// Waits until the service group shuts down or the task is cancelled, and then calls ``close()``.
-    ///
-    /// A group stops its services in reverse order, so list the store before the services that use it. This method does
-    /// not migrate the schema: call ``migrate()`` before you run the group.
-    public func run() async throws {
-        try? await gracefulShutdown()
-        await close()
-    }
-
     /// Calls ``ReservationStore/claim(_:by:)`` once, and reports its outcome with one attempt.
     public func attempt(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimAnswer {
         ClaimAnswer(try await self.claim(claim, by: rule), attempts: 1)
@@ -238,4 +229,18 @@ extension ReservationStore {
 
     /// Returns no names, so the service does not compare the spelling of a new item with those of existing items.
     public func items(after last: String?, limit: Int) async throws(StoreError) -> [String] { [] }
+}
+
+// The protocol itself cannot inherit `Service`: conditional conformances in users' code would stop compiling.
+extension ReservationStore where Self: Service {
+    /// Waits until the service group shuts down or the task is cancelled, and then calls ``close()``.
+    ///
+    /// A group stops its services in reverse order, so list the store before the services that use it. This method does
+    /// not migrate the schema: call ``migrate()`` before you run the group.
+    ///
+    /// The library's stores conform to `Service`. Your own store gets this method if you declare that conformance.
+    public func run() async throws {
+        try? await gracefulShutdown()
+        await close()
+    }
 }

@@ -34,7 +34,7 @@ extension StoreConformance {
             try await gracefulShutdown()
             try same(try await rig.store.states(of: [a]).count, 1, "The buckets during the shutdown")
         }
-        let group = ServiceGroup(services: [rig.store, user], logger: Logger(label: "test"))
+        let group = ServiceGroup(services: [try service(rig.store), user], logger: Logger(label: "test"))
         async let running: Void = group.run()
         for await _ in started {}
         await group.triggerGracefulShutdown()
@@ -44,10 +44,15 @@ extension StoreConformance {
 
     private static func closingWhenCancelled(_ rig: Rig) async throws {
         let a = try await rig.stock(.counted("a"), 1)
-        let running = Task { try await rig.store.run() }
+        let running = Task { try await service(rig.store).run() }
         running.cancel()
         try await running.value
         try await expectClosed(rig.store, a)
+    }
+
+    private static func service(_ store: any ReservationStore) throws -> any Service {
+        guard let service = store as? any Service else { throw ContractViolation("The store is no service.") }
+        return service
     }
 
     private static func expectClosed(_ store: any ReservationStore, _ bucket: Bucket) async throws {

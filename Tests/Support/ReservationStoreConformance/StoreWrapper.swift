@@ -1,7 +1,8 @@
 import Reservations
+import ServiceLifecycle
 
 /// A store before another: what it does not do itself, the other does.
-package protocol StoreWrapper: ReservationStore {
+package protocol StoreWrapper: ReservationStore, Service {
     var inner: any ReservationStore { get }
 }
 

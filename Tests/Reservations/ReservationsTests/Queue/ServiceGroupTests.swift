@@ -1,6 +1,5 @@
 import Logging
 import RedisLocks
-import ReservationStoreConformance
 import Reservations
 import ServiceLifecycle
 import TestSupport
@@ -31,24 +30,4 @@ struct ServiceGroupTests {
             #expect(storeError?.code == .closed)
         }
     }
-
-    @Test("A type that is both a store and a queue needs no `run` of its own")
-    func storeAndQueue() async throws {
-        let both = StoreAndQueue()
-        let running = Task { try await both.run() }
-        running.cancel()
-        try await running.value
-        await #expect(throws: StoreError.self) { try await both.states(of: [.counted("shirt")]) }
-    }
-}
-
-private struct StoreAndQueue: StoreWrapper, QueueWrapper {
-    let store = InMemoryReservationStore()
-    let inner = InMemoryReservationQueue()
-
-    func close() async { await store.close() }
-}
-
-extension StoreAndQueue {
-    @_implements(StoreWrapper,inner) var wrappedStore: any ReservationStore { store }
 }

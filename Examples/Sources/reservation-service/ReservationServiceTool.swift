@@ -165,8 +165,8 @@ struct ServeOptions: ParsableArguments {
 
     @Option(
         help: """
-            The number of waiting lines for a new store, from 1 to 1024. A store that already has waiting lines \
-            keeps its number.
+            The number of the waiting line's partitions for a new store, from 1 to 1024. A store that already \
+            has partitions keeps its number.
             """)
     var linePartitions = 4
 

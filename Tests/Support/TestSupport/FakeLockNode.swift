@@ -110,7 +110,9 @@ private final class FakeLockSession {
         while true {
             let command = try connection.readCommand()
             // The handshake ends with the last script.
-            if scripts.count == 3 { log.add(verb: command[0]) }
+            if scripts.count >= 3 { log.add(verb: command[0]) }
+            for reply in withheld { try connection.send(reply) }
+            withheld = []
             if command[0] == "EVALSHA" || command[0] == "EVAL" {
                 try evaluate(command)
             } else {
@@ -137,13 +139,12 @@ private final class FakeLockSession {
         let isBySource = command[0] == "EVAL"
         let index = scripts.index(calledBy: command)
         guard let index, let script = FakeLockNode.Script(rawValue: index), let keys = Int(command[2]) else {
-            throw TestSupportError("That is no script of a lock client.")
+            // A client with unanswered requests probes for batching. It is refused, and goes on sending them one by one.
+            return try connection.send("-NOPERM this node runs only the scripts of a single lock\r\n")
         }
         let request = FakeLockNode.Request(
             script: script, owner: command[3 + keys], connection: connection.index, isBySource: isBySource)
         let earlier = log.add(request)
-        for reply in withheld { try connection.send(reply) }
-        withheld = []
         switch behaviour(request, earlier) {
         case .bytes(let bytes): try connection.send(bytes)
         case .error(let line): try connection.send("-\(line)\r\n")

@@ -9,7 +9,9 @@ struct QuorumVoteTests {
         "Row 1: uncontended, acquire and release are one round trip each, and one script for each node",
         arguments: [3, 5])
     func oneRoundTrip(count: Int) async throws {
-        try await withNodes(.init(count: count, isProxied: true)) { quorum, locks in
+        // A majority decides, so requests pile up at a node that lags. The client would then probe that node for batching.
+        let configuration = RedisLocks.Configuration.patient.with { $0.batchesRequests = false }
+        try await withNodes(.init(count: count, isProxied: true), configuration: configuration) { quorum, locks in
             // New nodes begin their lanes in a script.
             let first = try await locks.acquire("x")
             try await first.release()

@@ -68,6 +68,14 @@ count_results() {
         END { print total - failed, failed + 0 }' "$1"
 }
 
+# The tests that passed are no news. The line that announces a test case goes on over several lines if an argument does.
+without_progress() {
+    awk '
+        /^(✔|◇|✘|↳) / { is_announcing = /^◇ Test case passing / }
+        !is_announcing && !/^(✔|◇|\[[0-9]+\/[0-9]+\]) /
+        / started\.$/ { is_announcing = 0 }' "$1"
+}
+
 # run_phase AREAS BUILD NAME COMMAND...: a command that fails without a failed test counts as one failure, one that succeeds and has no
 # tests as one success. Status 77 means that it cannot run in this copy of the project, and counts as neither.
 # The command runs where `set -e` has no effect: each of its steps must check the one before.
@@ -104,8 +112,9 @@ run_phase() {
     if [[ $status -ne 0 && $bad -eq 0 ]]; then bad=1; fi
     if [[ $((good + bad)) -eq 0 ]]; then good=1; fi
     if [[ $bad -ne 0 ]]; then
-        # The tests that passed are no news.
-        sed -E '/^(✔|◇|\[[0-9]+\/[0-9]+\]) /d' "$log" | tail -n 400
+        without_progress "$log" | tail -n 400
+        awk -v name="$name" '/^✘ .* recorded an issue|^SUMMARY: |Fatal error: |Program crashed: / && ++count <= 5 {
+            print name ": " substr($0, 1, 600) }' "$log" >>"$logs/failures"
         failed_phases+=", $name"
     fi
     passed=$((passed + good))
@@ -118,6 +127,8 @@ summarize() {
     echo '== Times. The builds run beside the phases.'
     cat "$logs"/*-times
     printf '%6s s  in all\n' "$SECONDS"
+    # Once more at the end, which is all that some CI systems show of a long log.
+    [[ ! -s $logs/failures ]] || printf '%s\n' '== The first failures of each phase' "$(<"$logs/failures")"
     [[ -z $failed_phases ]] || echo "Failed: ${failed_phases#, }"
     printf '%s passed, %s failed\n' "$passed" "$failed"
     [[ $failed -eq 0 ]]

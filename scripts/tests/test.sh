@@ -82,6 +82,13 @@ check 'and what both need is built once' test "$(grep -c '^swift build' "$work/c
 CALL=ATests SAYS='✘ Test one failed after 1 s' ENDS=1 check 'a failed test fails it' answers 1 locks --ci
 check 'its phase is named' said 'Failed: locks'
 check 'and later phases run' called 'simulate --check'
+CALL=ATests SAYS=$'◇ Test case passing 1 argument x → "a\nnoise" to one started.\n✘ Test one recorded an issue: why\ndetail' ENDS=1 \
+    check 'a recorded issue fails it' answers 1 locks
+check 'and is repeated at the end' said 'locks: ✘ Test one recorded an issue: why'
+check 'its details are shown' said detail
+check 'but not the arguments of other tests' test "$(grep -c noise "$work/out")" -eq 0
+CALL=sanitize=thread\ --skip SAYS='SUMMARY: ThreadSanitizer: data race' ENDS=66 check 'a data race fails it' answers 1 locks --ci
+check 'and is repeated, too' said 'thread sanitizer: SUMMARY: ThreadSanitizer: data race'
 CALL='build --scratch-path .build ' SAYS='a.swift:1:1: error: wrong' ENDS=1 check 'a failed build fails it' answers 1 docs bench
 check 'with its errors' said 'error: wrong'
 check 'and other packages are tested' called 'disable-xctest --package-path Benchmarks'

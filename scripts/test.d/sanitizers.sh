@@ -23,8 +23,9 @@ build_thread_sanitizer() {
 thread_sanitizer() {
     local shards=()
     # Of about the same length: the longest decides. One more process has what none of these has.
-    if is_chosen locks; then shards+=('^IntegrationTests\.(Quorum|Waiting)' '^IntegrationTests\.(Mode|Queue)'); fi
-    if is_chosen locks; then shards+=('^IntegrationTests\.(?!Quorum|Waiting|Mode|Queue)'); fi
+    local first='Quorum|Waiting|Mode|Queue' second='Cluster|Guard|Maintenance|Managed|Refusal|Sentinel'
+    if is_chosen locks; then shards+=("^IntegrationTests\.($first)" "^IntegrationTests\.($second)"); fi
+    if is_chosen locks; then shards+=("^IntegrationTests\.(?!$first|$second)"); fi
     if is_chosen reservations; then shards+=('^Reservations(SQLite|PostgreSQL)Tests\.'); fi
     run_thread_sanitizer "$real_time" "${shards[@]}"
 }

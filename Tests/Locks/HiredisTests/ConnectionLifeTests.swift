@@ -84,7 +84,7 @@ struct ConnectionLifeTests {
 
     @Test("nobody listening: commands wait, and are told the reason at their deadline")
     func nobodyListensInRealTime() async throws {
-        try await withClient("redis://127.0.0.1:\(try unusedPort())") { client in
+        try await withClient("redis://127.0.0.1:\(try LoopbackPort.findFree())") { client in
             let error = await client.failure(of: "GET", "x", timeout: .milliseconds(100))
             #expect(error?.code == .timedOut)
             #expect(error?.outcome == .notApplied)
@@ -111,7 +111,7 @@ struct ConnectionLifeTests {
 
     @Test("closing does not wait for what waits for a server that is away")
     func closingWithoutServer() async throws {
-        try await withClient("redis://127.0.0.1:\(try unusedPort())") { client in
+        try await withClient("redis://127.0.0.1:\(try LoopbackPort.findFree())") { client in
             async let error = client.failure(of: "GET", "x", timeout: .seconds(3600))
             try await client.waitForPending(1)
             // An hour, which the time limit of the suite would cut short.
@@ -216,7 +216,7 @@ struct ConnectionLifeTests {
             #expect(error?.mayHaveBeenExecuted == true)
         }
         let client = try RedisClient(
-            url: RedisURL("redis://127.0.0.1:\(try unusedPort())"), configuration: testConfiguration())
+            url: RedisURL("redis://127.0.0.1:\(try LoopbackPort.findFree())"), configuration: testConfiguration())
         async let unsent = client.failure(of: "GET", "x")
         try await client.waitForPending(1)
         await client.close(timeout: .milliseconds(1))

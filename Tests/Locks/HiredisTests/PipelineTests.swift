@@ -214,7 +214,7 @@ struct PipelineTests {
     @Test("commands cancelled while there is no connection do not pile up")
     func cancelWithoutConnection() async throws {
         let client = try RedisClient(
-            url: RedisURL("redis://127.0.0.1:\(try unusedPort())"), configuration: testConfiguration())
+            url: RedisURL("redis://127.0.0.1:\(try LoopbackPort.findFree())"), configuration: testConfiguration())
         await client.withConnection { connection in
             for _ in 0..<10_000 {
                 let id = connection.submit(RedisCommand("PING"), deadline: .now + .seconds(60)) { _ in }
@@ -240,25 +240,4 @@ struct PipelineTests {
             }
         }
     }
-}
-
-/// A loopback port on which nobody listens.
-func unusedPort() throws -> UInt16 {
-    var address = sockaddr_in()
-    address.sin_family = sa_family_t(AF_INET)
-    address.sin_addr.s_addr = UInt32(0x7F00_0001).bigEndian
-    #if canImport(Glibc)
-        let descriptor = socket(AF_INET, CInt(SOCK_STREAM.rawValue), 0)
-    #else
-        let descriptor = socket(AF_INET, SOCK_STREAM, 0)
-    #endif
-    defer { close(descriptor) }
-    var length = socklen_t(MemoryLayout<sockaddr_in>.size)
-    let status = withUnsafeMutablePointer(to: &address) {
-        $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { generic in
-            bind(descriptor, generic, length) == 0 ? getsockname(descriptor, generic, &length) : -1
-        }
-    }
-    guard status == 0 else { throw TestSupportError("There is no free port.") }
-    return UInt16(bigEndian: address.sin_port)
 }

@@ -103,7 +103,7 @@ struct ResolverTests {
             if lookups.elements.count > 1 { release.waitBlocking() }
             return .success(["127.0.0.1"])
         }
-        try await withClient("redis://slow.test:\(try unusedPort())", lookup: lookup) { client in
+        try await withClient("redis://slow.test:\(try LoopbackPort.findFree())", lookup: lookup) { client in
             await client.keepConnected()
             _ = await lookups.wait { $0.count == 2 }
             #expect(await client.failure(of: "GET", "x", timeout: .milliseconds(50))?.code == .timedOut)

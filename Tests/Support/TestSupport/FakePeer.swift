@@ -29,24 +29,7 @@ package final class FakePeer: Sendable {
 
     package init(_ script: @escaping Script) throws {
         self.script = script
-        #if canImport(Darwin)
-            listener = Darwin.socket(AF_INET, POSIX.streamSocket, 0)
-        #else
-            listener = Glibc.socket(AF_INET, POSIX.streamSocket, 0)
-        #endif
-        guard listener >= 0 else { throw TestSupportError.system("socket") }
-        POSIX.harden(listener)
-        var address = LoopbackPort.address(0)
-        var length = socklen_t(MemoryLayout<sockaddr_in>.size)
-        let descriptor = listener
-        let status = withUnsafeMutablePointer(to: &address) {
-            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { generic -> CInt in
-                guard bind(descriptor, generic, length) == 0, listen(descriptor, 512) == 0 else { return -1 }
-                return getsockname(descriptor, generic, &length)
-            }
-        }
-        guard status == 0 else { throw TestSupportError.system("listen") }
-        port = UInt16(bigEndian: address.sin_port)
+        (listener, port) = try LoopbackPort.listen()
         start { $0.acceptLoop() }
     }
 

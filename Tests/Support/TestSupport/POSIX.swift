@@ -22,12 +22,15 @@ package struct TestSupportError: Error, CustomStringConvertible {
 enum POSIX {
     #if canImport(Darwin)
         static let streamSocket = SOCK_STREAM
+        static let datagramSocket = SOCK_DGRAM
         private static let sendFlags: CInt = 0
     #elseif canImport(Glibc)
         static let streamSocket = CInt(SOCK_STREAM.rawValue) | CInt(SOCK_CLOEXEC.rawValue)
+        static let datagramSocket = CInt(SOCK_DGRAM.rawValue) | CInt(SOCK_CLOEXEC.rawValue)
         private static let sendFlags = CInt(MSG_NOSIGNAL)
     #else
         static let streamSocket = SOCK_STREAM | SOCK_CLOEXEC
+        static let datagramSocket = SOCK_DGRAM | SOCK_CLOEXEC
         private static let sendFlags = MSG_NOSIGNAL
     #endif
 

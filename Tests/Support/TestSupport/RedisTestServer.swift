@@ -63,7 +63,7 @@ package final class RedisTestServer: Sendable {
         }
         var attempt = 1
         while true {
-            let candidate = try LoopbackPort.findFree()
+            let candidate = try LoopbackPort.findFree(count: options.tls == nil ? 1 : 2)
             switch try Self.start(supervisor, options, port: candidate) {
             case .ready:
                 port = candidate

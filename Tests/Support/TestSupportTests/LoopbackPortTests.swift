@@ -1,0 +1,21 @@
+import TestSupport
+import Testing
+
+/// Clients keep calling a server that their test has killed. They must not reach the server of another test.
+@Suite(.timeLimit(.minutes(5)))
+struct LoopbackPortTests {
+    @Test("no port is handed out twice, although nobody listens on it")
+    func neverTwice() throws {
+        let ports = try (0..<600).map { _ in try LoopbackPort.findFree() }
+        #expect(Set(ports).count == ports.count)
+    }
+
+    @Test("another process gets none of the ports of this one")
+    func otherProcess() async throws {
+        let ours = try (0..<600).map { _ in try LoopbackPort.findFree() }
+        await #expect(processExitsWith: .success) { [ours = ours as [UInt16]] in
+            let theirs = try (0..<600).map { _ in try LoopbackPort.findFree() }
+            #expect(Set(ours).isDisjoint(with: theirs))
+        }
+    }
+}

@@ -102,10 +102,12 @@ package final class RedisTestCluster: Sendable {
             let (first, end) = (Self.slotCount * index / shards.count, Self.slotCount * (index + 1) / shards.count)
             try shard[0].command("CLUSTER", "ADDSLOTSRANGE", "\(first)", "\(end - 1)")
         }
-        try await gossip(until: "all servers know each other") {
+        // A server may know a master by hearsay, without its slots, and call the Cluster healthy all the same.
+        try await gossip(until: "all servers know each other and all slots") {
             try servers.allSatisfy { server in
                 let known = try server.command("CLUSTER", "NODES")
-                return members.allSatisfy { known.contains($0.id) }
+                let assigned = try layout(seenBy: server).map(\.slots.count).reduce(0, +)
+                return members.allSatisfy { known.contains($0.id) } && assigned == Self.slotCount
             }
         }
         _ = try await RedisTestServer.inParallel(shards) { [self] shard in

@@ -85,6 +85,8 @@ struct RedisNodeAdmin {
 
     /// Refused where the sequence is further already.
     func raiseSequence(of name: LockName, to top: Int64) {
+        // Only the handshake tells whether it is a Cluster, and so which key has the sequence.
+        guard node.server.isKnown else { return connect { raiseSequence(of: name, to: top) } }
         let key = Keyspace.sequenceKey(of: name, isCluster: facts.isCluster)
         finish(with: RedisCommand("XADD", key, "MAXLEN", "0", Keyspace.sequenceID(of: top), "", "")) { value in
             if case .bulk = value { .raised } else { nil }
@@ -130,7 +132,8 @@ struct RedisNodeAdmin {
 
     /// Answers with a key that has fencing tokens, or with `pong`.
     func findTokens() {
-        scanForTokens(from: "0", of: facts.runID) { completion(.reply(.pong)) }
+        // A shard of a Cluster may not have told its run_id yet.
+        connect { scanForTokens(from: "0", of: facts.runID) { completion(.reply(.pong)) } }
     }
 
     /// Writes the boot record of a server that has never voted.

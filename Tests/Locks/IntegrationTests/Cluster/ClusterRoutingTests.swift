@@ -57,6 +57,36 @@ struct ClusterRoutingTests {
         }
     }
 
+    @Test("Init does not take a shard that connects late for one that has restarted")
+    func lateShard() async throws {
+        try await RedisTestCluster.with { cluster in
+            let (prompt, late) = (cluster.shards[0][0], cluster.shards[2][0])
+            try late.pause()
+            try await RedisLocks.with(.cluster(cluster.url), configuration: .unguarded) { locks in
+                async let nodes = locks.initializeNodes()
+                try await waitUntil("the search for tokens has begun") { try prompt.commandCounts()["scan"] != nil }
+                try late.resume()
+                let outcomes = try await nodes.map(\.outcome)
+                #expect(outcomes == [.initialized])
+            }
+        }
+    }
+
+    @Test("Tokens are raised on a new master that the client has not connected to yet")
+    func raiseAfterFailover() async throws {
+        try await RedisTestCluster.with(.init(replicas: 1)) { cluster in
+            try await RedisLocks.with(.cluster(cluster.url), configuration: .unguarded) { locks in
+                let name = try cluster.name(onShard: 0)
+                let lease = try await locks.acquire(name)
+                try await cluster.failOver(to: cluster.shards[0][1])
+                let seen = lease.fencingToken + 600_000_000
+                await locks.raiseTokens(of: lease, above: seen)
+                try await lease.release()
+                #expect(try await locks.withLock(name) { $0.fencingToken } > seen)
+            }
+        }
+    }
+
     @Test("Names of one hash tag take one script, and share their tokens")
     func oneTag() async throws {
         try await withShards { cluster, locks in

@@ -32,7 +32,8 @@ extension RedisLocks {
     }
 
     func initialize() async throws {
-        try #require(try await initializeNodes().map(\.outcome) == [.initialized])
+        let outcomes = try await initializeNodes().map(\.outcome)
+        try #require(outcomes == [.initialized])
     }
 
     func master(of name: String) async throws -> String? {

@@ -9,18 +9,18 @@ struct TicketTracker {
     /// The nodes that will announce a change of the name.
     private(set) var tracked: NodeSet
     /// The nodes that have announced one.
-    private(set) var changed: NodeSet = []
+    var changed: NodeSet { NodeSet(firstChanges.keys) }
 
     private let quorum: Quorum
     private var answers: [Int: (vote: NodeResponse, at: Instant)] = [:]
-    private var firstChange: Instant
+    /// For each node: a ticket changes the name itself where it is admitted, which says nothing of the holder.
+    private var firstChanges: [Int: Instant] = [:]
     private var isWoken: Bool = false
 
     init(_ quorum: Quorum, sent: Instant, tracked: NodeSet = []) {
         self.quorum = quorum
         self.sent = sent
         self.tracked = tracked
-        firstChange = sent
     }
 
     mutating func note(_ news: TicketStateMachine.News, at now: Instant) {
@@ -28,8 +28,7 @@ struct TicketTracker {
         case .vote(let vote, let node): answers[node] = (vote, now)
         case .woken: isWoken = true
         case .changed(let node):
-            if changed.isEmpty { firstChange = now }
-            changed.insert(node)
+            if firstChanges[node] == nil { firstChanges[node] = now }
         case .stoppedWatching(let node): tracked.remove(node)
         }
     }
@@ -69,8 +68,8 @@ struct TicketTracker {
         for (node, place, answered) in places {
             let mustTrack = place.isShutOut && !tracked.contains(node)
             if mustTrack, watching.contains(node) { return now }
-            if place.isShutOut, changed.contains(node) {
-                reasons.append(firstChange + (mayRepair ? repairTime : .zero))
+            if place.isShutOut, let change = firstChanges[node] {
+                reasons.append(change + (mayRepair ? repairTime : .zero))
             }
             reasons.append(answered + .milliseconds(place.nextExpiry) + Self.stagger * (place.position - 1))
             if place.isAnnounced, !mustTrack { silent -= 1 }

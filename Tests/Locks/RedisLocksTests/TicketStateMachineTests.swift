@@ -58,6 +58,11 @@ struct TicketStateMachineTests {
     static let queued: [Event] = [.begin, place(), contended]
     static let shutOut: [Event] = [.begin, place(isShutOut: true), contended]
     static let tracking = [.watching([0])] + shutOut + shutOut
+    /// It won the node that the holder lacks, and has given it back.
+    static let split: [Event] = [
+        .begin, .news(.vote(.reply(.granted(top: 3)), node: 0)), place(isShutOut: true, node: 1),
+        place(isShutOut: true, node: 2), contended, .news(.changed(node: 0)),
+    ]
     static let failed: [Event] = [.begin, .refused(.unreachable)]
     static let held = Event.news(.vote(.reply(.held(remaining: nil)), node: 0))
 
@@ -84,6 +89,10 @@ struct TicketStateMachineTests {
         Row(
             "A change of the name makes it ask", tracking + [.time(20), .news(.changed(node: 0))], "queued",
             asks(at: 20)),
+        Row(
+            "After a renewal it leaves the holder time to repair a node, even one that it has changed itself", nodes: 3,
+            [.watching([0, 1, 2])] + split + split + [.time(900), .news(.changed(node: 1))], "queued",
+            .asksWithin(901...950)),
         Row(
             "When the node stops watching, it polls again",
             tracking + [.watching([]), .news(.stoppedWatching(node: 0))],

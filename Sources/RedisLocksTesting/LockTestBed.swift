@@ -103,8 +103,8 @@ public final class LockTestBed: Sendable {
 
     /// Makes a bed, runs `body` on its thread, and shuts it down.
     ///
-    /// Everything that `body` and its child tasks do is settled before the clock moves: this is the form in which a test
-    /// always goes the same way.
+    /// Everything that `body` and its child tasks do is settled before the clock moves. Two runs of a test then differ
+    /// only in the random delays of renewals and retries.
     ///
     /// If the test is cancelled, such as by its time limit, the clock moves by itself until `body` returns. A release
     /// goes through although its task is cancelled, and may have to wait for an answer until its deadline.

@@ -9,6 +9,7 @@ struct LeaseRepair {
     /// Not at once: a lease that is given back soon shall cost nothing more.
     private static let delay: Duration = .milliseconds(100)
     private static let mostEarlyRenewals = 3
+    private static let mostRetries: Int = 3
 
     /// When to renew early, for the nodes that have never had the lease.
     private(set) var nextRenewal: Instant?
@@ -16,6 +17,10 @@ struct LeaseRepair {
     /// The nodes that did not grant the names when the majority did, until they have.
     private var missing: NodeSet = []
     private var underWay: NodeSet = []
+    /// When to repeat the repairs that have met another client's key since the last renewal.
+    private(set) var nextRetry: Instant?
+    private var contested: [Int] = []
+    private var retries: Int = 0
     /// For each node that did not answer an acquire: whether it may have carried it out.
     private var unanswered: [Int: NodeFailure.Effect] = [:]
 
@@ -53,7 +58,31 @@ struct LeaseRepair {
     }
 
     /// Any renewal finds the nodes that lack the lease.
-    mutating func renewalBegan() { nextRenewal = nil }
+    mutating func renewalBegan() {
+        nextRenewal = nil
+        nextRetry = nil
+        contested = []
+        retries = 0
+    }
+
+    /// Another client's key was in the way of a repair.
+    ///
+    /// A renewal wakes the waiters, whose attempts take the free node for a moment. They would be in the way after
+    /// every renewal, so the repair is repeated without one.
+    mutating func planRetry(of node: Int, at now: Instant, using generator: inout some RandomNumberGenerator) {
+        guard retries < Self.mostRetries else { return }
+        contested.append(node)
+        nextRetry = nextRetry ?? now + BackOff.delay(failures: retries + 1, hint: nil, using: &generator)
+    }
+
+    /// The nodes whose repair is due again. Counts as making it.
+    mutating func takeRetries(at now: Instant) -> [Int] {
+        guard let due = nextRetry, now >= due else { return [] }
+        nextRetry = nil
+        retries += 1
+        defer { contested = [] }
+        return contested
+    }
 
     /// Returns whether to send the acquire: not while another is under way.
     mutating func begin(at node: Int) -> Bool {

@@ -95,7 +95,7 @@ struct LeaseStateMachine {
         guard !hasEnded else { return nil }
         var next = hasWarned ? deadline : deadline - terms.times.earlyWarning
         if mayRenew { next = min(next, nextRenewal, repair.nextRenewal ?? next) }
-        return next
+        return min(next, repair.nextRetry ?? next)
     }
 
     private var mayRenew: Bool { state == .held && latestDeadline.map { deadline < $0 } ?? true }
@@ -116,7 +116,7 @@ struct LeaseStateMachine {
                     quorum, times: terms.times, start: now, oldDeadline: deadline, latestDeadline: latestDeadline))
             actions.append(.renew(renewal: renewal, deadline: deadline))
         }
-        return actions
+        return actions + beginRepair(at: repair.takeRetries(at: now))
     }
 
     private var expiry: LeaseLossReason { deadline == latestDeadline ? .maximumHold : .expired }
@@ -197,6 +197,10 @@ struct LeaseStateMachine {
             return response.acquireOutcome == .won ? releaseInBackground(at: [node]) : []
         }
         renewAfterQuarantine(response.acquireOutcome, at: now, using: &generator)
+        // Only while the last renewal is one that has succeeded.
+        if case .heldByOther = response.acquireOutcome, state == .held, failures == 0 {
+            repair.planRetry(of: node, at: now, using: &generator)
+        }
         return hadForgotten ? [.repaired(node)] : []
     }
 

@@ -174,9 +174,12 @@ struct RedisNodeAdmin {
 
     // MARK: Commands
 
+    /// A whole scan has a long time, which a server that is away must not use up.
+    private var stepDeadline: Instant { min(deadline, node.reactor.now + node.connectionConfiguration.connectTimeout) }
+
     /// Goes on once there has been a handshake, or answers with why there was none.
     private func connect(then next: @escaping () -> Void) {
-        node.connection.submit(RedisCommand("PING"), deadline: deadline) { result in
+        node.connection.submit(RedisCommand("PING"), deadline: stepDeadline) { result in
             let response = node.response(to: result, ScriptReply.ping)
             if case .reply = response { next() } else { completion(response) }
         }
@@ -188,9 +191,7 @@ struct RedisNodeAdmin {
     ) {
         // A page may have a few more keys than were asked for, and a reply may have 1,024.
         let scan = RedisCommand("SCAN", cursor, "MATCH", pattern, "COUNT", "800")
-        // A whole scan has a long time, which a server that is away must not use up.
-        let deadline = min(deadline, node.reactor.now + node.connectionConfiguration.connectTimeout)
-        node.connection.submit(scan, deadline: deadline) { result in
+        node.connection.submit(scan, deadline: stepDeadline) { result in
             let response = node.response(to: result) { _ in .pong }
             guard case .reply = response, case .success(let value) = result else { return completion(response) }
             guard let page = value.array, page.count == 2, let cursor = page[0].string, let keys = page[1].array else {

@@ -72,6 +72,22 @@ struct ClusterRoutingTests {
         }
     }
 
+    @Test("Init does not spend the minute that it has for searching on a shard that is away")
+    func absentShard() async throws {
+        try await RedisTestCluster.with { cluster in
+            try cluster.shards[2][0].pause()
+            let configuration = RedisLocks.Configuration.unguarded.with { $0.connectTimeout = .seconds(1) }
+            try await RedisLocks.with(.cluster(cluster.url), configuration: configuration) { locks in
+                for force in [false, true] {
+                    let start = ContinuousClock.now
+                    let outcome = try await locks.initializeNodes(force: force)[0].outcome
+                    #expect(start.duration(to: .now) < .seconds(55))
+                    if case .unreachable = outcome {} else { Issue.record("The Cluster was \(outcome).") }
+                }
+            }
+        }
+    }
+
     @Test("Tokens are raised on a new master that the client has not connected to yet")
     func raiseAfterFailover() async throws {
         try await RedisTestCluster.with(.init(replicas: 1)) { cluster in

@@ -347,6 +347,9 @@ public final class RedisLocks: Service, Sendable {
     /// asked, and nobody who takes the name there later, also when this fails and the network delivers the request late. Several nodes
     /// may be asked at different moments. So if the name changes hands just then, the next holder may lose some of them, too.
     ///
+    /// Under Redlock, a holder can survive a break that misses a node, if it is just then writing its lease to a node that
+    /// lacked it. Check with ``status(of:)``, and break the lock again.
+    ///
     /// Of a ``LockMode``'s queue it ends all who hold the name when the request arrives. Those who wait keep their places.
     ///
     /// - Returns: whether a holder was there and lost the name: any string under it, also one that another library wrote.

@@ -4,7 +4,8 @@ import Reactor
 ///
 /// A bare majority does not survive the loss of a node. Some nodes did not grant the lease because they were late,
 /// failed, or had the key of another client's failed attempt; others restart while it is held. A repair always follows
-/// a renewal: only a majority that still says yes shows that nobody else has had the names since.
+/// a renewal: only a majority that still says yes shows that nobody else has had the names since. A retry relies on that
+/// same renewal, so it comes soon after it, and never once the next has begun.
 struct LeaseRepair {
     /// Not at once: a lease that is given back soon shall cost nothing more.
     private static let delay: Duration = .milliseconds(100)
@@ -68,7 +69,7 @@ struct LeaseRepair {
     /// Another client's key was in the way of a repair.
     ///
     /// A renewal wakes the waiters, whose attempts take the free node for a moment. They would be in the way after
-    /// every renewal, so the repair is repeated without one.
+    /// every renewal, so the repair is repeated without a new one.
     mutating func planRetry(of node: Int, at now: Instant, using generator: inout some RandomNumberGenerator) {
         guard retries < Self.mostRetries else { return }
         contested.append(node)

@@ -13,7 +13,7 @@ struct TicketTracker {
 
     private let quorum: Quorum
     private var answers: [Int: (vote: NodeResponse, at: Instant)] = [:]
-    /// For each node: a ticket changes the name itself where it is admitted, which says nothing of the holder.
+    /// When each node first announced a change. Kept per node, because a ticket's own admission also changes the name.
     private var firstChanges: [Int: Instant] = [:]
     private var isWoken: Bool = false
 

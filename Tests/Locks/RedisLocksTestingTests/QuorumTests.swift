@@ -66,7 +66,7 @@ struct QuorumTests {
             await bed.advance(by: .seconds(2))
             let asked = zip(bed.nodes, before).map { $0.requestCount(.acquire) - $1 }
             // Three early renewals, each with a repair that is repeated up to three times before the next one.
-            #expect(asked[0] == 0 && asked[1] == 0 && (6...12).contains(asked[2]))
+            #expect(asked[0] == 0 && asked[1] == 0 && (9...12).contains(asked[2]))
             try await lease.release()
             try await second.release()
         }

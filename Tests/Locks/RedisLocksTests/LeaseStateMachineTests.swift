@@ -37,6 +37,7 @@ struct LeaseStateMachineTests {
     static let renewed = renewing + [.extend(0, yes), .extend(1, yes)]
     static let taken = NodeResponse.reply(.held(remaining: 9000))
     static let contested = renewed + [.extend(2, no), .repair(2, taken)]
+    static let retriedTwice = contested + [4050, 4150].flatMap { [.time($0), .timer, .repair(2, taken)] }
     static let everywhere = (0..<3).map { Action.releaseInBackground($0, mayGrantLater: false) }
 
     /// Nodes 0 and 1 of three granted it at 0 ms. The deadline is at 9,898 ms.
@@ -60,11 +61,14 @@ struct LeaseStateMachineTests {
             testDescription: "A repair that meets another client's key is soon sent again",
             events: contested + [.time(4050), .timer], state: "held", actions: [.repair(2)]),
         Row(
-            testDescription: "Up to three times",
-            events: contested + [4050, 4150, 4350].flatMap { [.time($0), .timer, .repair(2, taken)] }
-                + [.time(5000), .timer], state: "held", actions: []),
+            testDescription: "Up to three times", events: retriedTwice + [.time(4350), .timer], state: "held",
+            actions: [.repair(2)]),
         Row(
-            testDescription: "But not once the next renewal has begun",
+            testDescription: "And no more",
+            events: retriedTwice + [.time(4350), .timer, .repair(2, taken), .time(5000), .timer], state: "held",
+            actions: []),
+        Row(
+            testDescription: "Nor once the next renewal has begun",
             events: renewed + [.extend(2, no), .time(8000), .timer, .repair(2, taken), .time(8050), .timer],
             state: "renewing", actions: []),
         Row(

@@ -65,8 +65,12 @@
         func terminal(wrapper: String) async throws {
             try await RedisTestServer.with { server in
                 try await withTemporaryDirectory { folder in
+                    // GNU timeout exits without passing a signal on until its fork has returned, which can be later
+                    // than its child starts. So the command is ready only when its parent is waiting.
                     let inner = """
-                        trap 'echo got; exit 5' INT; echo ready > '\(folder)/ready'; while :; do sleep 0.05; done
+                        trap 'echo got; exit 5' INT
+                        until grep -q '^State:.S' /proc/$PPID/status; do sleep 0.02; done
+                        echo ready > '\(folder)/ready'; while :; do sleep 0.05; done
                         """
                     try writeText(inner, to: "\(folder)/inner")
                     let line =

@@ -33,16 +33,26 @@ extension RedisTestServer {
         return names.reduce(0) { $0 + all[$1, default: 0] }
     }
 
-    func trackingCount() throws -> Int { try commands()["client|tracking", default: 0] }
+    /// How often tracking was turned on. A client does that again after a timeout, so this is no number of clients.
+    private func trackingCount() throws -> Int { try commands()["client|tracking", default: 0] }
+
+    func waitUntilTracking(clients count: Int) async throws {
+        try await waitUntil("\(count) clients have tracking on") {
+            try number("tracking_clients", in: "clients") == count
+        }
+    }
 
     /// Waits until the server would tell of changes of that many keys.
     func waitUntilRegistered(_ count: Int = 1) async throws {
         try await waitUntil("\(count) names are registered") { try registeredCount() >= count }
     }
 
-    func registeredCount() throws -> Int {
-        let line = try command("INFO", "stats").split(whereSeparator: \.isNewline)
-            .first { $0.hasPrefix("tracking_total_keys:") }
-        return line.flatMap { Int($0.dropFirst("tracking_total_keys:".count)) } ?? 0
+    func registeredCount() throws -> Int { try number("tracking_total_keys", in: "stats") }
+
+    /// Counts each registered key once for each client that has registered it.
+    func registrationCount() throws -> Int { try number("tracking_total_items", in: "stats") }
+
+    private func number(_ field: String, in section: String) throws -> Int {
+        try info(section)[field].flatMap { Int($0) } ?? 0
     }
 }

@@ -26,7 +26,7 @@ struct WaitingProcessTests {
                         }
                     }
                 }
-                try await waitUntil("all processes are told") { try server.trackingCount() == 3 }
+                try await server.waitUntilTracking(clients: 3)
                 // Killed after a renewal: most of its lease is still to come.
                 try await waitUntil("it has renewed") { try server.remaining("x") < 11_500 }
                 try await waitUntil("it has renewed") { try server.remaining("x") > 12_500 }
@@ -96,8 +96,8 @@ struct WaitingProcessTests {
                     }
                 }
                 try await waitUntil("all wait") { clients.allSatisfy { $0.engine.waiterCount == 3 } }
-                try await waitUntil("all are told") { try server.trackingCount() == 64 }
-                try await waitUntil("all have registered") { try server.calls(of: ["client|caching"]) >= 64 + 56 }
+                try await server.waitUntilTracking(clients: 64)
+                try await waitUntil("all have registered") { try server.registrationCount() >= 64 + 56 }
                 for (name, count) in [("x", 64), ("y", 56)] {
                     let asked = try await server.settledCount()
                     try server.command("DEL", name)

@@ -87,7 +87,7 @@ struct WaitingTests {
                     }
                 }
             }
-            try await waitUntil("all are told") { try server.trackingCount() == 8 }
+            try await server.waitUntilTracking(clients: 8)
             try await waitUntil("all have asked again") { try server.calls(of: ["evalsha"]) >= 16 }
             let asked = try await server.settledCount()
             #expect(asked >= 16)

@@ -65,8 +65,8 @@
         func terminal(wrapper: String) async throws {
             try await RedisTestServer.with { server in
                 try await withTemporaryDirectory { folder in
-                    // GNU timeout exits without passing a signal on until its fork has returned, which can be later
-                    // than its child starts. So the command is ready only when its parent is waiting.
+                    // If a signal arrives before its fork has returned, GNU timeout exits without passing it on.
+                    // The child can start before then, so it reports that it is ready only when its parent sleeps.
                     let inner = """
                         trap 'echo got; exit 5' INT
                         until grep -q '^State:.S' /proc/$PPID/status; do sleep 0.02; done

@@ -26,8 +26,9 @@ struct LeaseLossTests {
     @Test("is told once to a command that hears of it from another in between, and has time to end in order")
     func nested() async throws {
         try await RedisTestServer.with { server in
-            // `wait` returns at a signal. The second one is the time in which another signal would count.
-            let script = "trap 'echo told' TERM; echo ready; sleep 600 & wait $!; sleep 1 & wait $!"
+            // The trap ends the first `wait`, even if it runs before that has begun. The second `wait` is the time in
+            // which another signal would count.
+            let script = "sleep 600 & trap 'echo told; kill $!' TERM; echo ready; wait; sleep 1 & wait"
             let result = try await Tool.run(
                 "run", "--node", server.url, "--key", "outer", "--ttl", "15s", "--grace", "1m", "--maximum-ttl", "5m",
                 "--",

@@ -190,7 +190,10 @@
                     setsid sh other &
                     while :; do sleep 0.05; done
                     """,
-                    "worker": "while ! grep -q 'key press' log; do sleep 0.02; done; sh cleanup; echo $? > status",
+                    "worker": """
+                    echo > working
+                    while ! grep -q 'key press' log; do sleep 0.02; done; sh cleanup; echo $? > status
+                    """,
                     "cleanup": "echo > cleaning; while [ ! -s asked ]; do sleep 0.02; done",
                     "other": "trap 'echo > asked; exit' TERM; echo > ready; while :; do sleep 0.05; done",
                 ]
@@ -199,7 +202,8 @@
                     "exec \(Tool.path) run -v --node \(server.url) --key job \(Tool.patience) --grace 2m --maximum-ttl 5m -- sh command 2> log"
                 let outer = """
                     cd '\(folder)' || exit 1
-                    { while [ ! -s ready ]; do sleep 0.02; done; printf '\\003'; } | \(Tool.inTerminal(line))
+                    { until [ -s ready ] && [ -s working ]; do sleep 0.02; done; printf '\\003'; } |
+                        \(Tool.inTerminal(line))
                     echo "status ${PIPESTATUS[1]}"
                     """
                 let result = try await Tool.run(.name("bash"), ["-c", outer])

@@ -33,7 +33,7 @@ extension RedisTestServer {
         return names.reduce(0) { $0 + all[$1, default: 0] }
     }
 
-    /// How often tracking was turned on. A client does that again after a timeout, so this is no number of clients.
+    /// How often tracking was turned on. A client does that again after a timeout, so this is not the number of clients.
     private func trackingCount() throws -> Int { try commands()["client|tracking", default: 0] }
 
     func waitUntilTracking(clients count: Int) async throws {
@@ -49,7 +49,7 @@ extension RedisTestServer {
 
     func registeredCount() throws -> Int { try number("tracking_total_keys", in: "stats") }
 
-    /// Counts each registered key once for each client that has registered it.
+    /// Counts each registered key once for each connection that has registered it, including closed ones.
     func registrationCount() throws -> Int { try number("tracking_total_items", in: "stats") }
 
     private func number(_ field: String, in section: String) throws -> Int {

@@ -88,6 +88,7 @@ struct WaitingTests {
                 }
             }
             try await server.waitUntilTracking(clients: 8)
+            try await waitUntil("all have registered") { try server.registrationCount() >= 8 }
             try await waitUntil("all have asked again") { try server.calls(of: ["evalsha"]) >= 16 }
             let asked = try await server.settledCount()
             #expect(asked >= 16)

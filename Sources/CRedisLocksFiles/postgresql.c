@@ -48,6 +48,10 @@ redis_locks_file redis_locks_postgresql_resolve_batch = (const unsigned char[]){
 #embed "../ReservationsPostgreSQL/SQL/resolve-batch.sql"
     , 0};
 
+redis_locks_file redis_locks_postgresql_row_locks = (const unsigned char[]){
+#embed "../ReservationsPostgreSQL/SQL/row-locks.sql"
+    , 0};
+
 redis_locks_file redis_locks_postgresql_resolve = (const unsigned char[]){
 #embed "../ReservationsPostgreSQL/SQL/resolve.sql"
     , 0};

@@ -3,25 +3,41 @@ import Synchronization
 
 /// The statements that decide or read for many calls at once.
 ///
-/// Their functions are missing until the schema's owner has migrated. The store then goes on with single calls.
+/// Their functions are missing until the schema's owner has migrated. The store then goes on with batches of one item, or with
+/// single calls.
 final class BatchQueries: Sendable {
     /// How soon the functions are tried again.
     private static let recheckInterval: Duration = .seconds(10)
 
     private let client: PostgreSQLClient
-    private let missingSince = Mutex<ContinuousClock.Instant?>(nil)
+    private let missingSince: Mutex<[Feature: ContinuousClock.Instant]> = Mutex([:])
+
+    private enum Feature {
+        case batches, skipping
+    }
+
+    /// How a statement treats locked rows.
+    private enum Mode {
+        case read, skip
+        case wait(lockTimeout: Duration?)
+    }
 
     init(client: PostgreSQLClient) {
         self.client = client
     }
 
-    var areAvailable: Bool { missingSince.withLock { $0.map { .now - $0 > Self.recheckInterval } ?? true } }
+    var areAvailable: Bool { has(.batches) }
+    var canSkipRows: Bool { has(.skipping) }
 
-    func didMigrate() {
-        missingSince.withLock { $0 = nil }
+    private func has(_ feature: Feature) -> Bool {
+        missingSince.withLock { $0[feature].map { .now - $0 > Self.recheckInterval } ?? true }
     }
 
-    func claim(_ claims: [Claim], by rule: ClaimRule) async throws(StoreError) -> [ClaimAnswer?] {
+    func didMigrate() {
+        missingSince.withLock { $0 = [:] }
+    }
+
+    func claim(_ claims: [Claim], by rule: ClaimRule, mayWait: Bool) async throws(StoreError) -> [ClaimAnswer?] {
         let batch = try BatchArrays(claims)
         let options = RuleParameters(rule, buckets: batch.buckets)
         let times = [
@@ -31,8 +47,9 @@ final class BatchQueries: Sendable {
         let rows = try await query(
             """
             SELECT unnest(outcomes), unnest(answers), created
-            FROM claim_batch($1, $2, $15, $16, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $17, $18, $19)
-            """, batch.parameters + times + [options.versions, options.token, options.lockTimeout])
+            FROM claim_batch($1, $2, $15, $16, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $17, $18, NULL)
+            """, batch.parameters + times + [options.versions, options.token],
+            mayWait ? .wait(lockTimeout: rule.lockTimeout) : .skip)
         guard let rows else { return claims.map { _ in nil } }
         guard rows.count == claims.count else { throw .nonsense }
         var refusals = ShortageDecoder()
@@ -56,7 +73,7 @@ final class BatchQueries: Sendable {
             FROM look_up_lines($10, $11, $12, $13, $14, NULL, NULL) l,
                 refuse_early($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, NULL, l.is_possible, NULL) r,
                 unnest(r.outcomes, r.answers) AS t(outcome, answer)
-            """, batch.parameters, mayCommit: false)
+            """, batch.parameters, .read)
         var refusals = ShortageDecoder()
         return try claims.indices.map { (row) throws(StoreError) in
             guard let answer = rows?[row, 0] else { return [] }
@@ -64,13 +81,13 @@ final class BatchQueries: Sendable {
         }
     }
 
-    func resolve(_ resolutions: [Resolution]) async throws(StoreError) -> [ResolutionOutcome?] {
+    func resolve(_ resolutions: [Resolution], mayWait: Bool) async throws(StoreError) -> [ResolutionOutcome?] {
         let rows = try await query(
             "SELECT place, answer FROM resolve_batch($1, $2, $3, $4, $5, $6, $7, $8)",
             [
                 resolutions.first?.kind.rawValue, Statement.array(resolutions.map(\.id.description)),
                 Statement.array(resolutions.map(\.holder)), Statement.array(resolutions.map(\.actor)),
-            ] + BatchArrays.keys(resolutions.map(\.request)), isUrgent: true)
+            ] + BatchArrays.keys(resolutions.map(\.request)), mayWait ? .wait(lockTimeout: nil) : .skip, isUrgent: true)
         var outcomes: [ResolutionOutcome?] = resolutions.map { _ in nil }
         for row in 0..<(rows?.count ?? 0) {
             let index = Int(clamping: try Answers.number(rows?[row, 0]) - 1)
@@ -86,7 +103,7 @@ final class BatchQueries: Sendable {
             SELECT b.kind, b.item, b.label, b.night, t.place FROM unnest($1::uuid[]) WITH ORDINALITY AS t(id, place),
                 LATERAL (SELECT * FROM reservation_line x WHERE x.reservation_id = t.id OFFSET 0) l,
                 LATERAL (SELECT * FROM bucket x WHERE x.id = l.bucket_id OFFSET 0) b
-            """, [Statement.array(ids.map(\.description))], mayCommit: false, isUrgent: true)
+            """, [Statement.array(ids.map(\.description))], .read, isUrgent: true)
         var buckets: [[Bucket]] = ids.map { _ in [] }
         guard let rows else { return buckets }
         for row in 0..<rows.count {
@@ -95,18 +112,28 @@ final class BatchQueries: Sendable {
         return buckets.map { $0.sorted() }
     }
 
-    /// `nil` if the statement had no effect, and single calls can do its work.
+    /// `nil` if the statement had no effect, and smaller batches or single calls can do its work.
     private func query(
-        _ sql: String, _ parameters: [String?], mayCommit: Bool = true, isUrgent: Bool = false
+        _ sql: String, _ parameters: [String?], _ mode: Mode, isUrgent: Bool = false
     ) async throws(StoreError) -> Rows? {
+        let skips = if case .skip = mode { true } else { false }
         do throws(DatabaseError) {
-            return try await client.query(sql, parameters, mayCommit: mayCommit, isUrgent: isUrgent)
+            switch mode {
+            case .read: return try await client.query(sql, parameters, mayCommit: false, isUrgent: isUrgent)
+            case .wait(let timeout):
+                return try await RowWaiter(client: client).write(
+                    sql, parameters, isUrgent: isUrgent, lockTimeout: timeout)
+            case .skip:
+                let statements = [Statement("SELECT skip_locked_rows()"), Statement(sql, parameters)]
+                return try await client.run(statements, mayCommit: true, isUrgent: isUrgent).last
+            }
         } catch {
             guard !error.effectIsUnknown else { throw StoreError(error) }
             switch error.sqlState {
             case "42883":  // An undefined function.
-                missingSince.withLock { $0 = .now }
+                missingSince.withLock { $0[skips ? .skipping : .batches] = .now }
                 return nil
+            case "55P03" where skips: return nil  // A lock that cannot be skipped, such as that of a table.
             case "53200": return nil  // The table of locks is full.
             default: throw StoreError(error)
             }

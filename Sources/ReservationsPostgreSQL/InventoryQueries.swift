@@ -67,19 +67,60 @@ struct InventoryQueries {
                 "The schema is too old for sale windows and seat locations: migrate once as its owner.")
         }
         let further = hasSeating && !dryRun ? [Self.writing(windowsOf: terms), locations].compactMap(\.self) : []
-        let results = try await store.asking { () async throws(DatabaseError) in
-            guard !further.isEmpty else {
-                return try await store.client.run(statements, mayCommit: !dryRun, timeout: timeout + .seconds(5))
+        let isConditional = terms.contains { $0.condition != nil }
+        let results = try await store.asking { () async throws(DatabaseError) -> Result<[Rows], StoreError> in
+            guard !further.isEmpty || isConditional else {
+                return .success(
+                    try await store.client.run(statements, mayCommit: !dryRun, timeout: timeout + .seconds(5)))
             }
             return try await store.client.withTransaction(timeout: timeout + .seconds(5)) {
-                (transaction) async throws(DatabaseError) in
+                (transaction) async throws(DatabaseError) -> Result<[Rows], StoreError> in
+                if isConditional {
+                    let reads = Self.reading(conditionsOf: terms, isLocking: !dryRun, hasSeating: hasSeating)
+                    let stored = try await transaction.run([statements[0]] + reads)
+                    if let error = Self.failedCondition(of: terms, levels, in: stored.dropFirst(2)) {
+                        return .failure(error)
+                    }
+                }
                 let results = try await transaction.run(statements)
-                if let rows = results.last, Self.wasApplied(levels, rows) { _ = try await transaction.run(further) }
-                return results
+                if let rows = results.last, !further.isEmpty, Self.wasApplied(levels, rows) {
+                    _ = try await transaction.run(further)
+                }
+                return .success(results)
             }
-        }
+        }.get()
         guard let rows = results.last else { throw .nonsense }
         return rows
+    }
+
+    /// Takes the lock under which `set_stock` writes. Then reads the terms, and the seats of each condition that includes them.
+    private static func reading(conditionsOf terms: [ItemTerms], isLocking: Bool, hasSeating: Bool) -> [Statement] {
+        let lock =
+            "SELECT pg_advisory_xact_lock(hashtextextended(current_schema() || ':stock', 5093)) WHERE $1::boolean"
+        let halls = terms.filter { hasSeating && $0.condition?.includesSeats == true }
+        return [
+            Statement(lock, ["\(isLocking)"]),
+            Statement("\(itemStates) WHERE item = ANY ($1)", [Statement.array(terms.map(\.item))]),
+        ] + halls.map { Statement(SeatQueries.seats, [$0.item]) }
+    }
+
+    private static func failedCondition(of terms: [ItemTerms], _ levels: [StockLevel], in results: ArraySlice<Rows>)
+        -> StoreError?
+    {
+        do throws(StoreError) {
+            var results = results
+            let stored = try results.popFirst()?.map(itemState).map { (Bucket.counted($0.terms.item), $0.terms) } ?? []
+            let byItem = Dictionary(stored) { first, _ in first }
+            for (index, new) in terms.enumerated() {
+                guard let condition = new.condition else { continue }
+                let seats: [Seat]? =
+                    try condition.includesSeats ? results.popFirst().map(SeatQueries.seats(in:)) ?? [] : nil
+                try condition.check(new, at: index, levels: levels, stored: byItem[.counted(new.item)], seats: seats)
+            }
+            return nil
+        } catch {
+            return error
+        }
     }
 
     /// Whether `set_stock` or `count_stock`, which gave these rows, has written anything.
@@ -125,22 +166,25 @@ struct InventoryQueries {
 
     func items(after last: String?, limit: Int) async throws(StoreError) -> [ItemState] {
         try await store.read(
-            // Through JSON, because a schema that its owner has yet to migrate lacks these two columns.
-            """
-            SELECT item, buyer_limit, attributes, closed,
-                micros((to_jsonb(i)->>'opens_at')::timestamptz), micros((to_jsonb(i)->>'closes_at')::timestamptz)
-            FROM reservation_item i WHERE item > $1 ORDER BY item LIMIT $2
-            """,
-            [last ?? "", Answers.limit(limit)]
-        ).map { (row) throws(StoreError) in
-            guard let item = row[0] else { throw .nonsense }
-            let attributes = try Answers.decode([String: String].self, row[2])
-            let times: [Date?] = [row[4], row[5]].map { $0.flatMap { Int64($0) }.map { Answers.date($0) } }
-            let window = SaleWindow(opensAt: times[0], closesAt: times[1])
-            return ItemState(
-                terms: ItemTerms(
-                    item, limitPerBuyer: row[1].flatMap { Int($0) }, attributes: attributes, window: window),
-                isClosed: row[3] == "t")
-        }
+            "\(Self.itemStates) WHERE item > $1 ORDER BY item LIMIT $2", [last ?? "", Answers.limit(limit)]
+        )
+        .map(Self.itemState)
+    }
+
+    /// Through JSON, because a schema that its owner has yet to migrate lacks the last two columns.
+    private static let itemStates: String = """
+        SELECT item, buyer_limit, attributes, closed,
+            micros((to_jsonb(i)->>'opens_at')::timestamptz), micros((to_jsonb(i)->>'closes_at')::timestamptz)
+        FROM reservation_item i
+        """
+
+    private static func itemState(_ row: [String?]) throws(StoreError) -> ItemState {
+        guard let item = row[0] else { throw .nonsense }
+        let attributes = try Answers.decode([String: String].self, row[2])
+        let times: [Date?] = [row[4], row[5]].map { $0.flatMap { Int64($0) }.map { Answers.date($0) } }
+        let window = SaleWindow(opensAt: times[0], closesAt: times[1])
+        return ItemState(
+            terms: ItemTerms(item, limitPerBuyer: row[1].flatMap { Int($0) }, attributes: attributes, window: window),
+            isClosed: row[3] == "t")
     }
 }

@@ -42,9 +42,10 @@ public final class PostgreSQLReservationStore: ReservationStore, Service {
         public var minimumConnections = 0
         /// The maximum number of connections in the pool, from 1 to 10,000. The default is 10.
         ///
-        /// Concurrent claims of one item share a connection, so a flash sale does not need a larger pool. More than a
+        /// Concurrent calls share connections, so even a flash sale does not need a larger pool. More than a
         /// few dozen connections make the server slower, not faster. In a pool of five or more, a fifth of the
-        /// connections is kept for calls that confirm, cancel, return or extend a reservation.
+        /// connections is kept for calls that confirm, cancel, return or extend a reservation. At most three
+        /// quarters of the others wait for locked rows at the same time.
         public var maximumConnections = 10
         /// The maximum number of calls that may wait for a connection while all are in use, 0 or more. The default is
         /// 10,000.
@@ -240,7 +241,7 @@ public final class PostgreSQLReservationStore: ReservationStore, Service {
     /// - Parameter isUrgent: whether it goes first where all connections are busy: for holders, whose time runs out.
     func write(_ sql: String, _ parameters: [String?], isUrgent: Bool = false) async throws(StoreError) -> Rows {
         try await asking { () async throws(DatabaseError) in
-            try await client.query(sql, parameters, isUrgent: isUrgent)
+            try await RowWaiter(client: client).write(sql, parameters, isUrgent: isUrgent)
         }
     }
 

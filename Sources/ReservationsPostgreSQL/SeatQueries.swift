@@ -10,13 +10,17 @@ struct SeatQueries {
             let labels = try await store.read("SELECT label FROM bucket WHERE item = $1 AND kind = 'seat'", [item])
             return labels.values.compactMap { $0.map { Seat($0) } }
         }
-        return try await store.read(
-            """
-            SELECT b.label, s.section, s.row_name, s.number, s.place, s.row_order, s.rank FROM bucket b
-            LEFT JOIN LATERAL (SELECT * FROM reservation_seat x WHERE x.item = b.item AND x.label = b.label OFFSET 0) s ON true
-            WHERE b.item = $1 AND b.kind = 'seat'
-            """, [item]
-        ).map { (row) throws(StoreError) in
+        return try await Self.seats(in: store.read(Self.seats, [item]))
+    }
+
+    static let seats: String = """
+        SELECT b.label, s.section, s.row_name, s.number, s.place, s.row_order, s.rank FROM bucket b
+        LEFT JOIN LATERAL (SELECT * FROM reservation_seat x WHERE x.item = b.item AND x.label = b.label OFFSET 0) s ON true
+        WHERE b.item = $1 AND b.kind = 'seat'
+        """
+
+    static func seats(in rows: Rows) throws(StoreError) -> [Seat] {
+        try rows.map { (row) throws(StoreError) in
             guard let label = row[0] else { throw .nonsense }
             guard let section = row[1], let name = row[2] else { return Seat(label) }
             let location = SeatLocation(

@@ -14,8 +14,9 @@ extension PostgreSQLReservationStore {
         for look in 1...Self.looks {
             let rows: Rows
             do throws(DatabaseError) {
-                rows = try await client.query(
-                    Self.claimStatement, Self.parameters(of: claim, rule, locksFirst: locksFirst))
+                rows = try await RowWaiter(client: client).write(
+                    Self.claimStatement, Self.parameters(of: claim, rule, locksFirst: locksFirst),
+                    lockTimeout: rule.lockTimeout)
             } catch {
                 // The next try locks the rows first, so it cannot fail for this reason.
                 guard error.sqlState == Self.bucketsHaveChanged else {
@@ -59,7 +60,7 @@ extension PostgreSQLReservationStore {
         return ["\(claim.id)", claim.holder] + BucketArrays(claim.cart.buckets).parameters + [
             Statement.array(claim.cart.lines.map(\.quantity)), Answers.micros(claim.ttl),
             Answers.micros(claim.totalHold), claim.maximumLiveHolds.map { "\($0)" },
-            locksFirst || options.lockTimeout != nil ? "t" : "f", options.lockTimeout, options.token, options.versions,
+            locksFirst || rule.lockTimeout != nil ? "t" : "f", nil, options.token, options.versions,
         ] + requestParameters(claim.request)
     }
 
@@ -78,13 +79,14 @@ extension PostgreSQLReservationStore {
 
 extension PostgreSQLReservationStore: BatchingStore {
     package var maximumBatchSize: Int { batches.areAvailable ? 256 : 1 }
+    package var concurrentBatches: Int { batches.canSkipRows ? client.configuration.limits.rowWaits : 0 }
 
-    package func attempt(batch: [Claim], by rule: ClaimRule) async throws(StoreError) -> [ClaimAnswer?] {
-        try await batches.claim(batch, by: rule)
+    package func attempt(batch: [Claim], by rule: ClaimRule, mayWait: Bool) async throws(StoreError) -> [ClaimAnswer?] {
+        try await batches.claim(batch, by: rule, mayWait: mayWait)
     }
 
-    package func resolve(batch: [Resolution]) async throws(StoreError) -> [ResolutionOutcome?] {
-        try await batches.resolve(batch)
+    package func resolve(batch: [Resolution], mayWait: Bool) async throws(StoreError) -> [ResolutionOutcome?] {
+        try await batches.resolve(batch, mayWait: mayWait)
     }
 
     package func buckets(of ids: [ReservationID]) async throws(StoreError) -> [[Bucket]] {
@@ -101,17 +103,19 @@ extension Cart {
     }
 }
 
+extension ClaimRule {
+    var lockTimeout: Duration? { if case .pessimistic(let timeout) = self { timeout } else { nil } }
+}
+
 /// A rule as parameters.
 struct RuleParameters {
-    private(set) var lockTimeout: String?
     private(set) var token: String?
     /// One for each bucket.
     private(set) var versions: String?
 
     init(_ rule: ClaimRule, buckets: [Bucket]) {
         switch rule {
-        case .atomic: break
-        case .pessimistic(let timeout): lockTimeout = ClientConfiguration.milliseconds(timeout)
+        case .atomic, .pessimistic: break
         case .optimistic(let seen): versions = Statement.array(buckets.map { seen[$0] })
         case .fenced(let greatest): token = "\(greatest)"
         }

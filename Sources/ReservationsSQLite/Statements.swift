@@ -33,6 +33,8 @@ package enum SQL {
     // MARK: Items
 
     static let restrictions = "SELECT closed, buyer_limit, opens_at, closes_at FROM reservation_item WHERE item = ?"
+    static let itemState: String =
+        "SELECT item, buyer_limit, attributes, closed, opens_at, closes_at FROM reservation_item WHERE item = ?"
     static let itemStates =
         "SELECT item, buyer_limit, attributes, closed, opens_at, closes_at FROM reservation_item WHERE item > ? ORDER BY item LIMIT ?"
     static let writeTerms = """

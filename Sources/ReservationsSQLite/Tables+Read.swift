@@ -33,13 +33,15 @@ extension Tables {
     }
 
     func itemStates(after last: String?, limit: Int) throws -> [ItemState] {
-        try all(SQL.itemStates, [last ?? "", max(limit, 0)]) { row in
-            let terms = ItemTerms(
-                try row.decode(atIndex: 0), limitPerBuyer: try row.decode(atIndex: 1),
-                attributes: try StoreError.decode([String: String].self, row.decode(atIndex: 2)),
-                window: SaleWindow(opensAt: try row.optionalDate(4), closesAt: try row.optionalDate(5)))
-            return ItemState(terms: terms, isClosed: try row.decode(atIndex: 3))
-        }
+        try all(SQL.itemStates, [last ?? "", max(limit, 0)], Self.itemState)
+    }
+
+    static func itemState(_ row: Row) throws -> ItemState {
+        let terms = ItemTerms(
+            try row.decode(atIndex: 0), limitPerBuyer: try row.decode(atIndex: 1),
+            attributes: try StoreError.decode([String: String].self, row.decode(atIndex: 2)),
+            window: SaleWindow(opensAt: try row.optionalDate(4), closesAt: try row.optionalDate(5)))
+        return ItemState(terms: terms, isClosed: try row.decode(atIndex: 3))
     }
 
     func ledger(ofItem item: String?, after sequence: Int64, limit: Int) throws -> [LedgerEntry] {

@@ -101,6 +101,10 @@ final class Tables: StoreTransaction {
         } ?? Restrictions()
     }
 
+    func terms(of item: String) throws -> ItemTerms? { try first(SQL.itemState, [item], Self.itemState)?.terms }
+
+    func seats(ofItem item: String) throws -> [Seat] { try SeatQueries(tables: self).seats(ofItem: item) }
+
     func write(_ terms: ItemTerms) throws {
         try run(
             SQL.writeTerms,

@@ -53,7 +53,8 @@ package final class Shop: Sendable {
         lineCheck = LineCheck(settings: settings, store: store, locks: locks, logger: logger)
         admission = Admissions(size: settings.limits.requests)
         backlog = Backlog(maximumWait: settings.limits.maximumWait)
-        auditor = SharedReading(keeps: { _ in true }, read: { (try await offer.service.audit(), Date()) })
+        auditor = SharedReading(
+            maximumReads: 1, keeps: { _ in true }, read: { (try await offer.service.audit(), Date()) })
         rushDesk = RushDesk()
     }
 

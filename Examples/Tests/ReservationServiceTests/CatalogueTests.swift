@@ -7,6 +7,19 @@ import Testing
 
 @Suite("The catalogue is the store's")
 struct CatalogueTests {
+    @Test("A request is repeated after an import has taken its item off sale, and a new one is refused")
+    func repeatedAfterImport() async throws {
+        try await TestService.with { service in
+            let buyer = Buyer()
+            let first = try await service.seat("A1", as: buyer, key: "click")
+            try await service.shop.service.importItem([.counted("shirt")])
+            #expect(try await service.hold(#"{"item":"shirt"}"#, as: buyer).status == 201)
+            let again = try await service.seat("A1", as: buyer, key: "click")
+            #expect(try again.status == 201 && again.path() == first.path())
+            #expect(try await service.seat("A2", as: buyer).status == 404)
+        }
+    }
+
     @Test(
         "An imported store gets no demonstration, and sells 50 seats or 21 nights under one lock",
         arguments: StoreKind.allCases)

@@ -49,7 +49,9 @@ struct Chaos {
         on processes: [ServiceProcess], _ redis: ChaosRedis, _ store: any QueueingReservationStore
     ) async throws -> [String] {
         let backend = Backend(urls: processes.map(\.url), adminToken: Self.token)
-        var flaws = try await Trade(backend: backend, store: store).run { try await rush(on: processes, redis) }
+        var flaws = try await Trade(backend: backend, store: store, mixesItems: topology != .cluster).run {
+            try await rush(on: processes, redis)
+        }
         flaws += try await Self.audit(store)
         flaws += try await checkBatches(store)
         for process in processes where !flaws.isEmpty {

@@ -11,9 +11,12 @@ final class Trade: Sendable {
     private let service: ReservationService
     private let receipts = Mutex(Receipts())
     private let rushEnded = Mutex<ContinuousClock.Instant?>(nil)
+    /// In a Cluster, `locked` does not put different items into one batch.
+    private let mixesItems: Bool
 
-    init(backend: Backend, store: any ReservationStore) throws {
+    init(backend: Backend, store: any ReservationStore, mixesItems: Bool) throws {
         self.backend = backend
+        self.mixesItems = mixesItems
         service = try ReservationService(store: store)
     }
 
@@ -25,19 +28,23 @@ final class Trade: Sendable {
         async let _ = follower.follow { try await self.backend.events(after: $0) }
         async let stockFlaws = keeper.run { self.isOver }
         async let bought: Void = buy()
+        async let shopperFlaws =
+            mixesItems ? Shoppers(backend: backend, service: service).run(isOver: isOver(isIncomplete:)) : []
         var flaws = try await rush()
         rushEnded.withLock { $0 = .now }
         try await bought
-        flaws += try await stockFlaws
+        flaws += try await stockFlaws + shopperFlaws
         let verdict = try await follower.verdict(on: service, receipts.withLock { $0 })
         Console.print(verdict.summary)
         return flaws + verdict.flaws.prefix(20)
     }
 
     /// On a slow machine, not every step has had its turn when the rush ends.
-    private var isOver: Bool {
+    private var isOver: Bool { isOver(isIncomplete: receipts.withLock { !$0.missing.isEmpty }) }
+
+    private func isOver(isIncomplete: Bool) -> Bool {
         guard let end = rushEnded.withLock({ $0 }) else { return false }
-        return receipts.withLock { $0.missing.isEmpty } || end.duration(to: .now) > .seconds(120)
+        return !isIncomplete || end.duration(to: .now) > .seconds(120)
     }
 
     private func buy() async throws {

@@ -89,6 +89,9 @@ public struct LockNodes: Sendable, Hashable {
         LockNodes(nodes: nodes, kind: .redlock)
     }
 
+    /// Whether it is declared as a Cluster. A single server's URL may still turn out to be that of a Cluster.
+    var isCluster: Bool { nodes.contains { (try? url(of: $0))?.topology == .cluster } }
+
     func url(of node: Node) throws(RedisError) -> RedisURL {
         let url = try RedisURL(node.url)
         switch (kind, url.topology) {

@@ -23,6 +23,7 @@ public final class RedisLocks: Service, Sendable {
     let client: LockClient
     /// See ``Configuration/maximumNamesPerLock``: for callers that must refuse too many names before they ask.
     package let maximumNamesPerLock: Int
+    package let isCluster: Bool
     /// See ``Configuration/maximumHold``: for long-running holders that must release before it ends.
     package var maximumHold: Duration? { client.configuration.maximumHold }
     package var engine: LockEngine { client.engine }
@@ -49,6 +50,7 @@ public final class RedisLocks: Service, Sendable {
         runtime.timesNodes = LockMetrics.areCollected
         runtime.tellsOfSuccess = LockMetrics.areCollected || logger.logLevel <= .debug
         maximumNamesPerLock = configuration.maximumNamesPerLock
+        isCluster = nodes.isCluster
         client = try LockClient(
             configuration: configuration, nodes: nodes.nodes.count, logger: logger, runtime: runtime)
     }
@@ -57,6 +59,7 @@ public final class RedisLocks: Service, Sendable {
     package init(nodes: Int, configuration: Configuration, logger: Logger, runtime: LockRuntime) throws(LockError) {
         try configuration.check(nodes: nodes)
         maximumNamesPerLock = configuration.maximumNamesPerLock
+        isCluster = false
         client = try LockClient(configuration: configuration, nodes: nodes, logger: logger, runtime: runtime)
     }
 

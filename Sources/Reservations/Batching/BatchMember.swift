@@ -2,10 +2,16 @@ import Synchronization
 
 /// One call in a batch.
 final class BatchMember<Request: Sendable>: Sendable {
+    private struct State {
+        var isSent: Bool = false
+        var isCancelled: Bool = false
+        var countdown: Countdown?
+    }
+
     let request: Request
     /// The caller's, since the batch may run in another task.
     let span: CallSpan? = .current
-    private let state = Mutex((isSent: false, isCancelled: false))
+    private let state: Mutex<State> = Mutex(State())
 
     init(_ request: Request) {
         self.request = request
@@ -25,26 +31,51 @@ final class BatchMember<Request: Sendable>: Sendable {
 
     /// - Returns: whether the caller may leave at once.
     func cancel() -> Bool {
-        state.withLock { state in
+        let state = state.withLock { state in
             state.isCancelled = true
-            return !state.isSent
+            return state
         }
+        state.countdown?.decrement()
+        return !state.isSent
+    }
+
+    func whenCancelled(countDown countdown: Countdown) {
+        let isCancelled = state.withLock { state in
+            state.countdown = countdown
+            return state.isCancelled
+        }
+        if isCancelled { countdown.decrement() }
+    }
+}
+
+/// Calls a closure when it reaches zero.
+final class Countdown: Sendable {
+    private let count: Atomic<Int>
+    private let action: @Sendable () -> Void
+
+    init(_ count: Int, _ action: @escaping @Sendable () -> Void) {
+        self.count = Atomic(count)
+        self.action = action
+    }
+
+    func decrement() {
+        if count.subtract(1, ordering: .relaxed).newValue == 0 { action() }
     }
 }
 
 extension Array {
-    /// Writes the requests of the members that are not cancelled, by `one` or by `many`. Returns a result for each member.
+    /// Writes the requests of the members that are not cancelled. Returns a result for each member.
     func send<Request, Answer>(
-        one: (Request) async throws(StoreError) -> Answer, many: ([Request]) async throws(StoreError) -> [Answer?]
+        mayWait: Bool, one: (Request) async throws(StoreError) -> Answer,
+        many: ([Request]) async throws(StoreError) -> [Answer?]
     ) async -> [Result<Answer, StoreError>] where Element == BatchMember<Request> {
         let sent = indices.filter { self[$0].markSent() }
         for index in sent { self[index].span?.record(batchSize: sent.count) }
         var results = [Result<Answer, StoreError>](repeating: .failure(.cancelledBeforeSending), count: count)
         do throws(StoreError) {
             let requests = sent.map { self[$0].request }
-            var answers: [Answer?] = []
-            if requests.count == 1 { answers = [try await one(requests[0])] }
-            if requests.count > 1 { answers = try await many(requests) }
+            guard let first = requests.first else { return results }
+            let answers: [Answer?] = try await sent.count == 1 && mayWait ? [one(first)] : many(requests)
             for (index, answer) in zip(sent, answers) {
                 results[index] = answer.map { .success($0) } ?? .failure(.leftOutOfBatch)
             }
@@ -72,6 +103,8 @@ extension StoreError {
         StoreError(.cancelled, "The task was cancelled; nothing was changed.", attempts: 0)
     }
 
-    /// No caller gets this error: it makes the member go alone.
-    static var leftOutOfBatch: StoreError { StoreError(.failed, "The request cannot be decided in a batch.") }
+    /// No caller gets this error: the member goes on in a smaller group.
+    static var leftOutOfBatch: StoreError {
+        StoreError(.failed, "The request cannot be decided in a batch.", attempts: 0).with(.leftOut)
+    }
 }

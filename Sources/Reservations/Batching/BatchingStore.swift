@@ -5,14 +5,18 @@ package protocol BatchingStore: ReservationStore {
     /// How many calls it takes at once. With 1, it gets no batches.
     var maximumBatchSize: Int { get }
 
+    /// How many batches of any items it works on at once. With 0, it cannot skip locked rows, and gets batches of one item.
+    var concurrentBatches: Int { get }
+
     /// Decides the claims in their order, each as ``ReservationStore/attempt(_:by:)`` would. The versions of
-    /// ``ClaimRule/optimistic(versions:)`` are compared once, before the first claim.
+    /// ``ClaimRule/optimistic(versions:)`` are compared once, before the first claim. Without `mayWait`, it leaves out the
+    /// claims whose rows another transaction has locked.
     ///
-    /// - Returns: `nil` for a claim that has changed nothing, and must be made by itself.
-    func attempt(batch: [Claim], by rule: ClaimRule) async throws(StoreError) -> [ClaimAnswer?]
+    /// - Returns: `nil` for a claim that was left out, and has changed nothing.
+    func attempt(batch: [Claim], by rule: ClaimRule, mayWait: Bool) async throws(StoreError) -> [ClaimAnswer?]
 
     /// The same for confirmations, or for cancellations; a batch never has both.
-    func resolve(batch: [Resolution]) async throws(StoreError) -> [ResolutionOutcome?]
+    func resolve(batch: [Resolution], mayWait: Bool) async throws(StoreError) -> [ResolutionOutcome?]
 
     /// The buckets of each reservation, sorted; none for an unknown id.
     func buckets(of ids: [ReservationID]) async throws(StoreError) -> [[Bucket]]

@@ -37,6 +37,29 @@ public struct ReservationLimits: Sendable, Hashable {
     /// Creates limits with the default values.
     public init() {}
 
+    /// Under these, every request is valid that was valid under any limits.
+    static var widest: ReservationLimits {
+        var limits = ReservationLimits()
+        limits.linesPerRequest = 1_000
+        limits.quantityPerLine = 1_000_000
+        limits.minimumHold = .seconds(1)
+        limits.maximumHold = .seconds(30 * 86_400)
+        limits.textLength = 1_024
+        return limits
+    }
+
+    /// Builds a request. If only other limits allow it, `refusal` is the error for a request that is not a repetition.
+    func build<Request>(
+        _ build: (ReservationLimits) throws(ReservationError) -> Request
+    ) throws(ReservationError) -> (request: Request, refusal: ReservationError?) {
+        do {
+            return (try build(self), nil)
+        } catch {
+            guard let request = try? build(.widest) else { throw error }
+            return (request, error)
+        }
+    }
+
     func check() throws(ReservationError) {
         try require((1...1_000).contains(linesPerRequest), "`linesPerRequest` must be from 1 to 1,000.")
         try require((1...1_000_000).contains(quantityPerLine), "`quantityPerLine` must be from 1 to 1,000,000.")

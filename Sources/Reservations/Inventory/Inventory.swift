@@ -51,8 +51,8 @@ public struct Inventory: Sendable {
         return try await caller.withDeadline("set-stock", isLimited: false) { () async throws(ReservationError) in
             let start = ContinuousClock.now
             try await checkNames(of: update)
-            var retry = caller.makeRetry()
-            let outcome = try await retry.call(refusal: \.refusal) { () async throws(StoreError) in
+            let (outcome, retry) = try await write(terms, refusal: \StockLevelOutcome.refusal) {
+                () async throws(StoreError) in
                 try await store.setStock(levels, terms: terms, actor: actor, dryRun: dryRun)
             }
             switch outcome {
@@ -78,6 +78,7 @@ public struct Inventory: Sendable {
     ///   - key: the idempotency key. All actors share the keys of stocktakes, and the store never deletes them.
     ///   - dryRun: whether to only report what would happen. A dry run does not use up the key.
     /// - Returns: the changed capacities, the units that are for sale afterwards, and whether the counts were skipped.
+    ///   If a response of the store was lost, the list of changes may be empty although the counts were applied.
     /// - Throws: one of the common errors that ``ReservationService`` lists, or one of these:
     ///   - ``ReservationError/Code/capacityBelowCommitments(_:committed:)`` if more units are held than you have
     ///     counted, or a level is less than the number of held and sold units.
@@ -103,20 +104,41 @@ public struct Inventory: Sendable {
         return try await caller.withDeadline("count-stock", isLimited: false) { () async throws(ReservationError) in
             let start = ContinuousClock.now
             try await checkNames(of: update)
-            var retry = caller.makeRetry()
-            let outcome = try await retry.call(refusal: \.refusal) { () async throws(StoreError) in
+            let wasKnown = try await dryRun ? true : caller.isKnown(request)
+            let (outcome, retry) = try await write(terms, refusal: \StocktakeOutcome.refusal) {
+                () async throws(StoreError) in
                 try await store.count(stocktake)
             }
             switch outcome {
             case .done(let result):
                 caller.telemetry.done("count-stock", since: start)
-                return result
+                // A key that has appeared during this call is that of its own attempt whose response was lost.
+                guard result.isRepetition, retry.wasInDoubt, !wasKnown else { return result }
+                return StocktakeResult(isRepetition: false, changes: result.changes, available: result.available)
             case .belowCommitments(let lines): throw Self.tooLow(lines, attempts: retry.attempts)
             case .aboveMaximum(let bucket):
                 throw .aboveMaximum(bucket, at: update.pointer(to: update.buckets.firstIndex(of: bucket) ?? 0))
             case .key(let problem): throw .keyProblem(problem, attempts: retry.attempts)
             }
         }
+    }
+
+    /// Calls the store until its answer is final, and reports an item that has changed as the caller's mistake.
+    private func write<Outcome>(
+        _ terms: [ItemTerms], refusal: (Outcome) -> Refusal?, _ body: () async throws(StoreError) -> Outcome
+    ) async throws(ReservationError) -> (Outcome, Retry) {
+        var retry = caller.makeRetry()
+        var detail: StoreError.Detail?
+        let result = await retry.run(refusal: refusal) { _ in
+            let result = await Result<Outcome, StoreError>(body)
+            detail = result.error?.detail
+            return result
+        }
+        if case .itemChanged(let index) = detail, !retry.wasInDoubt {
+            throw .invalid(
+                "/terms/\(index)/ifUnchanged", "\(terms[index].item) has changed since you read it. Read it again.")
+        }
+        return (try result.mapError(retry.explain).get(), retry)
     }
 
     private func checkNames(of update: StockUpdate) async throws(ReservationError) {
@@ -149,10 +171,8 @@ public struct Inventory: Sendable {
             }
             if let flaw { throw .invalid("/bucket", flaw) }
             var isRepetition = false
-            if earlier.request != change.request, let name = earlier.request?.name {
-                isRepetition = try await caller.withRetry { () async throws(StoreError) in
-                    try await caller.store.hasRequest(name)
-                }
+            if earlier.request != change.request, let request = earlier.request {
+                isRepetition = try await caller.isKnown(request)
             }
             var retry = caller.makeRetry()
             let outcome = try await retry.call(refusal: { $0.refusal(for: bucket) }) { () async throws(StoreError) in

@@ -20,6 +20,7 @@ public struct ItemTerms: Sendable, Hashable {
     public var attributes: [String: String]
     /// The period in which the item is on sale. By default, it is always on sale.
     public var window: SaleWindow = SaleWindow()
+    package var condition: ItemCondition?
 
     /// Creates the terms of an item that has no sale window.
     ///
@@ -41,6 +42,23 @@ public struct ItemTerms: Sendable, Hashable {
     public init(_ item: String, limitPerBuyer: Int? = nil, attributes: [String: String] = [:], window: SaleWindow) {
         self.init(item, limitPerBuyer: limitPerBuyer, attributes: attributes)
         self.window = window
+    }
+
+    /// Returns these terms with the condition that nobody has changed the item since you read it.
+    ///
+    /// Use this method if you derive new terms or seat locations from the stored ones, so that you cannot overwrite a
+    /// concurrent change. If the item has changed, the call that sets the terms changes nothing, and throws
+    /// ``ReservationError/Code/invalidRequest(_:)`` with the pointer `/terms/INDEX/ifUnchanged`. Then read the item
+    /// again. An item that already has the new values is not refused. Only the library's stores check the condition.
+    ///
+    /// - Parameters:
+    ///   - terms: the terms that you have read, or `ItemTerms(item)` if the item had none.
+    ///   - seats: the seats that you have read with ``Inventory/seats(of:)``, or `nil` if their locations may change.
+    /// - Returns: terms for ``Inventory/set(_:terms:actor:dryRun:)`` or for a stocktake.
+    public func ifUnchanged(from terms: ItemTerms, seats: [Seat]? = nil) -> ItemTerms {
+        var conditional = self
+        conditional.condition = ItemCondition(terms, seats: seats)
+        return conditional
     }
 }
 

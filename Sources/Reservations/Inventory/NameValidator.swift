@@ -18,7 +18,7 @@ actor NameValidator {
 
     /// Why the bucket cannot be made; `nil` when it can, or exists. Does not ask the store about plain names.
     func flaw(of bucket: Bucket) async throws(StoreError) -> Wording? {
-        guard [bucket.item, bucket.label].contains(where: { Self.space(around: $0) != nil || Self.mayHaveTwin($0) }),
+        guard [bucket.item, bucket.label].contains(where: Self.isDoubtful),
             try await store.states(of: [bucket]).isEmpty
         else { return nil }
         if let flaw = Self.space(around: bucket.label) { return flaw }
@@ -29,12 +29,23 @@ actor NameValidator {
         return try await twin(of: bucket.item, in: nil)
     }
 
-    /// The same for many, which may also be twins of each other. Reads each item's names once at most.
+    /// The same for many, which may also be twins of each other. Only a new name makes it read the other names, once at most.
     nonisolated func flaw(among buckets: [Bucket]) async throws(StoreError) -> (index: Int, wording: Wording)? {
+        let doubtful = buckets.filter { Self.isDoubtful($0.item) || Self.isDoubtful($0.label) }
+        var existing: Set<Bucket> = []
+        for start in stride(from: 0, to: doubtful.count, by: 10_000) {
+            existing.formUnion(try await store.states(of: Array(doubtful[start...].prefix(10_000))).map(\.bucket))
+        }
+        var existingItems = Set(existing.map { Bucket.counted($0.item) })
         var listings: [Bucket?: [String: [String]]] = [:]
-        for (index, bucket) in buckets.enumerated() {
+        for (index, bucket) in buckets.enumerated() where !existing.contains(bucket) {
+            if Self.isDoubtful(bucket.item), listings[nil] == nil, !existingItems.contains(.counted(bucket.item)),
+                try await !store.states(ofItem: bucket.item, after: nil, limit: 1).isEmpty
+            {
+                existingItems.insert(.counted(bucket.item))
+            }
             for (name, item) in [(bucket.item, nil), (bucket.label, Bucket.counted(bucket.item))]
-            where Self.space(around: name) != nil || Self.mayHaveTwin(name) {
+            where Self.isDoubtful(name) && (item != nil || !existingItems.contains(.counted(name))) {
                 if listings[item] == nil { listings[item] = Dictionary(grouping: try await names(in: item)) { $0 } }
                 let spellings = listings[item]?[name] ?? []
                 if spellings.contains(where: name.hasSameBytes) { continue }
@@ -45,6 +56,8 @@ actor NameValidator {
         }
         return nil
     }
+
+    private static func isDoubtful(_ name: String) -> Bool { space(around: name) != nil || mayHaveTwin(name) }
 
     // MARK: White space
 

@@ -62,6 +62,12 @@ final class BookTransaction: StoreTransaction {
         return Restrictions(isClosed: row.isClosed, limit: row.terms.limitPerBuyer, window: row.terms.window)
     }
 
+    func terms(of item: String) -> ItemTerms? { book.items[.counted(item)]?.terms }
+
+    func seats(ofItem item: String) -> [Seat] {
+        book.seats(ofItem: item).map { Seat($0.label, location: book.locations[$0]) }
+    }
+
     func write(locationsOf levels: [StockLevel]) {
         for level in levels { book.locations[level.bucket] = level.location }
         if !levels.isEmpty { book.layoutVersion += 1 }
@@ -72,6 +78,7 @@ final class BookTransaction: StoreTransaction {
         if item.terms.limitPerBuyer != terms.limitPerBuyer { item.limitedAt = now }
         if item.terms.window != terms.window { item.scheduledAt = now }
         item.terms = terms
+        item.terms.condition = nil
         book.items[.counted(terms.item)] = item
     }
 

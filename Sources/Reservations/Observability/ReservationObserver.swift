@@ -19,7 +19,7 @@
 public protocol ReservationObserver: Sendable {
     /// Called when a strategy has the result of a claim, or when a read has found that the claim's cart is sold out.
     ///
-    /// One call of `reserve` can cause several notifications, for example if it retries after a lost response. The
+    /// One call of `reserve` can cause several notifications, for example if it has to choose other seats. The
     /// method sees the caller's task-local values, even if the claim was part of a batch.
     ///
     /// - Parameters:

@@ -48,13 +48,15 @@ public struct Orders: Sendable {
     public func change(
         _ id: ReservationID, to lines: [Line], for holder: String, key: String
     ) async throws(ReservationError) -> Reservation {
-        let cart = try Cart(merging: lines, limits: limits)
+        let (cart, refusal) = try self.cart(of: lines)
         try limits.check(holder: holder, key: key)
         return try await caller.withDeadline("change") { () async throws(ReservationError) in
             // A reservation's lines never change, so this holds in the transaction, too.
             let old = try await resolver.existing(id, holder: holder)
-            try checkWaitingLines(of: cart, after: old)
             let request = Self.request("change", of: old, cart, key: key)
+            if let refusal = refusal ?? waitingLineRefusal(of: cart, after: old), try await !caller.isKnown(request) {
+                throw refusal
+            }
             return try await replace(old, by: cart, isReturn: false, actor: holder, request)
         }
     }
@@ -102,13 +104,14 @@ public struct Orders: Sendable {
     func exchange(
         _ id: ReservationID, to lines: [Line], holder: String?, actor: String, key: String
     ) async throws(ReservationError) -> Reservation {
-        let cart = try Cart(merging: lines, limits: limits)
+        let (cart, refusal) = try self.cart(of: lines)
         let store = try caller.store(as: (any OrderStore).self)
         return try await caller.withDeadline("exchange") { () async throws(ReservationError) in
             let old = try await resolver.existing(id, holder: holder)
             try limits.check(holder: old.holder, key: key)
             let request = Self.request("exchange", of: try await order(of: old), cart, key: key)
-            if try await !isKnown(request) {
+            if try await !caller.isKnown(request) {
+                if let refusal { throw refusal }
                 guard old.state == .confirmed || old.replacedBy != nil else {
                     throw .conflict(old, "exchange", attempts: 1)
                 }
@@ -119,9 +122,10 @@ public struct Orders: Sendable {
                         "An exchange must add at least one new seat or unit. To give up units, return them instead.",
                         korean: "교환하려면 지금 예약에 없는 좌석이나 상품을 선택해 주세요.")
                 }
-                try checkWaitingLines(of: cart, after: old)
+                if let refusal = waitingLineRefusal(of: cart, after: old) { throw refusal }
             }
-            return try await resolver.run("exchange", on: old.id, seats: cart.seats) { (id) async throws(StoreError) in
+            return try await resolver.run("exchange", on: old.id, seats: cart.seats) {
+                (id, _) async throws(StoreError) in
                 try await store.exchange(
                     Replacement(
                         id: id, holder: old.holder, isReturn: true, successor: .make(), cart: cart, actor: actor,
@@ -131,11 +135,17 @@ public struct Orders: Sendable {
     }
 
     /// Neither a change nor an exchange is a way past a waiting line.
-    private func checkWaitingLines(of cart: Cart, after old: Reservation) throws(ReservationError) {
+    private func waitingLineRefusal(of cart: Cart, after old: Reservation) -> ReservationError? {
         for line in cart.lines.subtracting(old.lines)
         where line.quantity > 0 && caller.configuration.strategy(for: Cart(trusted: [line])).line != nil {
-            throw .hasLine(line.bucket.item)
+            return .hasLine(line.bucket.item)
         }
+        return nil
+    }
+
+    private func cart(of lines: [Line]) throws(ReservationError) -> (Cart, refusal: ReservationError?) {
+        let built = try limits.build { (limits) throws(ReservationError) in try Cart(merging: lines, limits: limits) }
+        return (built.request, built.refusal)
     }
 
     /// The reservation that was paid for, before all partial returns and exchanges. Their keys belong to it.
@@ -145,10 +155,6 @@ public struct Orders: Sendable {
             order = try await resolver.existing(earlier, holder: nil)
         }
         return order
-    }
-
-    private func isKnown(_ request: RequestKey) async throws(ReservationError) -> Bool {
-        try await caller.withRetry { () async throws(StoreError) in try await caller.store.hasRequest(request.name) }
     }
 
     /// Returns some units of a confirmed reservation to the stock, in one transaction.
@@ -191,16 +197,17 @@ public struct Orders: Sendable {
         try await caller.withDeadline("partial-return") { () async throws(ReservationError) in
             let old = try await resolver.existing(id, holder: holder)
             try limits.check(holder: old.holder, key: key)
-            let returned = try Cart(merging: lines, limits: limits)
+            let (returned, refusal) = try cart(of: lines)
             let rest = old.lines.subtracting(returned.lines)
             let order = try await order(of: old)
             let request = Self.request("partial-return", of: order, returned, key: key)
+            if let refusal, try await !caller.isKnown(request) { throw refusal }
             guard let excess = rest.first(where: { $0.quantity < 0 }) else {
                 return try await replace(old, by: Cart(trusted: rest), isReturn: true, actor: actor, request)
             }
             if order.id != old.id {
                 // This request may have returned them itself. The store then repeats its answer, whatever the cart is.
-                if try await isKnown(request) {
+                if try await caller.isKnown(request) {
                     return try await replace(old, by: Cart(trusted: order.lines), isReturn: true, actor: actor, request)
                 }
                 guard old.state == .confirmed else { throw .conflict(old, request.operation, attempts: 1) }
@@ -226,7 +233,7 @@ public struct Orders: Sendable {
         return try await resolver.run(
             request.operation, on: old.id, seats: cart.seats, onlyRepeating: cart.lines.isEmpty ? request.name : nil
         ) {
-            (id) async throws(StoreError) in
+            (id, _) async throws(StoreError) in
             guard !cart.lines.isEmpty else {
                 return try await store.resolve(
                     Resolution(id: id, holder: old.holder, kind: .return, actor: actor, request: request))

@@ -1,135 +1,119 @@
-import DequeModule
+import Synchronization
 
 /// Requests of this process for one line, on their way into the store and the queue.
 ///
 /// While one transaction is under way the next requests gather, and go together in the next: a lone request goes at once, and
-/// many share the cost of a commit.
-actor Intake {
+/// many share the cost of a commit. There is never a second transaction, because the order of arrival must be kept.
+final class Intake: Sendable {
     typealias Answer = Result<(IntakeOutcome, AsyncStream<TicketNews>?), StoreError>
+    /// `limit` is until when its caller waits.
+    fileprivate typealias Entry = (claim: Claim, limits: IntakeLimits, limit: ContinuousClock.Instant?)
 
-    private struct Entry {
-        let claim: Claim
-        let limits: IntakeLimits
-        /// Until when its caller waits.
-        let limit: ContinuousClock.Instant?
-        let continuation: CheckedContinuation<Answer, Never>
-        /// Repetitions of the same request, answered like this one.
-        var repetitions: [Entry] = []
-    }
-
-    private let partition: Int
-    private let store: any QueueingReservationStore
-    private let queue: any ReservationQueue
-    private let board: TicketBoard
-    private let observer: QueueObserver
-    private var entries: Deque<Entry> = []
-    private var isBusy = false
-    /// The numbers of requests that this process has put into the queue lately.
-    private var appended: [RequestName: Int64] = [:]
-
-    private static let maximumBatch = 250
     private static let maximumGathered = 20_000
-    private static let maximumTries = 3
-    private static let maximumAppended = 4_096
+
+    private let batcher: Batcher<Int, Entry, Answer>
 
     init(
         partition: Int, store: any QueueingReservationStore, queue: any ReservationQueue, board: TicketBoard,
         observer: QueueObserver
     ) {
-        self.partition = partition
-        self.store = store
-        self.queue = queue
-        self.board = board
-        self.observer = observer
+        let writer = IntakeWriter(partition: partition, store: store, queue: queue, board: board, observer: observer)
+        batcher = Batcher { _ in
+            BatchLimits(members: 250)
+        } work: { _, members, _ in
+            let entries = members.map { $0.markSent() ? $0.request : nil }
+            // Cancellation must not interrupt it: a caller must learn that its request was accepted, to withdraw it.
+            return await Task(priority: .high) { await writer.write(entries) }.value
+        }
     }
 
     /// How many wait for the transaction that is under way.
-    var gathered: Int { entries.count }
+    var gathered: Int { batcher.waitingCount }
 
-    /// Cancellation does not interrupt a call: its caller must learn that the request was accepted, to withdraw it.
     func enter(
         _ claim: Claim, limits: IntakeLimits, until limit: ContinuousClock.Instant?
     ) async throws(StoreError) -> (IntakeOutcome, AsyncStream<TicketNews>?) {
-        guard !Task.isCancelled else {
-            throw StoreError(.cancelled, "The task was cancelled before its request joined the queue.")
-        }
-        guard entries.count < Self.maximumGathered else {
+        guard gathered < Self.maximumGathered else {
             throw StoreError(
                 .busy,
                 "More than \(Self.maximumGathered) requests of this process are waiting to be accepted: try again later."
             )
         }
-        let answer = await withCheckedContinuation { continuation in
-            entries.append(Entry(claim: claim, limits: limits, limit: limit, continuation: continuation))
-            if !isBusy {
-                isBusy = true
-                // Unstructured, since it serves all callers and ends with the last of them. High priority, since they
-                // wait for it.
-                Task(priority: .high) { await self.work() }
-            }
+        guard !Task.isCancelled, let answer = await batcher.submit((claim, limits, limit), key: 0) else {
+            throw StoreError(.cancelled, "The task was cancelled before its request joined the queue.")
         }
         return try answer.get()
     }
+}
 
-    private func work() async {
-        while !entries.isEmpty {
-            await accept(take())
-        }
-        isBusy = false
+private struct IntakeWriter: Sendable {
+    typealias Entry = Intake.Entry
+    typealias Answer = Intake.Answer
+
+    private final class Appended: Sendable {
+        static let maximum: Int = 4_096
+        let numbers: Mutex<[RequestName: Int64]> = Mutex([:])
     }
 
-    /// Takes the next entries in order, but only one request for each name. Repetitions join it; another request with
-    /// the same name waits for the next batch.
-    private func take() -> [Entry] {
-        var taken: [Entry] = []
-        var places: [RequestName: Int] = [:]
-        var others: [Entry] = []
-        while taken.count < Self.maximumBatch, let entry = entries.popFirst() {
-            guard let place = places[entry.claim.name] else {
-                places[entry.claim.name] = taken.count
-                taken.append(entry)
+    let partition: Int
+    let store: any QueueingReservationStore
+    let queue: any ReservationQueue
+    let board: TicketBoard
+    let observer: QueueObserver
+    /// The numbers of requests that this process has put into the queue lately.
+    private let appended: Appended = Appended()
+
+    /// A transaction has one request for each name. Repetitions share its outcome, and another request with that name comes later.
+    ///
+    /// - Parameter entries: `nil` for a caller who was cancelled.
+    func write(_ entries: [Entry?]) async -> [Answer] {
+        var firsts: [RequestName: Int] = [:]
+        var groups: [[(index: Int, entry: Entry)]] = []
+        var later: [Entry?] = entries.map { _ in nil }
+        for case (let index, let entry?) in entries.enumerated() {
+            guard let group = firsts[entry.claim.name] else {
+                firsts[entry.claim.name] = groups.count
+                groups.append([(index, entry)])
                 continue
             }
-            if taken[place].claim.request == entry.claim.request, taken[place].claim.asker == entry.claim.asker {
-                taken[place].repetitions.append(entry)
+            let first = groups[group][0].entry.claim
+            if first.request == entry.claim.request, first.asker == entry.claim.asker {
+                groups[group].append((index, entry))
             } else {
-                others.append(entry)
+                later[index] = entry
             }
         }
-        entries.prepend(contentsOf: others)
-        return taken
+        guard !groups.isEmpty else { return entries.map { _ in .failure(.cancelledBeforeSending) } }
+        let accepted = await accept(groups.map { $0.map(\.entry) })
+        var answers = await write(later)
+        for (member, answer) in zip(groups.joined(), accepted) { answers[member.index] = answer }
+        return answers
     }
 
-    private func accept(_ entries: [Entry]) async {
+    /// Returns an answer for each entry of each group.
+    private func accept(_ groups: [[Entry]]) async -> [Answer] {
         do throws(StoreError) {
-            let outcomes = try await enqueue(entries)
+            let outcomes = try await enqueue(groups.map { $0[0] })
             var accepted: [(claim: Claim, number: Int64)] = []
             var known: [RequestName] = []
-            var answers: [(Entry, Answer)] = []
-            for (entry, outcome) in zip(entries, outcomes) {
-                if case .waiting(let number) = outcome {
-                    if appended[entry.claim.name] == number {
-                        known.append(entry.claim.name)
-                    } else {
-                        accepted.append((entry.claim, number))
-                    }
+            for case (let claim, .waiting(let number)) in zip(groups.map { $0[0].claim }, outcomes) {
+                if appended.numbers.withLock({ $0[claim.name] }) == number {
+                    known.append(claim.name)
+                } else {
+                    accepted.append((claim, number))
                 }
-                // Observe it before it is in the queue, or its decision may be announced before anybody listens.
-                answers += (CollectionOfOne(entry) + entry.repetitions).map { ($0, answer($0, outcome)) }
             }
+            // Observe them before they are in the queue, or a decision may be announced before anybody listens.
+            let answers = zip(groups, outcomes).flatMap { group, outcome in group.map { answer($0, outcome) } }
             observer.accepted(accepted.map(\.claim))
             await append(accepted.map { WaitingRequest(name: $0.claim.name, number: $0.number) }, known)
-            for (entry, answer) in answers { entry.continuation.resume(returning: answer) }
+            return answers
         } catch {
-            if entries.count > 1, error.effect == .none, error.code == .failed || error.code == .refusedByConstraint {
-                // One request that cannot be written must not fail the others: try each half.
-                await accept(Array(entries[..<(entries.count / 2)]))
-                await accept(Array(entries[(entries.count / 2)...]))
-                return
-            }
-            for entry in entries.flatMap({ CollectionOfOne($0) + $0.repetitions }) {
-                entry.continuation.resume(returning: .failure(error))
-            }
+            guard groups.count > 1, error.effect == .none, error.code == .failed || error.code == .refusedByConstraint
+            else { return groups.joined().map { _ in .failure(error) } }
+            // One request that cannot be written must not fail the others: try each half.
+            let first = await accept(Array(groups[..<(groups.count / 2)]))
+            return await first + accept(Array(groups[(groups.count / 2)...]))
         }
     }
 
@@ -142,15 +126,15 @@ actor Intake {
     }
 
     /// Every try may be repeated: the store accepts a request once.
-    private nonisolated func enqueue(_ entries: [Entry]) async throws(StoreError) -> [IntakeOutcome] {
+    private func enqueue(_ entries: [Entry]) async throws(StoreError) -> [IntakeOutcome] {
         let claims = entries.map(\.claim)
         let limits = entries.map(\.limits).min { $0.waiting < $1.waiting } ?? IntakeLimits(waiting: 0, perCaller: 0)
-        var retry = Retry(maximumRounds: Self.maximumTries)
-        let outcomes = try await retry.run(refusal: { _ in nil }) { attempts in
-            await Retry.attempt(&attempts) { () async throws(StoreError) in
+        var retry = Retry(maximumTries: 3, maximumRounds: 3)
+        let outcomes = try await retry.run(refusal: { _ in nil }) { _ in
+            await Result<[IntakeOutcome], StoreError> { () async throws(StoreError) in
                 try await store.enqueue(claims, in: partition, limits: limits)
             }
-        }
+        }.get()
         guard outcomes.count == claims.count else {
             throw StoreError(
                 .failed, "The store's `enqueue` returned \(outcomes.count) outcomes for \(claims.count) requests.")
@@ -166,8 +150,10 @@ actor Intake {
         do throws(QueueError) {
             if !requests.isEmpty {
                 try await queue.append(requests, to: partition)
-                if appended.count > Self.maximumAppended { appended = [:] }
-                for request in requests { appended[request.name] = request.number }
+                appended.numbers.withLock { numbers in
+                    if numbers.count > Appended.maximum { numbers = [:] }
+                    for request in requests { numbers[request.name] = request.number }
+                }
             }
             if !known.isEmpty { try await queue.touch(known, in: partition) }
         } catch {

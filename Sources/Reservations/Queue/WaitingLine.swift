@@ -311,13 +311,7 @@ public final class WaitingLine: Service, Sendable {
     public var isRunning: Bool { board.isOpen }
 
     /// How many wait to be written down.
-    package var gathered: Int {
-        get async {
-            var count = 0
-            for intake in intakes { count += await intake.gathered }
-            return count
-        }
-    }
+    package var gathered: Int { intakes.reduce(0) { $0 + $1.gathered } }
 
     func hasPartition(_ partition: Int) -> Bool {
         (0..<configuration.partitions).contains(partition)

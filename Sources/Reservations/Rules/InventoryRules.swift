@@ -15,6 +15,11 @@ package struct InventoryRules {
     package func set(_ levels: [StockLevel], terms: [ItemTerms], actor: String, dryRun: Bool) throws
         -> StockLevelOutcome
     {
+        for (index, new) in terms.enumerated() {
+            guard let condition = new.condition else { continue }
+            let seats = condition.includesSeats ? try rows.seats(ofItem: new.item) : nil
+            try condition.check(new, at: index, levels: levels, stored: rows.terms(of: new.item), seats: seats)
+        }
         var changes: [CapacityChange] = []
         var tooLow: [Line] = []
         for level in levels {

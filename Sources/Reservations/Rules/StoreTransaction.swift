@@ -20,6 +20,8 @@ package protocol StoreTransaction: AnyObject {
     func enter(_ moves: [Move], of reservation: ReservationID?, actor: String, fence: Int64) throws
 
     func restrictions(of item: String) throws -> Restrictions
+    func terms(of item: String) throws -> ItemTerms?
+    func seats(ofItem item: String) throws -> [Seat]
     /// Writes the locations of these seats, and gives their items a new version of the layout.
     func write(locationsOf levels: [StockLevel]) throws
     func write(_ terms: ItemTerms) throws

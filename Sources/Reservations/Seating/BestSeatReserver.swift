@@ -10,11 +10,16 @@ final class BestSeatReserver: Sendable {
     private let reserver: Reserver
     private let halls: Mutex<[Bucket: Hall]> = Mutex([:])
     /// A caller never joins a read that is under way, so a refusal is true at a moment of its call.
-    private let batcher: Batcher<ObjectIdentifier, BestSeats, Result<Hall.Choice, StoreError>> = Batcher(width: 1)
+    private let batcher: Batcher<Hall, BestSeats, Result<Hall.Choice, StoreError>>
 
     init(caller: StoreCaller, reserver: Reserver) {
         self.caller = caller
         self.reserver = reserver
+        batcher = Batcher { _ in
+            BatchLimits(stallTime: caller.configuration.stallTime)
+        } work: { hall, members, _ in
+            await hall.choose(for: members)
+        }
     }
 
     /// - Parameter probe: has the request's holder, times and key, and a seat that does not exist.
@@ -25,6 +30,8 @@ final class BestSeatReserver: Sendable {
         let hall = self.hall(of: request.item, in: try caller.store(as: (any SeatingStore).self))
         var attempts = 0
         for turn in 1...Self.maximumTries {
+            // So many lost races suggest that the hall has missed a change.
+            if turn.isMultiple(of: 6) { hall.invalidate() }
             switch try await choose(request, in: hall) {
             case .seats(let labels):
                 let decision = try await claim(labels, in: hall, as: probe, by: strategy)
@@ -60,8 +67,7 @@ final class BestSeatReserver: Sendable {
 
     private func choose(_ request: BestSeats, in hall: Hall) async throws(ReservationError) -> Hall.Choice {
         try await caller.withRetry { () async throws(StoreError) in
-            let choice = await batcher.submit(request, key: ObjectIdentifier(hall)) { await hall.choose(for: $0) }
-            return try (choice ?? .failure(.cancelledBeforeSending)).get()
+            try await (batcher.submit(request, key: hall) ?? .failure(.cancelledBeforeSending)).get()
         }
     }
 
@@ -70,10 +76,7 @@ final class BestSeatReserver: Sendable {
         -> Reserver.Decision
     {
         let item = probe.cart.lines[0].bucket.item
-        let claim = Claim(
-            id: probe.id, holder: probe.holder, cart: Cart(trusted: labels.map { Line(.seat(item, $0)) }),
-            ttl: probe.ttl,
-            totalHold: probe.totalHold, maximumLiveHolds: probe.maximumLiveHolds, request: probe.request)
+        let claim = probe.with(Cart(trusted: labels.map { Line(.seat(item, $0)) }))
         var taken: [String] = []
         var isConflict = false
         var isOffSale = false

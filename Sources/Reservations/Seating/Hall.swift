@@ -1,7 +1,7 @@
 import Synchronization
 
-/// What this process knows of one item's seats. One batch of callers at a time reads the store and chooses.
-final class Hall: Sendable {
+/// What this process knows of one item's seats. Each batch of callers reads the store and chooses.
+final class Hall: Hashable, Sendable {
     enum Choice: Sendable {
         /// They count as claimed until ``Hall/release(_:taken:isConflict:isOffSale:)``.
         case seats([String])
@@ -18,6 +18,8 @@ final class Hall: Sendable {
         var claimed: Set<[UInt8]> = []
         /// Claims that have ended. They count from the next read on, since a read that is under way may be older.
         var ended: [(labels: [String], taken: [String])] = []
+        /// A read of the changes can miss those of a slow transaction, so complete reads recur. `nil` makes the next one complete.
+        var nextCompleteRead: ContinuousClock.Instant?
         var lastConflict: ContinuousClock.Instant?
         /// Whether the last claim found the item not on sale. Nobody then needs a block of their own to be refused.
         var isOffSale: Bool = false
@@ -36,6 +38,42 @@ final class Hall: Sendable {
             for index in indices { selector.setFree(isFree, at: index) }
             return indices.count == labels.count
         }
+
+        /// Returns the cursor, or `nil` for a complete read.
+        mutating func beginRead() -> Int64? {
+            for (labels, taken) in ended {
+                setClaimed(false, labels)
+                setFree(false, taken)
+            }
+            ended = []
+            return nextCompleteRead.flatMap { .now < $0 ? read?.cursor : nil }
+        }
+
+        /// Returns `false` if the hall has other seats or locations by now.
+        mutating func apply(_ availability: SeatAvailability) -> Bool {
+            guard read?.layoutVersion == availability.layoutVersion else { return false }
+            if availability.taken == nil {
+                selector.takeAll()
+                // At this interval, complete reads take a few percent of the time.
+                nextCompleteRead = .now + max(.milliseconds(250), .microseconds(50) * selector.count)
+            }
+            guard setFree(false, availability.taken ?? []), setFree(true, availability.free) else {
+                read = nil
+                return false
+            }
+            read?.cursor = availability.cursor
+            return true
+        }
+
+        /// Returns `false` if the hall has changed again since its seats were read.
+        mutating func replace(_ new: SeatSelector, layoutVersion: Int64, _ complete: SeatAvailability) -> Bool {
+            selector = new
+            setClaimed(true, claimed.map { String(decoding: $0, as: UTF8.self) })
+            read = (complete.cursor, complete.layoutVersion)
+            guard apply(complete) else { return false }
+            read?.layoutVersion = layoutVersion
+            return layoutVersion == complete.layoutVersion
+        }
     }
 
     /// Other processes want the same seats. For this long after a conflict, each batch begins at a random one of the best rows.
@@ -51,19 +89,24 @@ final class Hall: Sendable {
         self.store = store
     }
 
+    static func == (left: Hall, right: Hall) -> Bool { left === right }
+    func hash(into hasher: inout Hasher) { hasher.combine(ObjectIdentifier(self)) }
+
     /// Reads what has changed, and chooses different seats for all members. A member is refused, or split, only after a complete read.
     func choose(for members: [BatchMember<BestSeats>]) async -> [Result<Choice, StoreError>] {
         var choices = [Choice?](repeating: nil, count: members.count)
         do throws(StoreError) {
-            choose(for: members, &choices, isComplete: try await read(isComplete: false))
+            try await readAndChoose(for: members, &choices)
             if choices.contains(where: { $0 == nil }) {
-                choose(for: members, &choices, isComplete: try await read(isComplete: true))
+                try await readAndChoose(for: members, &choices, isComplete: true)
             }
             return choices.map { .success($0 ?? .claimed) }
         } catch {
             return choices.map { $0.map(Result.success) ?? .failure(error) }
         }
     }
+
+    func invalidate() { update { $0.nextCompleteRead = nil } }
 
     /// The claim of these seats has ended. `taken` are those that are known not to be free any more.
     func release(_ labels: [String], taken: [String], isConflict: Bool, isOffSale: Bool) {
@@ -76,82 +119,60 @@ final class Hall: Sendable {
 
     // MARK: Reading
 
-    /// Returns whether the read was complete.
-    private func read(isComplete: Bool) async throws(StoreError) -> Bool {
-        let cursor = beginRead()
+    /// A read is applied in the same step as its choices, because a stalled one may end while another is being used.
+    private func readAndChoose(
+        for members: [BatchMember<BestSeats>], _ choices: inout [Choice?], isComplete: Bool = false
+    ) async throws(StoreError) {
+        let cursor = update { $0.beginRead() }
         let availability = try await store.availability(ofSeats: item, since: isComplete ? nil : cursor)
-        if apply(availability) { return availability.taken == nil }
+        let isApplied = update { state in
+            guard state.apply(availability) else { return false }
+            Self.choose(for: members, &choices, in: &state, isComplete: availability.taken == nil)
+            return true
+        }
+        guard !isApplied else { return }
         // The version is older than the seats, so that a change in between is noticed next time.
         let selector = SeatSelector(SeatLayout(try await store.seats(ofItem: item)))
         let complete = try await store.availability(ofSeats: item, since: nil)
-        return replace(selector, layoutVersion: availability.layoutVersion, complete)
+        update { state in
+            let isCurrent = state.replace(selector, layoutVersion: availability.layoutVersion, complete)
+            Self.choose(for: members, &choices, in: &state, isComplete: isCurrent)
+        }
     }
 
     // Not inlined into the asynchronous functions, where a mutex may be unlocked on another thread's behalf.
     @inline(never)
-    private func beginRead() -> Int64? {
-        state.withLock { state in
-            for (labels, taken) in state.ended {
-                state.setClaimed(false, labels)
-                state.setFree(false, taken)
-            }
-            state.ended = []
-            return state.read?.cursor
-        }
-    }
-
-    /// Returns `false` if the hall has other seats or locations by now.
-    @inline(never)
-    private func apply(_ availability: SeatAvailability) -> Bool {
-        state.withLock { state in
-            guard state.read?.layoutVersion == availability.layoutVersion else { return false }
-            if availability.taken == nil { state.selector.takeAll() }
-            guard state.setFree(false, availability.taken ?? []), state.setFree(true, availability.free) else {
-                state.read = nil
-                return false
-            }
-            state.read?.cursor = availability.cursor
-            return true
-        }
-    }
-
-    /// Returns `false` if the hall has changed again since its seats were read.
-    @inline(never)
-    private func replace(_ selector: SeatSelector, layoutVersion: Int64, _ availability: SeatAvailability) -> Bool {
-        state.withLock { state in
-            state.selector = selector
-            state.setClaimed(true, state.claimed.map { String(decoding: $0, as: UTF8.self) })
-            state.read = state.setFree(true, availability.free) ? (availability.cursor, layoutVersion) : nil
-            return state.read?.layoutVersion == availability.layoutVersion
-        }
-    }
+    private func update<Value: Sendable>(_ body: (inout State) -> Value) -> Value { state.withLock { body(&$0) } }
 
     // MARK: Choosing
 
     /// Leaves `nil` where a complete read must decide.
-    @inline(never)
-    private func choose(for members: [BatchMember<BestSeats>], _ choices: inout [Choice?], isComplete: Bool) {
-        state.withLock { state in
-            let isContended = state.lastConflict.map { .now - $0 < Self.contention } ?? false
-            let detour = isContended ? Int.random(in: Self.detours) : 0
-            for (index, member) in members.enumerated() where choices[index] == nil {
-                // From here on a cancelled caller waits for its seats, so that it can release them.
-                guard member.markSent() else {
-                    choices[index] = .claimed
-                    continue
-                }
-                switch state.selector.choose(member.request, detour: detour, maySplit: isComplete) {
-                case .seats(let indices):
-                    let labels = indices.map(state.selector.label)
-                    state.setClaimed(!state.isOffSale, labels)
-                    choices[index] = .seats(labels)
-                case .claimed: choices[index] = .claimed
-                case .tooFew(let largest, let free) where isComplete:
-                    choices[index] = .refused(
-                        Self.refusal(member.request, state.selector, largest: largest, free: free))
-                case .tooFew: break
-                }
+    private static func choose(
+        for members: [BatchMember<BestSeats>], _ choices: inout [Choice?], in state: inout State, isComplete: Bool
+    ) {
+        let isContended = state.lastConflict.map { .now - $0 < contention } ?? false
+        let detour = isContended ? Int.random(in: detours) : 0
+        // A wish that has found no seats finds none for later members either, so the hall is searched once for it.
+        var unmet: [BestSeats: Choice?] = [:]
+        for (index, member) in members.enumerated() where choices[index] == nil {
+            let request = member.request
+            // From here on a cancelled caller waits for its seats, so that it can release them.
+            if let known: Choice? = member.markSent() ? unmet[request] : .some(.claimed) {
+                choices[index] = known
+                continue
             }
+            switch state.selector.choose(request, detour: detour, maySplit: isComplete) {
+            case .seats(let indices):
+                let labels = indices.map(state.selector.label)
+                state.setClaimed(!state.isOffSale, labels)
+                choices[index] = .seats(labels)
+                continue
+            case .claimed: choices[index] = .claimed
+            case .tooFew(let largest, let free) where isComplete:
+                choices[index] = .refused(refusal(request, state.selector, largest: largest, free: free))
+            case .tooFew: break
+            }
+            unmet[request] = .some(choices[index])
         }
     }
 

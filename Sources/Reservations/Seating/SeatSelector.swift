@@ -69,6 +69,7 @@ struct SeatSelector: Sendable {
     }
 
     var isEmpty: Bool { rows.isEmpty }
+    var count: Int { indices.count }
     /// Whether any seat has a location.
     var hasRows: Bool { rows.contains { $0.section != nil } }
     func hasSection(_ name: String) -> Bool { rows.contains { $0.section == name } }

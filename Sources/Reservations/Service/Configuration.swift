@@ -97,6 +97,8 @@ extension ReservationService {
         public var requestRetention: Duration = .seconds(7 * 86_400)
         /// An observer that is notified of claims and repeated requests. The default is `nil`, for no observer.
         public var observer: (any ReservationObserver)?
+        /// After how long a batch or a shared read stops holding up other calls. Only tests change it.
+        package var stallTime: Duration = .milliseconds(500)
 
         /// Creates a configuration with the default settings.
         public init() {}

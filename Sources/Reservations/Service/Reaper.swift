@@ -2,19 +2,13 @@
 struct Reaper: Sendable {
     private static let maximumTransactions = 20
 
-    private let store: any ReservationStore
-    private let telemetry: Telemetry
     /// The members of a batch find the same holds in their way, and share the work.
-    private let batcher = Batcher<[Bucket], Void, Void>(width: 1)
+    private let batcher: Batcher<[Bucket], Void, Void>
 
-    init(store: any ReservationStore, telemetry: Telemetry) {
-        self.store = store
-        self.telemetry = telemetry
-    }
-
-    /// Stops at an error of the store: the request's next attempt finds out what is wrong.
-    func reap(_ buckets: [Bucket]) async {
-        await batcher.submit((), key: buckets) { [store, telemetry] members in
+    init(store: any ReservationStore, telemetry: Telemetry, stallTime: Duration) {
+        batcher = Batcher { _ in
+            BatchLimits(stallTime: stallTime)
+        } work: { buckets, members, _ in
             for _ in 0..<Self.maximumTransactions {
                 guard let ended = try? await store.expire(buckets, limit: Sweeper.batchSize) else { break }
                 telemetry.expired(ended.count)
@@ -22,5 +16,10 @@ struct Reaper: Sendable {
             }
             return members.map { _ in () }
         }
+    }
+
+    /// Stops at an error of the store: the request's next attempt finds out what is wrong.
+    func reap(_ buckets: [Bucket]) async {
+        await batcher.submit((), key: buckets)
     }
 }

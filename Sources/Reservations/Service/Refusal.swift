@@ -5,6 +5,8 @@ package struct Refusal {
     var blockedBuckets: [Bucket] = []
     /// Whether these holds are known to have enough units.
     var mayBeCovered = false
+    /// Whether a bucket has seen a greater fencing token. The claim goes again with a new lease.
+    var isStaleFence: Bool = false
 }
 
 extension Refusal {

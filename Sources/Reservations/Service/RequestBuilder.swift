@@ -4,6 +4,13 @@ struct RequestBuilder: Sendable {
 
     private var limits: ReservationLimits { configuration.limits }
 
+    /// Accepts every request that any settings accept.
+    static var permissive: RequestBuilder {
+        var configuration = ReservationService.Configuration()
+        configuration.limits = .widest
+        return RequestBuilder(configuration: configuration)
+    }
+
     func claim(
         _ lines: [Line], for holder: String, ttl: Duration?, key: String
     ) throws(ReservationError) -> (claim: Claim, strategy: Strategy) {
@@ -20,13 +27,13 @@ struct RequestBuilder: Sendable {
         return (claim, strategy)
     }
 
-    /// The claim has a seat that no item has, because labels have no braces. Its fingerprint is that of the wish, and not of any
-    /// seats, so that a repetition is recognized whichever seats it would choose.
+    /// The claim can only find its key. Its fingerprint is that of the wish, and not of any seats, so that a repetition is
+    /// recognized whichever seats it would choose.
     func probe(
         for best: BestSeats, holder: String, ttl: Duration?, key: String
     ) throws(ReservationError) -> (claim: Claim, strategy: Strategy) {
         if let flaw = Bucket.counted(best.item).flaw { throw .invalid("/best/item", flaw) }
-        let cart = Cart(trusted: [Line(.seat(best.item, "{none}"))])
+        let cart = Cart(probing: best.item)
         let strategy = configuration.strategy(for: cart)
         let most = min(limits.linesPerRequest, strategy.implementation.maximumBuckets ?? .max)
         guard best.count >= 1, best.count <= most else {
@@ -71,7 +78,7 @@ struct RequestBuilder: Sendable {
     }
 
     func holdExtension(
-        of id: ReservationID, holder: String, ttl: Duration?, key: String?
+        of id: ReservationID, holder: String, ttl: Duration?, key: String?, limits: ReservationLimits
     ) throws(ReservationError) -> HoldExtension {
         try limits.check(holder: holder, key: key)
         let request = key.map {
@@ -92,5 +99,20 @@ struct RequestBuilder: Sendable {
             caller: caller, key: key, operation: "restock",
             about: [bucket.kind.rawValue, bucket.item, bucket.label, bucket.night], ["\(delta)"])
         return StockChange(bucket: bucket, delta: delta, actor: actor, request: request)
+    }
+}
+
+extension Cart {
+    /// Has a seat that no item has, because labels have no braces.
+    init(probing item: String) {
+        self.init(trusted: [Line(.seat(item, "{none}"))])
+    }
+}
+
+extension Claim {
+    func with(_ cart: Cart) -> Claim {
+        Claim(
+            id: id, holder: holder, cart: cart, ttl: ttl, totalHold: totalHold, maximumLiveHolds: maximumLiveHolds,
+            request: request)
     }
 }

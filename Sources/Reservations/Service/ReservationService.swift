@@ -13,8 +13,8 @@ import ServiceLifecycle
 /// A purchase has three steps: you hold the units, the buyer pays, and you confirm the hold. Nothing is locked during
 /// the payment. A hold that is neither confirmed nor cancelled expires by itself.
 ///
-/// Create one service in each process and share it, so that concurrent calls for the same item can share a commit. Call
-/// ``run()`` in a task or a `ServiceGroup` to free the units of expired holds.
+/// Create one service in each process and share it, so that concurrent calls can share a commit. Call ``run()``
+/// in a task or a `ServiceGroup` to free the units of expired holds.
 ///
 /// You can cancel any call, and no call leaves a partial effect. If a call was cancelled or its response was lost,
 /// repeat it with the same idempotency key: the request takes effect only once. Holders, keys, actors and references
@@ -78,6 +78,27 @@ public final class ReservationService: Service, Sendable {
         bestSeats = BestSeatReserver(caller: caller, reserver: reserver)
         resolver = Resolver(caller: caller, alternatives: reserver.alternatives)
         names = NameValidator(store: store)
+    }
+
+    /// Creates a service that differs from another one only in the strategies of its items.
+    ///
+    /// Use this initializer to change strategies during a sale. The two services share their batches and what they know
+    /// about halls and stock, and calls that are in progress on the other service continue.
+    ///
+    /// - Parameters:
+    ///   - other: the service whose store, logger and other settings to use.
+    ///   - strategies: the new ``Configuration/strategies``.
+    /// - Throws: ``ReservationError/Code/invalidRequest(_:)`` if a ``WaitingLine`` uses a different store.
+    public init(_ other: ReservationService, strategies: [String: Strategy]) throws(ReservationError) {
+        var configuration = other.caller.configuration
+        configuration.strategies = strategies
+        try configuration.check(store: other.store)
+        caller = StoreCaller(store: other.store, configuration: configuration, telemetry: other.caller.telemetry)
+        requests = RequestBuilder(configuration: configuration)
+        reserver = other.reserver
+        bestSeats = other.bestSeats
+        resolver = other.resolver
+        names = other.names
     }
 
     /// For tests: how many callers wait for a read that has not begun.
@@ -152,8 +173,31 @@ public final class ReservationService: Service, Sendable {
     public func reserve(
         _ lines: [Line], for holder: String, ttl: Duration? = nil, key: String
     ) async throws(ReservationError) -> Reservation {
-        let (claim, strategy) = try requests.claim(lines, for: holder, ttl: ttl, key: key)
-        return try await reserve(claim, by: strategy)
+        switch try await prepare({ (builder) throws(ReservationError) in
+            try builder.claim(lines, for: holder, ttl: ttl, key: key)
+        }) {
+        case .repeated(let reservation): return reservation
+        case .new(let claim, let strategy): return try await reserve(claim, by: strategy)
+        }
+    }
+
+    private enum Request {
+        case new(Claim, Strategy)
+        case repeated(Reservation)
+    }
+
+    /// Builds a claim. If the present settings refuse it, its key is looked up, because earlier settings may have accepted it.
+    private func prepare(
+        _ build: (RequestBuilder) throws(ReservationError) -> (claim: Claim, strategy: Strategy)
+    ) async throws(ReservationError) -> Request {
+        do {
+            let (claim, strategy) = try build(requests)
+            return .new(claim, strategy)
+        } catch {
+            guard let claim = try? build(.permissive).claim else { throw error }
+            return .repeated(
+                try await reserver.replay(claim.with(Cart(probing: claim.cart.buckets[0].item)), orThrow: error))
+        }
     }
 
     private func reserve(_ claim: Claim, by strategy: Strategy) async throws(ReservationError) -> Reservation {
@@ -199,10 +243,15 @@ public final class ReservationService: Service, Sendable {
     public func reserve(
         best: BestSeats, for holder: String, ttl: Duration? = nil, key: String
     ) async throws(ReservationError) -> Reservation {
-        let (probe, strategy) = try requests.probe(for: best, holder: holder, ttl: ttl, key: key)
-        return try await caller.withDeadline("reserve", by: strategy, wait: strategy.longestWait) {
-            () async throws(ReservationError) in
-            try await self.bestSeats.reserve(best, as: probe, by: strategy)
+        switch try await prepare({ (builder) throws(ReservationError) in
+            try builder.probe(for: best, holder: holder, ttl: ttl, key: key)
+        }) {
+        case .repeated(let reservation): return reservation
+        case .new(let probe, let strategy):
+            return try await caller.withDeadline("reserve", by: strategy, wait: strategy.longestWait) {
+                () async throws(ReservationError) in
+                try await self.bestSeats.reserve(best, as: probe, by: strategy)
+            }
         }
     }
 
@@ -327,9 +376,13 @@ public final class ReservationService: Service, Sendable {
     public func extend(
         _ id: ReservationID, for holder: String, ttl: Duration? = nil, key: String? = nil
     ) async throws(ReservationError) -> Reservation {
-        let change = try requests.holdExtension(of: id, holder: holder, ttl: ttl, key: key)
+        let (change, refusal) = try limits.build { (limits) throws(ReservationError) in
+            try requests.holdExtension(of: id, holder: holder, ttl: ttl, key: key, limits: limits)
+        }
+        if let refusal, key == nil { throw refusal }
         return try await caller.withDeadline("extend") { () async throws(ReservationError) in
-            try await self.resolver.run("extend", on: id) { (id) async throws(StoreError) in
+            if let refusal, let request = change.request, try await !self.caller.isKnown(request) { throw refusal }
+            return try await self.resolver.run("extend", on: id) { (id, _) async throws(StoreError) in
                 try await self.store.extend(
                     HoldExtension(id: id, holder: holder, ttl: change.ttl, request: change.request))
             }
@@ -424,9 +477,14 @@ public final class ReservationService: Service, Sendable {
     public func submit(
         _ lines: [Line], for holder: String, ttl: Duration? = nil, key: String
     ) async throws(ReservationError) -> Submission {
-        let (claim, strategy) = try requests.claim(lines, for: holder, ttl: ttl, key: key)
-        guard let line = strategy.line else { return .reserved(try await reserve(claim, by: strategy)) }
-        return try await queue.submit(claim, to: line, by: strategy)
+        switch try await prepare({ (builder) throws(ReservationError) in
+            try builder.claim(lines, for: holder, ttl: ttl, key: key)
+        }) {
+        case .repeated(let reservation): return .reserved(reservation)
+        case .new(let claim, let strategy):
+            guard let line = strategy.line else { return .reserved(try await reserve(claim, by: strategy)) }
+            return try await queue.submit(claim, to: line, by: strategy)
+        }
     }
 
     /// Looks up a request that was put into a waiting line, by this process or any other.

@@ -6,13 +6,28 @@ final class Reserver: Sendable {
     let alternatives: SeatAlternatives
     private let caller: StoreCaller
     /// `nil` for a store that takes no batches.
-    private let commit: (claims: GroupCommit<Claim, StrategyResult>, store: any BatchingStore)?
+    private let commit: (claims: GroupCommit<StrategyKey, Claim, StrategyResult>, store: any BatchingStore)?
+
+    /// Only the claims of one instance share a batch.
+    private struct StrategyKey: Hashable {
+        let strategy: any BuiltInStrategy
+
+        static func == (left: Self, right: Self) -> Bool { left.strategy === right.strategy }
+        func hash(into hasher: inout Hasher) { hasher.combine(ObjectIdentifier(strategy)) }
+    }
 
     init(caller: StoreCaller) {
+        let stallTime = caller.configuration.stallTime
         self.caller = caller
-        soldOut = SoldOutCheck(store: caller.store)
-        alternatives = SeatAlternatives(store: caller.store)
-        commit = (caller.store as? any BatchingStore).map { (GroupCommit { $0.cart.buckets }, $0) }
+        soldOut = SoldOutCheck(store: caller.store, stallTime: stallTime)
+        alternatives = SeatAlternatives(store: caller.store, stallTime: stallTime)
+        commit = (caller.store as? any BatchingStore).map { store in
+            let claims = GroupCommit<StrategyKey, Claim, StrategyResult>(
+                store: store, stallTime: stallTime, buckets: { $0.cart.buckets },
+                maximumBuckets: { $0.strategy.maximumBuckets },
+                work: { await $0.strategy.attempt(ClaimBatch(members: $1, store: store, mayWait: $2)) })
+            return (claims, store)
+        }
     }
 
     var waitingCount: Int { commit?.claims.waitingCount ?? 0 }
@@ -34,17 +49,35 @@ final class Reserver: Sendable {
             case .failure(let error): throw ReservationError(error, attempts: result.attempts)
             }
         }
-        var retry = caller.makeRetry()
-        do throws(StoreError) {
-            // The strategy repeats what was busy. A further round finds what the first has done by the claim's id.
-            let outcome: ClaimOutcome = try await retry.run(repeatsBusy: false, refusal: \.refusal) { attempts in
-                let outcome = await send(claim, by: strategy, &attempts)
-                guard case .success(.key(.inProgress)) = outcome, await leaveLine(claim) else { return outcome }
-                return await send(claim, by: strategy, &attempts)
-            }
-            return (outcome, retry.attempts)
-        } catch {
-            throw retry.explain(error)
+        let start = ContinuousClock.now
+        // A user's strategy repeats by itself what was busy. After a lost answer, the claim's id finds what was done.
+        var retry = caller.makeRetry(maximumTries: strategy.builtIn?.maximumTries ?? 1)
+        let result = await retry.claim { grouping in
+            let result = await send(claim, by: strategy, grouping)
+            guard case .success(.key(.inProgress)) = result.outcome, await leaveLine(claim) else { return result }
+            return await send(claim, by: strategy, grouping).following(result)
+        }
+        caller.telemetry.claimed(claim, result, by: strategy, since: start)
+        let outcome = try result.outcome.mapError(retry.explain).get()
+        soldOut.note(outcome)
+        return (outcome, result.attempts)
+    }
+
+    /// Answers a request that the present settings refuse: it may have been accepted under earlier ones.
+    ///
+    /// - Parameter probe: has the request's key, and a bucket that does not exist.
+    func replay(_ probe: Claim, orThrow refusal: ReservationError) async throws(ReservationError) -> Reservation {
+        let start = ContinuousClock.now
+        let outcome = try await caller.query("reserve", isTraced: false) {
+            [caller] () async throws(StoreError) -> ClaimOutcome? in
+            try await caller.store.hasRequest(probe.name) ? caller.store.claim(probe, by: .atomic) : nil
+        }
+        guard let outcome else { throw refusal }
+        switch outcome {
+        case .replayed, .key(.inProgress):
+            let strategy = caller.configuration.strategy
+            return try await answer(outcome, to: probe, by: strategy, attempts: 1, since: start)
+        default: throw refusal
         }
     }
 
@@ -90,20 +123,15 @@ final class Reserver: Sendable {
         }
     }
 
-    private func send(_ claim: Claim, by strategy: Strategy, _ attempts: inout Int) async -> Result<
-        ClaimOutcome, StoreError
-    > {
-        let start = ContinuousClock.now
-        let result: StrategyResult =
-            if let batching = strategy.batching {
-                await batching.claim(claim, in: caller.store, through: commit)
-            } else {
-                await strategy.implementation.claim(claim, in: caller.store)
-            }
-        attempts += result.attempts
-        caller.telemetry.claimed(claim, result, by: strategy, since: start)
-        if case .success(let outcome) = result.outcome { soldOut.note(outcome) }
-        return result.outcome
+    private func send(_ claim: Claim, by strategy: Strategy, _ grouping: Grouping) async -> StrategyResult {
+        guard let builtIn = strategy.builtIn else {
+            return await strategy.implementation.claim(claim, in: caller.store)
+        }
+        guard let commit, commit.store.maximumBatchSize > 1, grouping != .alone else {
+            return await builtIn.attemptAlone(claim, in: caller.store)
+        }
+        let grouping = builtIn.mixesItems || grouping == .sameCart ? grouping : .sameItems
+        return await commit.claims.submit(claim, as: StrategyKey(strategy: builtIn), grouping: grouping)
     }
 
     /// The request may wait in a line that the item had under another configuration. Perhaps nobody serves that line any more, and

@@ -8,7 +8,9 @@ final class Resolver: Sendable {
     init(caller: StoreCaller, alternatives: SeatAlternatives) {
         self.caller = caller
         self.alternatives = alternatives
-        batcher = (caller.store as? any BatchingStore).map(ResolutionBatcher.init)
+        batcher = (caller.store as? any BatchingStore).map {
+            ResolutionBatcher(store: $0, stallTime: caller.configuration.stallTime)
+        }
     }
 
     var waitingCount: Int { batcher?.waitingCount ?? 0 }
@@ -31,12 +33,12 @@ final class Resolver: Sendable {
         _ kind: Resolution.Kind, _ id: ReservationID, holder: String, key: String?, actor: String
     ) async throws(ReservationError) -> Reservation {
         let builder = RequestBuilder(configuration: caller.configuration)
-        return try await run(kind.rawValue, on: id) { (id) async throws(StoreError) in
+        return try await run(kind.rawValue, on: id) { (id, grouping) async throws(StoreError) in
             let resolution = builder.resolution(kind, of: id, holder: holder, key: key, actor: actor)
             // A batch overwrites this with its own size.
             CallSpan.current?.record(batchSize: 1)
             guard let batcher else { return try await caller.store.resolve(resolution) }
-            return try await batcher.resolve(resolution)
+            return try await batcher.resolve(resolution, grouping: grouping)
         }
     }
 
@@ -46,16 +48,22 @@ final class Resolver: Sendable {
     ///     Otherwise two partial returns of the last units would both be refunded.
     func run(
         _ operation: String, on id: ReservationID, seats: [Bucket] = [], onlyRepeating request: RequestName? = nil,
-        _ body: (ReservationID) async throws(StoreError) -> ResolutionOutcome
+        _ body: (ReservationID, Grouping) async throws(StoreError) -> ResolutionOutcome
     ) async throws(ReservationError) -> Reservation {
         let start = ContinuousClock.now
         var retry = caller.makeRetry()
-        var outcome = try await retry.call(refusal: \.refusal) { () async throws(StoreError) in try await body(id) }
+        func send(_ id: ReservationID) async throws(ReservationError) -> ResolutionOutcome {
+            let result = await retry.run(refusal: { $0.refusal }) { grouping in
+                await Result<ResolutionOutcome, StoreError> { () async throws(StoreError) in
+                    try await body(id, grouping)
+                }
+            }
+            return try result.mapError(retry.explain).get()
+        }
+        var outcome = try await send(id)
         // The hold may have been replaced by a late confirmation whose answer got lost: go on with the new one.
         if case .conflict(let found) = outcome, let successor = try await caller.successor(of: found) {
-            outcome = try await retry.call(refusal: \.refusal) { () async throws(StoreError) in
-                try await body(successor.id)
-            }
+            outcome = try await send(successor.id)
         }
         if case .repeated(let found) = outcome, let request {
             let isKnown = try await retry.call { () async throws(StoreError) in

@@ -1,29 +1,47 @@
-/// Repeats one request until its answer is final: after a busy store, after a lost answer, and after ending expired holds.
+/// What one try of a request came to.
+protocol Attempt {
+    associatedtype Outcome
+    var outcome: Result<Outcome, StoreError> { get }
+    /// How often the database was asked.
+    var attempts: Int { get }
+    init(_ outcome: Result<Outcome, StoreError>, attempts: Int)
+}
+
+extension Attempt {
+    var error: StoreError? { if case .failure(let error) = outcome { error } else { nil } }
+    /// Whether the store or the lock could not even be reached.
+    var isOutage: Bool { error?.code == .unavailable && attempts == 0 }
+}
+
+extension Result: Attempt where Failure == StoreError {
+    var outcome: Self { self }
+    var attempts: Int { if case .failure(let error) = self { error.attempts } else { 1 } }
+
+    init(_ outcome: Self, attempts: Int) {
+        self = outcome
+    }
+}
+
+/// The one loop above the store. It decides what follows a try: regroup, repeat, expire holds, settle a doubt, or give up.
 ///
 /// After a lost answer the request is in doubt: that attempt may have taken effect, or still may. The store may then say "sold out"
 /// to the second attempt while the first is about to take the last unit. So a refusal is final only if it was asked for after
 /// all earlier attempts must have ended. A success is always final.
 struct Retry {
+    /// How often a request is tried while the store is busy.
+    var maximumTries: Int
+    /// How often it is tried once it is in doubt, including the try whose answer was lost.
+    let maximumRounds: Int
     /// See ``ReservationStore/settlingTime``.
-    private let settlingTime: Duration
+    var settlingTime: Duration = .zero
     /// See ``ReservationService/Configuration/settlingPatience``.
-    private let maximumSettlingWait: Duration
-    private let maximumRounds: Int
-    private let reaper: Reaper?
-    private var doubtEndsAt: ContinuousClock.Instant?
-    /// How often the database was asked. In one round, that may be several times.
-    private(set) var attempts = 0
+    var maximumSettlingWait: Duration = .zero
+    var reaper: Reaper?
+    private(set) var doubtEndsAt: ContinuousClock.Instant?
+    /// How often the database was asked. In one try, that may be several times.
+    private(set) var attempts: Int = 0
 
-    init(
-        settlingTime: Duration = .zero, maximumSettlingWait: Duration = .zero, maximumRounds: Int, reaper: Reaper? = nil
-    ) {
-        self.settlingTime = min(max(settlingTime, .zero), .seconds(86_400))
-        self.maximumSettlingWait = maximumSettlingWait
-        self.maximumRounds = maximumRounds
-        self.reaper = reaper
-    }
-
-    /// Whether the effect of any round was unknown.
+    /// Whether the effect of any try was unknown.
     var wasInDoubt: Bool { doubtEndsAt != nil }
 
     private var remainingDoubt: Duration { doubtEndsAt.map { max($0 - .now, .zero) } ?? .zero }
@@ -32,71 +50,98 @@ struct Retry {
     mutating func call<Answer>(
         refusal: (Answer) -> Refusal? = { _ in nil }, _ body: () async throws(StoreError) -> Answer
     ) async throws(ReservationError) -> Answer {
-        do throws(StoreError) {
-            return try await run(refusal: refusal) { await Self.attempt(&$0, body) }
-        } catch {
-            throw explain(error)
-        }
+        let result = await run(refusal: refusal) { _ in await Result(body) }
+        return try result.mapError(explain).get()
     }
 
-    /// An error of ``run(repeatsBusy:refusal:_:)`` as callers get it.
+    /// The same for a claim. The result has what all tries have counted.
+    mutating func claim(_ attempt: (Grouping) async -> StrategyResult) async -> StrategyResult {
+        var total: StrategyResult?
+        let outcome: Result<ClaimOutcome, StoreError> = await run { (outcome: ClaimOutcome) in
+            if case .staleFence = outcome, total?.fencingToken != nil {
+                Refusal(isStaleFence: true)
+            } else {
+                outcome.refusal
+            }
+        } _: { grouping in
+            let result = await attempt(grouping)
+            total = result.following(total)
+            return result
+        }
+        var result = StrategyResult(outcome, attempts: 0).following(total)
+        result.fencingToken = total?.fencingToken
+        return result
+    }
+
+    /// An error of ``run(refusal:_:)`` as callers get it.
     func explain(_ error: StoreError) -> ReservationError {
         ReservationError(error, attempts: attempts, doubt: remainingDoubt)
     }
 
-    /// Returns an answer that is final, or throws an error whose effect is that of all rounds.
-    ///
-    /// - Parameter round: must be safe to repeat. It adds how often it has asked the database.
-    mutating func run<Answer>(
-        repeatsBusy: Bool = true, refusal: (Answer) -> Refusal?,
-        _ round: (inout Int) async -> Result<Answer, StoreError>
-    ) async throws(StoreError) -> Answer {
+    /// Returns an answer that is final, or an error whose effect is that of all tries. `attempt` must be safe to repeat.
+    mutating func run<Try: Attempt>(
+        refusal: (Try.Outcome) -> Refusal?, _ attempt: (Grouping) async -> Try
+    ) async -> Result<Try.Outcome, StoreError> {
+        var grouping = Grouping.anyItem
         var budget = RetryBudget()
-        var rounds = 1
+        var tries = 0
+        var rounds = 0
         while true {
             let start = ContinuousClock.now
-            switch await round(&attempts) {
+            let result = await attempt(grouping)
+            attempts += result.attempts
+            switch result.outcome {
             case .success(let answer):
-                guard let refusal = refusal(answer) else { return answer }
-                if let reaper, budget.allowsRetry(after: refusal) {
+                guard let refusal = refusal(answer) else { return .success(answer) }
+                if refusal.isStaleFence { tries += 1 }
+                if refusal.isStaleFence, tries < maximumTries {
+                    guard await RetryDelay().wait(after: tries) else { return failure(.cancelledBeforeSending) }
+                } else if let reaper, budget.allowsRetry(after: refusal) {
                     // The sweeper, or another request, is ending them: their units are free when it has committed.
                     if budget.refusals > 1 { _ = await RetryDelay().wait(after: budget.refusals) }
                     await reaper.reap(refusal.blockedBuckets)
-                    continue
-                }
-                guard let doubtEndsAt, start < doubtEndsAt else { return answer }
-                guard rounds < maximumRounds, remainingDoubt <= maximumSettlingWait,
-                    (try? await Task.sleep(until: doubtEndsAt, clock: .continuous)) != nil
-                else {
-                    let message =
-                        "An earlier attempt got no response, and may still take effect. Repeat the call with the same arguments."
-                    throw StoreError(.unavailable, message, effect: .unknown, attempts: attempts)
+                } else {
+                    guard let doubtEndsAt, start < doubtEndsAt else { return .success(answer) }
+                    rounds += 1
+                    guard rounds < maximumRounds, remainingDoubt <= maximumSettlingWait,
+                        (try? await Task.sleep(until: doubtEndsAt, clock: .continuous)) != nil
+                    else { return failure(Self.unsettled) }
                 }
             case .failure(let error):
-                // One that is known to have had no effect does not undo what an earlier round may have done.
-                if error.effect == .unknown { doubtEndsAt = .now + settlingTime }
-                guard wasInDoubt || repeatsBusy && error.code == .busy, rounds < maximumRounds,
-                    await RetryDelay().wait(after: rounds)
-                else {
-                    throw StoreError(
-                        error.code, error.message, effect: wasInDoubt ? .unknown : .none, attempts: attempts)
+                if case .regroup(let next) = error.detail {
+                    grouping = next
+                    continue
                 }
+                // One that is known to have had no effect does not undo what an earlier try may have done.
+                if error.effect == .unknown { doubtEndsAt = .now + min(max(settlingTime, .zero), .seconds(86_400)) }
+                if wasInDoubt { rounds += 1 } else { tries += 1 }
+                let isBusy = error.code == .busy && error.detail != .exhausted
+                guard wasInDoubt ? rounds < maximumRounds : isBusy && tries < maximumTries else {
+                    return failure(error)
+                }
+                guard await RetryDelay().wait(after: tries + rounds) else {
+                    return failure(wasInDoubt ? error : .cancelledBeforeSending)
+                }
+                if isBusy, grouping != .alone { grouping = .sameCart }
             }
-            rounds += 1
         }
     }
 
-    /// A round that is one call of the store.
-    static func attempt<Answer>(
-        _ attempts: inout Int, _ body: () async throws(StoreError) -> Answer
-    ) async -> Result<Answer, StoreError> {
-        do throws(StoreError) {
-            let answer = try await body()
-            attempts += 1
-            return .success(answer)
+    private static let unsettled: StoreError = StoreError(
+        .unavailable,
+        "An earlier attempt got no response, and may still take effect. Repeat the call with the same arguments.")
+
+    private func failure<Answer>(_ error: StoreError) -> Result<Answer, StoreError> {
+        .failure(StoreError(error.code, error.message, effect: wasInDoubt ? .unknown : .none, attempts: attempts))
+    }
+}
+
+extension Result where Failure == StoreError {
+    init(_ body: () async throws(StoreError) -> Success) async {
+        do {
+            self = .success(try await body())
         } catch {
-            attempts += error.attempts
-            return .failure(error)
+            self = .failure(error)
         }
     }
 }

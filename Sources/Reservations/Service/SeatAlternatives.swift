@@ -9,12 +9,21 @@ final class SeatAlternatives: Sendable {
     /// From this size on an item is never read as a whole, and each caller reads for itself.
     private static let largeItem = 10_000
 
-    private let store: any ReservationStore
-    private let batcher = Batcher<Bucket, Bucket, Result<[Bucket], StoreError>>(width: 1)
-    private let largeItems = Mutex<Set<Bucket>>([])
+    private let batcher: Batcher<Bucket, Bucket, Result<[Bucket], StoreError>>
+    private let largeItems: LargeItems = LargeItems()
 
-    init(store: any ReservationStore) {
-        self.store = store
+    private final class LargeItems: Sendable {
+        let names: Mutex<Set<Bucket>> = Mutex([])
+    }
+
+    init(store: any ReservationStore, stallTime: Duration) {
+        batcher = Batcher { _ in
+            BatchLimits(stallTime: stallTime)
+        } work: { [largeItems] _, members, _ in
+            await members.read { (seats) async throws(StoreError) in
+                try await Self.freeNeighbours(of: seats, in: store, largeItems)
+            }
+        }
     }
 
     /// Empty if the store fails: a refusal is complete without alternatives.
@@ -25,8 +34,8 @@ final class SeatAlternatives: Sendable {
             shortages.allSatisfy({ $0.bucket.kind == .seat && $0.restriction == nil })
         else { return [] }
         let item = Bucket.counted(wanted.item)
-        let key = largeItems.withLock { $0.contains(item) } ? wanted : item
-        let answer = await batcher.submit(wanted, key: key) { await $0.read(self.freeNeighbours) }
+        let key = largeItems.names.withLock { $0.contains(item) } ? wanted : item
+        let answer = await batcher.submit(wanted, key: key)
         guard let free = try? answer?.get(), !free.isEmpty else { return [] }
         let asked = Set(asked + shortages.map(\.bucket))
         let place = SeatPlace(wanted.label)
@@ -36,11 +45,13 @@ final class SeatAlternatives: Sendable {
     }
 
     /// Reads the whole item if it has no more buckets than the neighbourhoods of these seats have together.
-    private func freeNeighbours(of seats: [Bucket]) async throws(StoreError) -> [[Bucket]] {
+    private static func freeNeighbours(of seats: [Bucket], in store: any ReservationStore, _ largeItems: LargeItems)
+        async throws(StoreError) -> [[Bucket]]
+    {
         let distinct = Set(seats)
         let limit = min(distinct.count * 2 * Self.reach, Self.largeItem)
         var all = distinct.count > 1 ? try await store.states(ofItem: seats[0].item, after: nil, limit: limit) : []
-        if all.count == Self.largeItem { largeItems.withLock { _ = $0.insert(.counted(seats[0].item)) } }
+        if all.count == Self.largeItem { largeItems.names.withLock { _ = $0.insert(.counted(seats[0].item)) } }
         if all.count == limit { all = [] }
         all.removeAll { $0.bucket.kind != .seat }
         var free: [Bucket: [Bucket]] = [:]

@@ -1,6 +1,6 @@
 import Synchronization
 
-/// Tells buyers that a cart is sold out, with one read for all who ask about an item at the same time.
+/// Tells buyers that a cart is sold out, with one read for all who ask at the same time.
 ///
 /// A caller never gets a read that is under way, only the next: so the refusal is true at a moment of its call, and whatever was
 /// done under its key before is found.
@@ -8,13 +8,16 @@ final class SoldOutCheck: Sendable {
     /// Buyers may make up names. Then it begins anew.
     private static let maximumRemembered = 100_000
 
-    private let store: any ReservationStore
-    private let batcher = Batcher<Bucket, Claim, Result<[Shortage], StoreError>>(width: 1)
+    private let batcher: Batcher<Int, Claim, Result<[Shortage], StoreError>>
     /// Buckets that were short when a claim last asked. An item that was not on sale is there as its counted bucket.
     private let short = Mutex<Set<Bucket>>([])
 
-    init(store: any ReservationStore) {
-        self.store = store
+    init(store: any ReservationStore, stallTime: Duration) {
+        batcher = Batcher { _ in
+            BatchLimits(places: 4, members: 500, stallTime: stallTime)
+        } work: { _, members, _ in
+            await members.read(store.shortages)
+        }
     }
 
     var waitingCount: Int { batcher.waitingCount }
@@ -41,10 +44,7 @@ final class SoldOutCheck: Sendable {
     /// `nil` when the claim has to be made.
     func refusal(of claim: Claim) async -> StrategyResult? {
         guard let item = claim.cart.lines.first?.bucket.item else { return nil }
-        let answer = await batcher.submit(claim, key: .counted(item), limits: BatchLimits(members: 500)) { [store] in
-            await $0.read(store.shortages)
-        }
-        switch answer {
+        switch await batcher.submit(claim, key: 0, buckets: [.counted(item)]) {
         case .success(let shortages)?:
             return ClaimOutcome(final: shortages).map { StrategyResult(.success($0), attempts: 1) }
         // Any other error may be one member's, and each claim finds out by itself.

@@ -10,7 +10,7 @@ final class StoreCaller: Sendable {
         self.store = store
         self.configuration = configuration
         self.telemetry = telemetry
-        reaper = Reaper(store: store, telemetry: telemetry)
+        reaper = Reaper(store: store, telemetry: telemetry, stallTime: configuration.stallTime)
     }
 
     /// A call of the public API: it has one deadline and one span, and its error is logged and counted.
@@ -39,10 +39,15 @@ final class StoreCaller: Sendable {
     }
 
     /// For a request that may be refused, or whose attempts are reported.
-    func makeRetry() -> Retry {
+    func makeRetry(maximumTries: Int = 5) -> Retry {
         Retry(
-            settlingTime: store.settlingTime, maximumSettlingWait: configuration.settlingPatience, maximumRounds: 5,
-            reaper: reaper)
+            maximumTries: maximumTries, maximumRounds: 5, settlingTime: store.settlingTime,
+            maximumSettlingWait: configuration.settlingPatience, reaper: reaper)
+    }
+
+    /// Whether a request with this key has had an effect, or has been in a waiting line.
+    func isKnown(_ request: RequestKey) async throws(ReservationError) -> Bool {
+        try await withRetry { () async throws(StoreError) in try await store.hasRequest(request.name) }
     }
 
     /// Calls the store, and again if it was busy or the answer got lost. So `body` must be safe to repeat.

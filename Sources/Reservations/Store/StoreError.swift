@@ -46,6 +46,19 @@ public struct StoreError: Error, Sendable, CustomStringConvertible {
     ///
     /// It is 0 if the call was never sent, for example because the store was closed or too many calls were waiting.
     public let attempts: Int
+    package private(set) var detail: Detail?
+
+    /// What the library's own code needs to know to decide what follows.
+    package enum Detail: Equatable, Sendable {
+        /// The batch has not decided this member.
+        case leftOut
+        /// Another member may have caused the error, so the call goes on at once in this group.
+        case regroup(Grouping)
+        /// One try has used up all the time, or all the repetitions, that the call has.
+        case exhausted
+        /// The condition of the terms at this index does not hold.
+        case itemChanged(index: Int)
+    }
 
     /// Creates an error. You need this initializer only to implement a store or a strategy.
     ///
@@ -65,7 +78,13 @@ public struct StoreError: Error, Sendable, CustomStringConvertible {
 
     /// The same after more attempts than the last.
     package func after(attempts: Int) -> StoreError {
-        StoreError(code, message, effect: effect, attempts: attempts)
+        StoreError(code, message, effect: effect, attempts: attempts).with(detail)
+    }
+
+    package func with(_ detail: Detail?) -> StoreError {
+        var error = self
+        error.detail = detail
+        return error
     }
 
     /// The same text as the error's ``message``.

@@ -5,14 +5,14 @@ import Synchronization
 ///
 /// A batch has one lease and one token. The lock gives efficiency and order. The row gives safety: a holder that was paused past
 /// its lease is refused by the fence, and if Redis forgets everything the constraint still counts.
-struct LockedStrategy: BatchingStrategy {
+final class LockedStrategy: BuiltInStrategy {
     let name = "locked"
     let locks: RedisLocks
     let options: Strategy.LockOptions
     private let breaker = CircuitBreaker()
     private let known = KnownBuckets()
     /// Enough to keep the lock busy. The others hear that it is sold out without taking it.
-    private let semaphore = BucketSemaphore(width: 32)
+    let turns: ClaimQueue? = ClaimQueue(width: 32)
 
     init(locks: RedisLocks, options: Strategy.LockOptions) {
         self.locks = locks
@@ -20,29 +20,22 @@ struct LockedStrategy: BatchingStrategy {
     }
 
     var maximumBuckets: Int? { locks.maximumNamesPerLock }
+    /// In a Cluster, the names of different items cost a round trip each, all within one `nodeTimeout`.
+    var mixesItems: Bool { !locks.isCluster }
 
     func attempt(_ batch: ClaimBatch) async -> [StrategyResult] {
         guard await known.contains(batch.buckets, in: batch.store) else {
             // The store refuses a claim for an unknown bucket. If the bucket is made just now, its row still decides.
             return batch.members.count == 1 ? await batch.send(by: .atomic) : batch.fail(with: .leftOutOfBatch)
         }
-        return await semaphore.withPermit(for: batch) {
-            switch await tryOnce(batch) {
-            case .success(let results): return results
-            case .failure(let error) where mayFallBack && error.code == .unavailable:
-                var results = await batch.send(by: .atomic)
-                for index in results.indices { results[index].fellBack = true }
-                return results
-            case .failure(let error): return batch.fail(with: error)
-            }
+        switch await tryOnce(batch) {
+        case .success(let results): return results
+        case .failure(let error) where mayFallBack && error.code == .unavailable:
+            var results = await batch.send(by: .atomic)
+            for index in results.indices { results[index].fellBack = true }
+            return results
+        case .failure(let error): return batch.fail(with: error)
         }
-    }
-
-    /// After a stale fence, a bucket has seen a greater token: the claim goes again with a new lease, and never without one.
-    func retries(_ result: StrategyResult, tries: Int) -> Bool {
-        guard tries < Self.maximumTries else { return false }
-        if case .success(.staleFence) = result.outcome { return true }
-        return result.isRetryable
     }
 
     private var mayFallBack: Bool { options.whenUnavailable == .fallback }
@@ -68,7 +61,7 @@ struct LockedStrategy: BatchingStrategy {
         let answers = Answers()
         var lockError: (any Error)?
         do {
-            try await locks.withLock(names, ttl: options.ttl, wait: options.wait) { lease in
+            try await locks.withLock(names, ttl: options.ttl, wait: batch.mayWait ? options.wait : .zero) { lease in
                 breaker.close()
                 let results = await batch.send(by: .fenced(token: lease.fencingToken))
                 answers.results.withLock { $0 = results }
@@ -81,7 +74,9 @@ struct LockedStrategy: BatchingStrategy {
         } catch {
             lockError = error
         }
-        guard let results = answers.results.withLock({ $0 }) else { return .failure(withoutLock(lockError)) }
+        guard let results = answers.results.withLock({ $0 }) else {
+            return .failure(withoutLock(lockError, didWait: batch.mayWait))
+        }
         return .success(
             zip(batch.members, results).map { member, result in
                 guard let error = result.error, error.code == .cancelled, !Task.isCancelled, !member.isCancelled else {
@@ -93,10 +88,12 @@ struct LockedStrategy: BatchingStrategy {
             })
     }
 
-    private func withoutLock(_ error: (any Error)?) -> StoreError {
+    private func withoutLock(_ error: (any Error)?, didWait: Bool) -> StoreError {
         guard let error = error as? LockError, error.code != .cancelled, !Task.isCancelled else {
             return StoreError(.cancelled, "The task was cancelled while it waited for the lock.")
         }
+        // One name may be to blame, and Redis may come back while each item waits for its own lock.
+        guard didWait else { return .leftOutOfBatch }
         switch error.code {
         // Too many wait only because Redis does not answer.
         case .overloaded where breaker.isOpen: return StoreError(.unavailable, error.message)

@@ -14,8 +14,8 @@ public protocol ReservationStrategy: Sendable {
 
     /// The maximum number of different buckets in a cart, or `nil` for no limit, which is the default.
     ///
-    /// The service refuses a larger cart with ``ReservationError/Code/invalidRequest(_:)`` before it calls the strategy
-    /// or the store.
+    /// The service refuses a larger cart with ``ReservationError/Code/invalidRequest(_:)`` and does not call the
+    /// strategy.
     var maximumBuckets: Int? { get }
 
     /// The waiting line in which this strategy's requests are queued, or `nil` for none, which is the default.
@@ -64,8 +64,6 @@ public struct StrategyResult: Sendable {
     public var fellBack = false
     /// The fencing token under which the store made its last decision, or `nil` if no distributed lock was used.
     public var fencingToken: Int64?
-    /// Whether one try has used up all the time, or all the repetitions, that the claim has.
-    var isExhausted = false
 
     /// Creates a result without stale fences, a fallback or a fencing token.
     ///

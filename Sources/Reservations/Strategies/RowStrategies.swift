@@ -1,53 +1,49 @@
-/// Claims wait for their rows in the database, first come, first served: the default.
-struct AtomicStrategy: BatchingStrategy {
-    let name = "atomic"
+/// Claims wait for their rows in the database, first come, first served.
+final class RowLockStrategy: BuiltInStrategy {
+    /// The default. There is one instance, so that all its claims can share batches.
+    static let atomic: RowLockStrategy = RowLockStrategy(name: "atomic", rule: .atomic)
 
-    func attempt(_ batch: ClaimBatch) async -> [StrategyResult] {
-        await batch.send(by: .atomic)
+    let name: String
+    private let rule: ClaimRule
+
+    init(name: String, rule: ClaimRule) {
+        self.name = name
+        self.rule = rule
     }
-}
-
-/// The same with a limit of its own for the wait.
-struct PessimisticStrategy: BatchingStrategy {
-    let name = "pessimistic"
-    let lockTimeout: Duration
 
     func attempt(_ batch: ClaimBatch) async -> [StrategyResult] {
-        await batch.send(by: .pessimistic(lockTimeout: lockTimeout))
+        await batch.send(by: rule)
     }
 }
 
 /// Reads versions, and writes only where nothing has changed since: the first to commit wins.
-struct OptimisticStrategy: BatchingStrategy {
+final class OptimisticStrategy: BuiltInStrategy {
     let name = "optimistic"
-    let maximumAttempts: Int
-    /// Of several batches that have read one version, only one can win.
-    private let semaphore = BucketSemaphore(width: 1)
+    let maximumTries: Int
+    /// Of several claims that have read one version, only one can win.
+    let turns: ClaimQueue? = ClaimQueue(width: 1)
 
-    init(maximumAttempts: Int) {
-        self.maximumAttempts = maximumAttempts
+    init(maximumTries: Int) {
+        self.maximumTries = maximumTries
     }
 
-    /// Conflicts are repeated with the permit kept. A claim that queued again could lose to every batch that passes it.
+    /// Conflicts are repeated within the turn. A claim that queued again would follow a hold whose confirmation defeats it again.
     func attempt(_ batch: ClaimBatch) async -> [StrategyResult] {
-        await semaphore.withPermit(for: batch) {
-            var results = await compareAndWrite(batch)
-            for round in 1..<maximumAttempts {
-                let losers = results.indices.filter { results[$0].isConflict }
-                // A conflict or two may only be confirmations, and the others of this process are waiting.
-                guard !losers.isEmpty, await round < 3 ? true : RetryDelay().wait(after: round - 2) else { break }
-                var rest = batch
-                rest.members = losers.map { batch.members[$0] }
-                for (index, result) in zip(losers, await compareAndWrite(rest)) {
-                    results[index] = result.following(results[index])
-                }
+        var results = await compareAndWrite(batch)
+        for round in 1..<maximumTries where batch.mayWait {
+            let losers = results.indices.filter { results[$0].isConflict }
+            // A conflict or two may only be confirmations, and the others of this process are waiting.
+            guard !losers.isEmpty, await round < 3 ? true : RetryDelay().wait(after: round - 2) else { break }
+            var rest = batch
+            rest.members = losers.map { batch.members[$0] }
+            for (index, result) in zip(losers, await compareAndWrite(rest)) {
+                results[index] = result.following(results[index])
             }
-            return results.map { $0.isConflict ? giveUp(after: $0) : $0 }
         }
-    }
-
-    func retries(_ result: StrategyResult, tries: Int) -> Bool {
-        result.isRetryable && tries < maximumAttempts
+        return results.map {
+            $0.isConflict
+                ? StrategyResult(.failure(batch.mayWait ? defeat : .leftOutOfBatch), attempts: $0.attempts) : $0
+        }
     }
 
     private func compareAndWrite(_ batch: ClaimBatch) async -> [StrategyResult] {
@@ -59,13 +55,11 @@ struct OptimisticStrategy: BatchingStrategy {
         }
     }
 
-    private func giveUp(after conflict: StrategyResult) -> StrategyResult {
-        guard !Task.isCancelled else { return StrategyResult(.cancelledBeforeSending).following(conflict) }
+    private var defeat: StoreError {
+        guard !Task.isCancelled else { return .cancelledBeforeSending }
         let advice =
-            "Other requests changed the stock first, \(maximumAttempts) times in a row. Retry, or choose another strategy."
-        var result = StrategyResult(.failure(StoreError(.busy, advice)), attempts: conflict.attempts)
-        result.isExhausted = true
-        return result
+            "Other requests changed the stock first, \(maximumTries) times in a row. Retry, or choose another strategy."
+        return StoreError(.busy, advice).with(.exhausted)
     }
 }
 

@@ -20,7 +20,7 @@ public struct Strategy: Sendable {
     /// Whether a claim costs so much that it pays to look for a shortage before each.
     let readsFirst: Bool
     /// The implementation, if it takes batches.
-    let batching: (any BatchingStrategy)?
+    let builtIn: (any BuiltInStrategy)?
 
     /// Wraps a strategy of your own, so that you can use it in the service's configuration.
     ///
@@ -33,7 +33,7 @@ public struct Strategy: Sendable {
         self.implementation = implementation
         self.longestWait = longestWait
         self.readsFirst = readsFirst
-        batching = implementation as? any BatchingStrategy
+        builtIn = implementation as? any BuiltInStrategy
     }
 
     var line: WaitingLine? { implementation.waitingLine }
@@ -45,7 +45,7 @@ public struct Strategy: Sendable {
     ///
     /// The transaction waits in the database for rows that are locked, for as long as the store's settings allow. After
     /// three tries that find the store busy, the request fails with ``ReservationError/Code/busy``.
-    public static var atomic: Strategy { Strategy(AtomicStrategy(), longestWait: .zero) }
+    public static var atomic: Strategy { Strategy(RowLockStrategy.atomic, longestWait: .zero) }
 
     /// Creates a strategy that reads the buckets' versions, and writes only if they have not changed since.
     ///
@@ -57,7 +57,7 @@ public struct Strategy: Sendable {
     ///   8.
     /// - Returns: The strategy named `optimistic`.
     public static func optimistic(attempts: Int = 8) -> Strategy {
-        Strategy(OptimisticStrategy(maximumAttempts: min(max(attempts, 1), 100)), longestWait: .zero)
+        Strategy(OptimisticStrategy(maximumTries: min(max(attempts, 1), 100)), longestWait: .zero)
     }
 
     /// Creates a strategy that locks the buckets' rows, with a timeout of its own, before it reads and writes them.
@@ -70,7 +70,8 @@ public struct Strategy: Sendable {
     /// - Returns: The strategy named `pessimistic`.
     public static func pessimistic(lockTimeout: Duration = .seconds(2)) -> Strategy {
         let lockTimeout = min(max(lockTimeout, .milliseconds(1)), .seconds(86_400))
-        return Strategy(PessimisticStrategy(lockTimeout: lockTimeout), longestWait: lockTimeout)
+        let implementation = RowLockStrategy(name: "pessimistic", rule: .pessimistic(lockTimeout: lockTimeout))
+        return Strategy(implementation, longestWait: lockTimeout)
     }
 
     /// Creates a strategy that takes a distributed lock on all buckets of a cart, and writes under its fencing token.

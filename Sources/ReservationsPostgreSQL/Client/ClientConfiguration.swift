@@ -35,7 +35,8 @@ package struct ClientConfiguration: Sendable {
     var limits: PoolLimits {
         PoolLimits(
             minimum: min(max(minimumConnections, 0), max(maximumConnections, 1)), maximum: max(maximumConnections, 1),
-            reserved: maximumConnections / 5, maximumWaiters: maximumWaiters, lifetime: lifetime, idleTime: idleTime)
+            reserved: maximumConnections / 5, rowWaits: max((maximumConnections - maximumConnections / 5) * 3 / 4, 1),
+            maximumWaiters: maximumWaiters, lifetime: lifetime, idleTime: idleTime)
     }
 
     /// Makes the settings: for the session if that is the server process with this id, else for the transaction. Answers which.

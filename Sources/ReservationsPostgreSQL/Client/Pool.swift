@@ -11,8 +11,14 @@ final class Pool {
         }
 
         fileprivate var state = State.done
+        /// Whether its statement had to go without waiting for rows.
+        fileprivate(set) var wasDeniedRowWait: Bool = false
 
         init() {}
+    }
+
+    struct RowWait {
+        let lockTimeout: Duration?
     }
 
     private let configuration: ClientConfiguration
@@ -49,14 +55,14 @@ final class Pool {
 
     /// Lends a connection to `completion`, which gives it back with ``release(_:)``.
     func acquire(
-        _ call: Call, isUrgent: Bool = false, deadline: Instant,
+        _ call: Call, isUrgent: Bool = false, waitsForRows: Bool = false, deadline: Instant,
         completion: @escaping (Result<PoolMachine.ConnectionID, DatabaseError>) -> Void
     ) {
         lastWaiter += 1
         let waiter = lastWaiter
         waiting[waiter] = call
         call.state = .waiting(waiter, nil, completion)
-        apply(machine.acquire(waiter, isUrgent: isUrgent, at: reactor.now))
+        apply(machine.acquire(waiter, isUrgent: isUrgent, waitsForRows: waitsForRows, at: reactor.now))
         guard case .waiting = call.state else { return }
         let timer = reactor.schedule(at: deadline) { [weak self] in self?.giveUp(waiter) }
         call.state = .waiting(waiter, timer, completion)
@@ -82,14 +88,24 @@ final class Pool {
     }
 
     /// Runs a batch on any connection and gives that back: one call for what needs no transaction of several steps.
+    ///
+    /// - Parameter rowWait: for a write that may wait for rows, with its own lock timeout if it has one.
     func perform(
-        _ statements: [Statement], mayCommit: Bool, isUrgent: Bool, timeout: Duration, _ call: Call,
+        _ statements: [Statement], mayCommit: Bool, isUrgent: Bool, rowWait: RowWait? = nil, timeout: Duration,
+        _ call: Call,
         _ completion: @escaping (Result<[Rows], DatabaseError>) -> Void
     ) {
-        acquire(call, isUrgent: isUrgent, deadline: reactor.now + configuration.acquireTimeout) { [self] result in
+        let deadline = reactor.now + configuration.acquireTimeout
+        acquire(call, isUrgent: isUrgent, waitsForRows: rowWait != nil, deadline: deadline) { [self] result in
             switch result {
             case .failure(let error): completion(.failure(error))
             case .success(let id):
+                call.wasDeniedRowWait = rowWait != nil && !machine.allowsRowWait(on: id)
+                var statements = statements
+                if let limit: Duration = call.wasDeniedRowWait ? .milliseconds(2) : rowWait?.lockTimeout {
+                    let value = ClientConfiguration.milliseconds(limit)
+                    statements.insert(Statement("SELECT set_config('lock_timeout', $1, true)", [value]), at: 0)
+                }
                 // The batch's timeout begins when it can run.
                 let batch = Batch(statements: statements, mayCommit: mayCommit, deadline: reactor.now + timeout) {
                     self.release(id)

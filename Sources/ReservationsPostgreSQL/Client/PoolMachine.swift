@@ -5,6 +5,9 @@ import Reactor
 ///
 /// First come, first served, but for urgent calls: some connections are theirs alone, and of the others they get four of five, where
 /// others wait, too. The connection that was used last is given first, so that those which are not needed grow old and go.
+///
+/// Calls that may wait for rows have a limit of their own, so that locked rows cannot take the last connections. A call beyond that
+/// limit waits for one of the others to end. If they all seem blocked, it goes ahead on the condition that it does not wait for rows.
 struct PoolMachine {
     typealias ConnectionID = UInt64
     typealias WaiterID = UInt64
@@ -42,6 +45,12 @@ struct PoolMachine {
     private var urgent: Deque<WaiterID> = []
     /// How many urgent calls were served in a row while others waited.
     private var row = 0
+    /// Those in the queues that may wait for rows.
+    private var rowWaiters: Set<WaiterID> = []
+    /// Those whose turn has come while their limit was reached.
+    private var parked: Deque<(waiter: WaiterID, isUrgent: Bool)> = []
+    /// Since when each connection has been lent to a call that may wait for rows.
+    private var rowWaits: [ConnectionID: Instant] = [:]
     private var lastID: UInt64 = 0
     private var failures = 0
     private var lastFailure: DatabaseError?
@@ -57,24 +66,29 @@ struct PoolMachine {
 
     var connectionCount: Int { connections.count }
     var idleCount: Int { idle.count }
-    var waiterCount: Int { waiters.count + urgent.count }
+    var waiterCount: Int { waiters.count + urgent.count + parked.count }
+
+    /// Whether the call that has this connection may wait for rows.
+    func allowsRowWait(on id: ConnectionID) -> Bool { rowWaits[id] != nil }
 
     // MARK: Those who want a connection
 
-    mutating func acquire(_ waiter: WaiterID, isUrgent: Bool = false, at now: Instant) -> [Action] {
+    mutating func acquire(_ waiter: WaiterID, isUrgent: Bool = false, waitsForRows: Bool = false, at now: Instant)
+        -> [Action]
+    {
         guard !isClosing else { return [.refuse(waiter, .closed)] }
         var actions = dropOld(at: now)
         let isFirst = urgent.isEmpty && (isUrgent || (waiters.isEmpty && freeForAll > 0))
-        if isFirst, let id = idle.popLast() {
-            connections[id]?.use = .lent(isUrgent: isUrgent)
-            return actions + [.give(id, to: waiter)]
+        if isFirst, !waitsForRows || parked.isEmpty && hasRoomForRowWait, !idle.isEmpty {
+            return actions + [lend(to: waiter, isUrgent: isUrgent, waitsForRows: waitsForRows, at: now)]
         }
         if let refusal = standingRefusal(at: now) { return actions + [.refuse(waiter, refusal)] }
         let coming = isUrgent ? comingConnections : min(comingConnections, max(freeForAll, 0))
-        guard (isUrgent ? urgent : waiters).count < limits.maximumWaiters + coming else {
+        guard (isUrgent ? urgent.count : waiters.count + parked.count) < limits.maximumWaiters + coming else {
             let text = "\(waiterCount) other calls are already waiting for a database connection: try again later."
             return actions + [.refuse(waiter, DatabaseError(.exhausted, text))]
         }
+        if waitsForRows { rowWaiters.insert(waiter) }
         if isUrgent { urgent.append(waiter) } else { waiters.append(waiter) }
         actions += serve(at: now)
         return actions
@@ -105,9 +119,12 @@ struct PoolMachine {
             waiters.remove(at: index)
         } else if let index = urgent.firstIndex(of: waiter) {
             urgent.remove(at: index)
+        } else if let index = parked.firstIndex(where: { $0.waiter == waiter }) {
+            parked.remove(at: index)
         } else {
             return nil
         }
+        rowWaiters.remove(waiter)
         if let lastFailure, lastFailure.code != .refused || !hasWorkingConnection { return lastFailure }
         return DatabaseError(
             .exhausted,
@@ -116,6 +133,7 @@ struct PoolMachine {
 
     mutating func release(_ id: ConnectionID, isUsable: Bool, at now: Instant) -> [Action] {
         guard let connection = connections[id], connection.use.isLent else { return [] }
+        rowWaits[id] = nil
         guard isUsable, !isClosing, now < connection.end else { return remove(id) + serve(at: now) }
         connections[id]?.use = .idle(since: now)
         idle.append(id)
@@ -182,8 +200,10 @@ struct PoolMachine {
         defer {
             urgent.removeAll()
             waiters.removeAll()
+            parked.removeAll()
+            rowWaiters.removeAll()
         }
-        return (urgent + waiters).map { .refuse($0, error) }
+        return (urgent + parked.map(\.waiter) + waiters).map { .refuse($0, error) }
     }
 
     private static let longestRow = 4
@@ -193,18 +213,48 @@ struct PoolMachine {
         limits.maximum - limits.reserved - connections.values.count { $0.use == .lent(isUrgent: false) }
     }
 
+    /// Calls that have had their connections for this long are taken to be blocked.
+    private static let blockedTime: Duration = .milliseconds(100)
+
+    private var hasRoomForRowWait: Bool { rowWaits.count < limits.rowWaits }
+
+    /// From when a call that may wait for rows can go.
+    private func rowWaitersTurn(after now: Instant) -> Instant {
+        hasRoomForRowWait ? now : rowWaits.values.max().map { $0 + Self.blockedTime } ?? now
+    }
+
+    private mutating func lend(to waiter: WaiterID, isUrgent: Bool, waitsForRows: Bool, at now: Instant) -> Action {
+        let id = idle.removeLast()
+        connections[id]?.use = .lent(isUrgent: isUrgent)
+        if waitsForRows, hasRoomForRowWait { rowWaits[id] = now }
+        return .give(id, to: waiter)
+    }
+
+    private func canUnpark(at now: Instant) -> Bool {
+        parked.first.map { ($0.isUrgent || freeForAll > 0) && rowWaitersTurn(after: now) <= now } ?? false
+    }
+
     private mutating func serve(at now: Instant) -> [Action] {
         var actions: [Action] = []
-        while let id = idle.last {
+        while !idle.isEmpty {
+            if canUnpark(at: now), urgent.isEmpty || hasRoomForRowWait {
+                let (waiter, isUrgent) = parked.removeFirst()
+                actions.append(lend(to: waiter, isUrgent: isUrgent, waitsForRows: true, at: now))
+                continue
+            }
             let mayServeOthers = !waiters.isEmpty && freeForAll > 0
             let isUrgent = !urgent.isEmpty && !(mayServeOthers && row >= Self.longestRow)
             guard isUrgent || mayServeOthers else { break }
             guard let waiter = isUrgent ? urgent.popFirst() : waiters.popFirst() else { break }
             row = isUrgent && mayServeOthers ? row + 1 : 0
-            idle.removeLast()
-            connections[id]?.use = .lent(isUrgent: isUrgent)
-            actions.append(.give(id, to: waiter))
+            let waitsForRows = rowWaiters.remove(waiter) != nil
+            if waitsForRows, rowWaitersTurn(after: now) > now {
+                parked.insert((waiter, isUrgent), at: isUrgent ? parked.prefix(while: \.isUrgent).count : parked.count)
+            } else {
+                actions.append(lend(to: waiter, isUrgent: isUrgent, waitsForRows: waitsForRows, at: now))
+            }
         }
+        if !parked.isEmpty, rowWaitersTurn(after: now) > now { actions.append(.tick(at: rowWaitersTurn(after: now))) }
         return actions + openMore(at: now)
     }
 
@@ -214,7 +264,7 @@ struct PoolMachine {
         let opening = connections.values.count { $0.use == .opening }
         let isProbing = lastFailure != nil
         if let retryAt, now < retryAt { return [] }
-        let useful = urgent.count + min(waiters.count, max(freeForAll, 0))
+        let useful = urgent.count + min(waiters.count, max(freeForAll, 0)) + (canUnpark(at: now) ? 1 : 0)
         var wanted = max(useful - opening, limits.minimum - connections.count)
         wanted = min(wanted, limits.maximum - connections.count)
         if isProbing { wanted = min(wanted, 1 - opening) }
@@ -239,6 +289,7 @@ struct PoolMachine {
     }
 
     private mutating func remove(_ id: ConnectionID) -> [Action] {
+        rowWaits[id] = nil
         connections[id] = nil
         return [.close(id)] + finishIfDone()
     }
@@ -256,6 +307,8 @@ struct PoolLimits {
     var maximum: Int
     /// How many of them are for urgent calls only.
     var reserved = 0
+    /// How many of them may be waiting for rows.
+    var rowWaits: Int = .max
     var maximumWaiters: Int
     var lifetime: Duration
     var idleTime: Duration

@@ -70,6 +70,27 @@ package actor PostgreSQLClient {
         return rows
     }
 
+    /// Runs one statement that may wait for rows, and tells whether the pool has allowed that: see ``RowWaiter``.
+    func write(
+        _ statement: Statement, isUrgent: Bool, lockTimeout: Duration?
+    ) async -> (result: Result<Rows, DatabaseError>, didWait: Bool) {
+        do throws(DatabaseError) {
+            try Self.check([statement])
+            return try await perform { pool, call, completion in
+                pool.perform(
+                    [statement], mayCommit: true, isUrgent: isUrgent, rowWait: Pool.RowWait(lockTimeout: lockTimeout),
+                    timeout: self.configuration.answerTimeout, call
+                ) { result in
+                    let missing = DatabaseError(.failed, "PostgreSQL returned no result.")
+                    let rows = result.flatMap { $0.last.map(Result.success) ?? .failure(missing) }
+                    completion(.success((rows, !call.wasDeniedRowWait)))
+                }
+            }
+        } catch {
+            return (.failure(error), true)
+        }
+    }
+
     // MARK: Several round trips
 
     /// Runs `body` between `BEGIN` and `COMMIT` on one connection. An error, also cancellation, ends in `ROLLBACK`.

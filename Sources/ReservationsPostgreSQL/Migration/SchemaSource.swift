@@ -23,7 +23,7 @@ package enum SchemaSource {
 
     /// Raise it with every step, and every change of a function. Older programs go on calling them: one with other parameters or answers gets a new name.
     /// A function that is no longer needed is not dropped at once: a call that is under way during the migration may still use it.
-    package static let revision = 7
+    package static let revision = 8
 
     /// Needed by the steps.
     package static let triggerFunctions = text(redis_locks_postgresql_triggers)
@@ -34,7 +34,7 @@ package enum SchemaSource {
         redis_locks_postgresql_claim, redis_locks_postgresql_resolve, redis_locks_postgresql_resolve_batch,
         redis_locks_postgresql_audit, redis_locks_postgresql_queue, redis_locks_postgresql_decide,
         redis_locks_postgresql_inventory, redis_locks_postgresql_orders, redis_locks_postgresql_erase,
-        redis_locks_postgresql_seats,
+        redis_locks_postgresql_seats, redis_locks_postgresql_row_locks,
     ].map(text)
 
     /// Runs after an upgrade.

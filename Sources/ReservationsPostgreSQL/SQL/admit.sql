@@ -105,9 +105,9 @@ BEGIN
 END
 $$;
 
--- Locks what the undecided members need: first holders, then buckets in the order of their ids. A member whose holder was not
--- locked gets the outcome 'again'. The other results have an element for each locked bucket.
--- FOR NO KEY UPDATE is the lock that an UPDATE takes.
+-- Locks what the undecided members need: first holders, then buckets in the order of their ids. A member whose holder or
+-- bucket was skipped gets the outcome 'again' here, because `admit` would take a neighbour for that bucket. The other
+-- results have an element for each locked bucket. FOR NO KEY UPDATE is the lock that an UPDATE takes.
 CREATE OR REPLACE FUNCTION lock_members(
     p_holders text[], p_limits bigint[], p_firsts int[], p_lasts int[], p_buckets bigint[], p_is_restricted boolean,
     p_waits boolean, INOUT outcomes text[], OUT ids bigint[], OUT free bigint[], OUT fences bigint[], OUT versions bigint[]
@@ -115,13 +115,14 @@ CREATE OR REPLACE FUNCTION lock_members(
 DECLARE
     holders text[] := '{}';
     wanted bigint[] := '{}';
+    skips CONSTANT boolean := skips_locked_rows();
 BEGIN
     FOR m IN 1..cardinality(p_holders) LOOP
         IF outcomes[m] IS NULL AND (p_limits[m] IS NOT NULL OR p_is_restricted) THEN
             holders := array_append(holders, p_holders[m]);
         END IF;
     END LOOP;
-    holders := lock_holders(holders, p_waits);
+    holders := lock_holders(holders, p_waits AND NOT skips);
     FOR m IN 1..cardinality(p_holders) LOOP
         CONTINUE WHEN outcomes[m] IS NOT NULL;
         IF p_holders[m] = ANY (holders) THEN
@@ -132,6 +133,20 @@ BEGIN
             wanted := array_append(wanted, p_buckets[line]);
         END LOOP;
     END LOOP;
+    IF skips THEN
+        SELECT array_agg(b.id), array_agg(b.capacity - b.held - b.sold), array_agg(b.fence), array_agg(b.version)
+        INTO ids, free, fences, versions
+        FROM (SELECT * FROM bucket x WHERE x.id = ANY (wanted) ORDER BY x.id FOR NO KEY UPDATE SKIP LOCKED) b;
+        FOR m IN 1..cardinality(p_holders) LOOP
+            IF outcomes[m] IS NULL AND NOT array_remove(p_buckets[p_firsts[m]:p_lasts[m]], NULL) <@ coalesce(ids, '{}') THEN
+                outcomes[m] := 'again';
+            END IF;
+        END LOOP;
+        RETURN;
+    END IF;
+    IF cardinality(p_buckets) > 1 THEN
+        PERFORM await_buckets(wanted);
+    END IF;
     SELECT array_agg(b.id), array_agg(b.capacity - b.held - b.sold), array_agg(b.fence), array_agg(b.version)
     INTO ids, free, fences, versions
     FROM (SELECT * FROM bucket x WHERE x.id = ANY (wanted) ORDER BY x.id FOR NO KEY UPDATE) b;

@@ -113,7 +113,7 @@ END
 $$;
 
 -- One transaction by itself: an outcome and an answer for each member, and the time at which the holds begin. A member with the
--- outcome 'again' has changed nothing, and asks by itself. The rules differ in what they pass:
+-- outcome 'again' has changed nothing, and asks again. The rules differ in what they pass:
 --   pessimistic   p_lock_timeout limits the wait for a lock
 --   optimistic    p_versions: a cart is held only if its buckets have not changed since they were read
 --   fenced        p_token: a cart is held only if its buckets have seen no greater token, and leaves this one there
@@ -184,7 +184,7 @@ BEGIN
     -- Repetitions, also those of another member.
     FOREACH m IN ARRAY array_positions(outcomes, 'again') LOOP
         result := known_claim(p_ids[m], p_holders[m], p_callers[m], p_keys[m], p_operations[m], p_fingerprints[m]);
-        outcomes[m] := coalesce(result.outcome, CASE WHEN is_alone AND keys.written IS NULL THEN 'inProgress' ELSE 'again' END);
+        outcomes[m] := coalesce(result.outcome, CASE WHEN is_alone AND keys.written IS NULL AND NOT skips_locked_rows() THEN 'inProgress' ELSE 'again' END);
         answers[m] := result.answer;
     END LOOP;
 END

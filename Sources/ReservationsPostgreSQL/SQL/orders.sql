@@ -32,6 +32,7 @@ BEGIN
     LEFT JOIN LATERAL (
         SELECT x.id FROM bucket x WHERE x.item = l.item AND x.label = l.label AND x.night = l.night AND x.kind = l.kind OFFSET 0
     ) b ON true;
+    PERFORM await_buckets(had.ids || wanted.ids) WHERE prior.state IN ('held', 'confirmed');
     PERFORM FROM bucket b WHERE b.id = ANY (had.ids || wanted.ids) AND prior.state IN ('held', 'confirmed')
     ORDER BY b.id FOR NO KEY UPDATE;
     moment := clock_timestamp();

@@ -4,6 +4,7 @@
 -- One transaction by itself. Confirms or cancels (p_kind) the members that are plain live holds, and answers a row for each.
 -- A member without a row has changed nothing, and calls `resolve`: a repetition, a conflict, a late confirmation, or one whose
 -- reservation or holder somebody else has locked. So only keys and buckets are waited for, in this order.
+-- After `skip_locked_rows`, a member whose bucket is locked gets no row either.
 CREATE OR REPLACE FUNCTION resolve_batch(
     p_kind text, p_ids uuid[], p_holders text[], p_actors text[],
     p_callers text[], p_keys text[], p_operations text[], p_fingerprints text[]
@@ -16,6 +17,7 @@ DECLARE
     holders text[];
     ends timestamptz[];
     busy_holders text[] := '{}';
+    missed bigint[];
     locked record;
     moment timestamptz;
 BEGIN
@@ -29,6 +31,14 @@ BEGIN
     -- Else a claim could count a hold as expired, and so pass the buyer's limit, before this is committed.
     IF p_kind = 'confirm' AND any_restricted(ARRAY(SELECT l.bucket_id FROM reservation_line l WHERE l.reservation_id = ANY (ids))) THEN
         busy_holders := lock_holders(holders, false);
+    END IF;
+    IF skips_locked_rows() THEN
+        missed := lock_free_buckets(ARRAY(SELECT l.bucket_id FROM reservation_line l WHERE l.reservation_id = ANY (ids)));
+    END IF;
+    IF missed <> '{}' THEN
+        SELECT array_agg(members[n]), array_agg(ids[n]), array_agg(holders[n]), array_agg(ends[n]) INTO members, ids, holders, ends
+        FROM generate_subscripts(ids, 1) n
+        WHERE NOT missed && ARRAY(SELECT l.bucket_id FROM reservation_line l WHERE l.reservation_id = ids[n]);
     END IF;
     locked := lock_buckets(ids);
     -- A hold that ran out while the batch waited is over.

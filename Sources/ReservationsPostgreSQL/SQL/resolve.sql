@@ -11,6 +11,9 @@ BEGIN
         SELECT l.bucket_id, coalesce(sum(l.quantity) FILTER (WHERE l.state <> 'ended'), 0)::bigint AS quantity
         FROM reservation_line l WHERE l.reservation_id = ANY (p_reservations) GROUP BY l.bucket_id
     ) s;
+    IF cardinality(buckets) > 1 AND NOT skips_locked_rows() THEN
+        PERFORM await_buckets(buckets);
+    END IF;
     PERFORM FROM bucket b WHERE b.id = ANY (buckets) ORDER BY b.id FOR NO KEY UPDATE;
 END
 $$;
@@ -218,7 +221,7 @@ END
 $$;
 
 -- One transaction by itself: ends holds whose time is up, the oldest first; of these buckets, or of all when the arrays are
--- NULL. Those that somebody else is ending are passed over.
+-- NULL. Those that somebody else is ending are passed over, and a sweep of all also passes over buckets that stay locked.
 CREATE OR REPLACE FUNCTION expire(
     p_kinds text[], p_items text[], p_labels text[], p_nights text[], p_limit bigint
 ) RETURNS SETOF text LANGUAGE plpgsql AS $$
@@ -226,6 +229,9 @@ DECLARE
     buckets bigint[];
     candidates uuid[];
     due uuid[];
+    wanted bigint[];
+    missed bigint[];
+    blocked bigint[] := '{}';
     locked record;
 BEGIN
     IF p_kinds IS NOT NULL THEN
@@ -240,16 +246,27 @@ BEGIN
         END IF;
     END IF;
     IF buckets IS NULL THEN
-        SELECT array_agg(s.id ORDER BY s.expires_at, s.id) INTO due
-        FROM (
-            -- Every reservation has lines. That they are asked for makes the planner read holds in order of their end, with
-            -- or without statistics, and not all of them by another index.
-            SELECT r.id, r.expires_at FROM reservation r
-            WHERE r.state = 'held' AND r.expires_at <= now()
-                AND EXISTS (SELECT FROM reservation_line l WHERE l.reservation_id = r.id OFFSET 0)
-            ORDER BY r.expires_at LIMIT p_limit
-            FOR NO KEY UPDATE SKIP LOCKED
-        ) s;
+        LOOP
+            SELECT array_agg(s.id ORDER BY s.expires_at, s.id) INTO due
+            FROM (
+                -- That their lines are asked for also makes the planner read holds in order of their end, with or without
+                -- statistics, and not all of them by another index.
+                SELECT r.id, r.expires_at FROM reservation r
+                WHERE r.state = 'held' AND r.expires_at <= now()
+                    AND (SELECT NOT array_agg(l.bucket_id) && blocked FROM reservation_line l WHERE l.reservation_id = r.id)
+                ORDER BY r.expires_at LIMIT p_limit
+                FOR NO KEY UPDATE SKIP LOCKED
+            ) s;
+            EXIT WHEN due IS NULL;
+            wanted := ARRAY(SELECT l.bucket_id FROM reservation_line l WHERE l.reservation_id = ANY (due));
+            -- A popular bucket is nearly always locked, but only for a moment.
+            IF blocked = '{}' THEN
+                EXIT WHEN lock_buckets_briefly(wanted);
+            END IF;
+            missed := lock_free_buckets(wanted);
+            EXIT WHEN missed = '{}';
+            blocked := blocked || missed;
+        END LOOP;
     ELSE
         -- From the lines of these buckets: after a rush, there may be many holds of others that are over. Some more than are
         -- wanted, for somebody else may be ending the first ones.

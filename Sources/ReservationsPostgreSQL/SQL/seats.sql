@@ -52,6 +52,7 @@ BEGIN
         WHERE b.item = p_item AND b.kind = 'seat';
     END IF;
     -- Entries are numbered before they commit. So the next read begins before the first recent gap, which may still be filled.
+    -- What a slower transaction has changed is found by the complete reads that `Hall` repeats.
     SELECT coalesce(min(g.before), newest) INTO resume FROM (
         SELECT e.sequence, e.at, lag(e.sequence, 1, p_since) OVER (ORDER BY e.sequence) AS before
         FROM ledger e WHERE e.sequence > p_since AND e.sequence <= newest

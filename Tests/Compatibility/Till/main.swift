@@ -20,6 +20,28 @@ func answer(_ words: [String], _ store: any QueueingReservationStore) async thro
         let (service, holder) = (try ReservationService(store: store, configuration: configuration), words[1])
         let hold = try await service.reserve([Line(.counted("shirt"))], for: holder, key: "\(UUID())")
         return try await service.confirm(hold.id, for: holder, key: "payment of \(holder)").state.rawValue
+    case "rush":
+        let service = try ReservationService(store: store)
+        let sold = try await withThrowingTaskGroup(of: Int.self) { group in
+            for buyer in 0..<8 {
+                group.addTask {
+                    var sold = 0
+                    for number in 0..<24 {
+                        let holder = "till \(buyer) \(number)"
+                        let cart = [Line(.counted("item \(number % 12)"))]
+                        do throws(ReservationError) {
+                            _ = try await service.confirm(service.reserve(cart, for: holder, key: "k").id, for: holder)
+                            sold += 1
+                        } catch {
+                            guard error.code.name == "out-of-stock" else { throw error }
+                        }
+                    }
+                    return sold
+                }
+            }
+            return try await group.reduce(0, +)
+        }
+        return "\(sold)"
     case "ticket":
         let request = try await store.requests([RequestName(caller: words[1], key: "k")])[0]
         guard case .decided(.short(let shortages))? = request?.state else { return "\(request as Any)" }

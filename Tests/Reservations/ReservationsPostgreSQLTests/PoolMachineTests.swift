@@ -45,6 +45,23 @@ struct PoolMachineTests {
         #expect(machine.acquire(3, at: now) == [])
     }
 
+    @Test("calls that may wait for rows leave a connection to others, and use it without waiting once all are blocked")
+    func rowWaits() {
+        var machine = machine { $0.rowWaits = 1 }
+        _ = machine.acquire(1, waitsForRows: true, at: now)
+        _ = machine.acquire(2, waitsForRows: true, at: now)
+        #expect(machine.opened(1, at: now) == [.give(1, to: 1)])
+        let blocked = now + .milliseconds(100)
+        #expect(machine.opened(2, at: now) == [.tick(at: blocked)])
+        #expect(machine.acquire(3, at: now) == [.give(2, to: 3)])
+        #expect(machine.release(2, isUsable: true, at: now) == [.tick(at: blocked)])
+        #expect(machine.tick(at: blocked) == [.give(2, to: 2)])
+        #expect(machine.allowsRowWait(on: 1) && !machine.allowsRowWait(on: 2))
+        #expect(machine.acquire(4, waitsForRows: true, at: blocked) == [])
+        #expect(machine.release(1, isUsable: true, at: blocked) == [.give(1, to: 4)])
+        #expect(machine.allowsRowWait(on: 1))
+    }
+
     @Test("the line has an end")
     func boundedLine() {
         var machine = machine { $0.maximum = 1 }

@@ -78,7 +78,10 @@ func expectWaiters(_ count: Int, _ store: PostgreSQLReservationStore) async thro
     let start = ContinuousClock.now
     while ContinuousClock.now - start < .seconds(30) {
         let rows = try await store.client.query(
-            "SELECT FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND query LIKE '%claim(%'")
+            """
+            SELECT FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND query LIKE '%claim(%'
+                AND pid IN (SELECT pid FROM pg_locks WHERE relation = 'bucket'::regclass)
+            """)
         if rows.affected == count { return }
         await Task.yield()
     }

@@ -22,7 +22,7 @@ struct UpgradeTests {
                 ],
                 "Add a step, and its digest.")
             #expect(
-                (SchemaSource.revision, digests.last) == (7, "7fd8e8dde4f8a2508e8dc747473e4945"),
+                (SchemaSource.revision, digests.last) == (8, "b5ee68f4c8e3554e5f1a6c86fdd1a69a"),
                 "Raise the revision, and write both here.")
         }
     }

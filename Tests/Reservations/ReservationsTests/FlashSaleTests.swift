@@ -34,6 +34,7 @@ struct FlashSaleTests {
     private func service(_ store: Counting, _ strategy: Strategy) throws -> ReservationService {
         var configuration = ReservationService.Configuration()
         configuration.strategy = strategy
+        configuration.stallTime = .seconds(200)
         return try ReservationService(store: store, configuration: configuration)
     }
 

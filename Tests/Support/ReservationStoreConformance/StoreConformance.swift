@@ -24,7 +24,7 @@ package enum StoreConformance {
     package static var batchingStoreChecks: [ConformanceCheck] { BatchChecks.all }
 
     /// The guarantees of a call that is committed with others, through the service: for each strategy.
-    package static var groupCommitChecks: [ConformanceCheck] { GroupCommitChecks.all }
+    package static var groupCommitChecks: [ConformanceCheck] { GroupCommitChecks.all + ManyItemChecks.all }
 
     /// The part of the failure catalogue that is about distributed locks: for a strategy with ``Rig/locks``.
     package static var lockChecks: [ConformanceCheck] { lockCatalogue }

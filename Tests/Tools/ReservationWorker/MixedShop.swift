@@ -97,9 +97,42 @@ struct MixedShop {
         try expect("buy cid atomic", refusals.limit)
         _ = try await service.orders.giveBack(shirt, of: service.confirm(cart.id, for: "cid").id, for: "cid", key: "k")
         try expect("buy cid atomic", "confirmed")
+        try await sellSeveralItems()
         try expect("audit", "[]")
         try check(try await store.audit(grace: .zero).isClean, "The audit has findings.")
         await store.close()
+    }
+
+    /// The release sells twelve items, while this process sells them in batches of several items.
+    private func sellSeveralItems() async throws {
+        let items: [Bucket] = (0..<12).map { .counted("item \($0)") }
+        try await service.inventory.set(items.map { StockLevel($0, capacity: 60) }, actor: "test")
+        try commands.fileHandleForWriting.write(contentsOf: Data("rush\n".utf8))
+        let sales: [Reservation] = try await withThrowingTaskGroup(of: [Reservation].self) { [service] group in
+            for buyer in 0..<48 {
+                group.addTask {
+                    var sales: [Reservation] = []
+                    for number in 0..<12 {
+                        let holder = "buyer \(buyer) \(number)"
+                        do throws(ReservationError) {
+                            let hold = try await service.reserve(
+                                [Line(items[(buyer + number) % 12])], for: holder, key: "k")
+                            sales.append(try await service.confirm(hold.id, for: holder))
+                        } catch {
+                            guard error.code.name == "out-of-stock" else { throw error }
+                        }
+                    }
+                    return sales
+                }
+            }
+            return try await group.reduce(into: []) { $0 += $1 }
+        }
+        // Together they ask for 64 of each item's 60 units.
+        let said = String(decoding: answers.fileHandleForReading.availableData, as: UTF8.self)
+        try same(said, "\(720 - sales.count)\n", "What the release has sold")
+        try same(Set(try await store.states(of: items).map(\.sold)), [60], "Sold units")
+        let batches = Dictionary(grouping: sales, by: \.createdAt).values
+        try check(batches.contains { Set($0.map(\.lines)).count > 1 }, "No batch had several items.")
     }
 
     private func serveInLine(_ holder: String) async throws {

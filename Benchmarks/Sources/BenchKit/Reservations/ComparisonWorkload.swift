@@ -40,9 +40,7 @@ struct ComparisonWorkload: Sendable {
     private func measure(_ stage: ReservationStage, _ items: Int) async throws -> [ResultRow] {
         var lanes: [Lane] = []
         for entrant in stage.entrants {
-            // Over many items, only a waiting line gathers a crowd into batches.
-            let counts = items == 1 || entrant.strategy.name == "queued" ? [workers, crowd] : [workers]
-            for count in counts {
+            for count in [workers, crowd] {
                 let names = (0..<items).map { Bucket.counted("\(entrant.strategy.name) \(count) \(items) \($0)") }
                 let field = try await Field(
                     entrant, Dictionary(uniqueKeysWithValues: names.map { ($0, 10_000_000) }))

@@ -3,20 +3,26 @@ import TestSupport
 
 /// Holds per second on PostgreSQL with two versions of the library, in alternating rounds: `--against`.
 ///
-/// Each round of each version is a new process of `reservation-client`, on a new schema with that version's functions.
+/// Each round of each version has new processes of `reservation-client`, on a new schema with that version's functions.
 struct VersionComparison {
     private struct Situation {
         let title: String
         let buyers: Int
         let items: Int
-        var hasLimit = false
+        var processes: Int = 1
+        /// Those of `reservation-client`.
+        var options: [String] = []
     }
 
     private static let situations = [
         Situation(title: "one item, 512 buyers", buyers: 512, items: 1),
-        Situation(title: "one item with a limit, 512 buyers", buyers: 512, items: 1, hasLimit: true),
+        Situation(title: "one item with a limit, 512 buyers", buyers: 512, items: 1, options: ["limit"]),
         Situation(title: "one buyer alone", buyers: 1, items: 1),
         Situation(title: "1,000 items, 32 buyers", buyers: 32, items: 1_000),
+        Situation(title: "1,000 items, 512 buyers", buyers: 512, items: 1_000),
+        Situation(title: "1,000 items, 512 buyers who confirm", buyers: 512, items: 1_000, options: ["confirm"]),
+        Situation(
+            title: "1,000 unequal items, 3 processes", buyers: 510, items: 1_000, processes: 3, options: ["zipf"]),
     ]
 
     let context: Context
@@ -41,6 +47,19 @@ struct VersionComparison {
         }
     }
 
+    /// The sum over all processes.
+    private static func speed(of processes: Int, _ program: String, _ arguments: [String]) async throws -> Double {
+        try await withThrowingTaskGroup(of: String.self) { group in
+            for _ in 0..<processes { group.addTask { try await Program.run(program, arguments) } }
+            return try await group.reduce(0) { sum, output in
+                guard let speed = Double(output.trimmingCharacters(in: .whitespacesAndNewlines)) else {
+                    throw BenchmarkError("\(program) printed no number: \(output)")
+                }
+                return sum + speed
+            }
+        }
+    }
+
     private func measure(
         _ strategy: String, _ situation: Situation, at places: [String], _ cluster: PostgreSQLTestCluster
     ) async throws -> [ResultRow] {
@@ -55,12 +74,11 @@ struct VersionComparison {
                 let program =
                     URL(filePath: options.builds[index].program).deletingLastPathComponent().path
                     + "/reservation-client"
-                let numbers = [situation.buyers, situation.items, situation.hasLimit ? 1 : 0].map(String.init)
-                let output = try await Program.run(
-                    program, places + [context.mark, strategy, "\(options.seconds)"] + numbers)
-                guard let speed = Double(output.trimmingCharacters(in: .whitespacesAndNewlines)) else {
-                    throw BenchmarkError("\(program) printed no number: \(output)")
-                }
+                let numbers = [situation.buyers / situation.processes, situation.items, situation.processes]
+                let arguments =
+                    places + [context.mark, strategy, "\(options.seconds)"] + numbers.map(String.init)
+                    + situation.options
+                let speed = try await Self.speed(of: situation.processes, program, arguments)
                 speeds[index].append(speed)
                 // Else the next round would pay for the vacuum of these tables.
                 _ = try await Program.run(

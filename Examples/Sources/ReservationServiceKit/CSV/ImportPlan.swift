@@ -24,9 +24,11 @@ struct ImportPlan {
             }
         }
         levels += updates.flatMap(\.withdrawals)
-        let changing = updates.filter(\.changesTerms)
+        let changing = updates.compactMap { update in
+            update.conditionalTerms.map { (terms: $0, row: update.item.rows[0]) }
+        }
         terms = changing.map(\.terms)
-        rows["terms"] = changing.map { $0.item.rows[0] }
+        rows["terms"] = changing.map(\.row)
     }
 
     /// The idempotency key depends on the counts alone. Saving the file again, sorting it or correcting a name makes no new count.
@@ -37,8 +39,10 @@ struct ImportPlan {
     }
 
     func report(_ result: StocktakeResult, isDryRun: Bool) -> [String] {
-        let changes = result.changes
         let isCounted = !counts.isEmpty && !result.isRepetition
+        // After a lost response, the store reports no changes, because the first attempt has made them.
+        let changes =
+            result.changes.isEmpty ? updates.flatMap { $0.expectedChanges(appliesCounts: isCounted) } : result.changes
         let byItem = Dictionary(grouping: changes, by: \.bucket.item)
         let available = Dictionary(zip(counts.map(\.bucket.item), isCounted ? result.available : [])) { first, _ in
             first

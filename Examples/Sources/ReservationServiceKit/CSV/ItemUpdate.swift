@@ -10,7 +10,8 @@ struct ItemUpdate {
     private let stored: [Bucket: BucketState]
     private let isClosed: Bool
     private let oldTerms: ItemTerms
-    let terms: ItemTerms
+    private let oldSeats: [Seat]
+    private let terms: ItemTerms
     let layout: LayoutUpdate
     /// The terms whose cells are empty, and which stay because the file lists only a part of the item.
     private let keptTerms: [StockColumn]
@@ -23,6 +24,7 @@ struct ItemUpdate {
         stored = Dictionary(buckets.map { ($0.bucket, $0) }) { first, _ in first }
         isClosed = state?.isClosed ?? false
         oldTerms = state?.terms ?? ItemTerms(item.id)
+        oldSeats = seats
         let listed = Set(item.rows.map(\.bucket))
         let isWhole = buckets.allSatisfy { $0.bucket.kind != item.kind || listed.contains($0.bucket) }
         layout = LayoutUpdate(
@@ -38,6 +40,27 @@ struct ItemUpdate {
 
     var changesTerms: Bool {
         terms.attributes != oldTerms.attributes || StockRow.termColumns.contains { terms[$0] != oldTerms[$0] }
+    }
+
+    /// The terms to write; `nil` if they and the layout stay. Both were derived from what was read, so that must still be stored.
+    var conditionalTerms: ItemTerms? {
+        guard changesTerms || !layout.locations.isEmpty else { return nil }
+        return terms.ifUnchanged(from: oldTerms, seats: layout.locations.isEmpty ? nil : oldSeats)
+    }
+
+    /// What the file changes, as far as the store was read.
+    func expectedChanges(appliesCounts: Bool) -> [CapacityChange] {
+        item.rows.compactMap { row in
+            let state = stored[row.bucket]
+            let capacity: Int? =
+                switch row.units {
+                case .capacity(let capacity): capacity
+                case .onHand(let count) where appliesCounts: count + (state?.sold ?? 0)
+                default: nil
+                }
+            guard let capacity, capacity != state?.capacity else { return nil }
+            return CapacityChange(bucket: row.bucket, before: state?.capacity, after: capacity)
+        }
     }
 
     /// Takes off sale what the demonstration has stocked under the same id, and the file does not list.

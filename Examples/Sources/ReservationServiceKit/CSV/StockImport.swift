@@ -32,17 +32,33 @@ package struct StockImport {
     /// Throws ``ImportRefusal`` with all that is wrong with the file, by itself and beside the store.
     package func check() async throws { _ = try await compare() }
 
-    /// Answers the lines of a report. Throws as ``check()`` does.
-    package func run(dryRun: Bool = false, progress: (String) -> Void = { _ in }) async throws -> [String] {
+    /// Answers the lines of a report. Throws as ``check()`` does. If another import changes an item meanwhile, it compares again.
+    ///
+    /// - Parameter beforeWriting: for tests.
+    package func run(
+        dryRun: Bool = false, progress: (String) -> Void = { _ in }, beforeWriting: () async throws -> Void = {}
+    ) async throws -> [String] {
         let isLarge = file.rows.count >= StockFile.progressStep
-        if isLarge { progress("Comparing \(file.rows.count) rows with the store") }
-        let plan = ImportPlan(try await compare())
-        if isLarge, !dryRun { progress("Writing, in one transaction") }
-        do throws(ReservationError) {
-            return plan.report(try await apply(plan, dryRun: dryRun), isDryRun: dryRun)
-        } catch {
-            try plan.refusal(for: error).throwIfAny()
-            throw error
+        var comparisons = 0
+        while true {
+            if isLarge { progress("Comparing \(file.rows.count) rows with the store") }
+            let plan = ImportPlan(try await compare())
+            comparisons += 1
+            if isLarge, !dryRun { progress("Writing, in one transaction") }
+            try await beforeWriting()
+            do throws(ReservationError) {
+                return plan.report(try await apply(plan, dryRun: dryRun), isDryRun: dryRun)
+            } catch {
+                guard case .invalidRequest(let flaws) = error.code,
+                    flaws.contains(where: { $0.pointer.hasSuffix("/ifUnchanged") })
+                else {
+                    try plan.refusal(for: error).throwIfAny()
+                    throw error
+                }
+                guard comparisons < 10 else {
+                    throw ReservationError(.busy, "Other imports keep changing the same items. Import the file again.")
+                }
+            }
         }
     }
 

@@ -66,13 +66,19 @@ struct ReservationRoutes {
         let caller = try context.requireCaller()
         let sent = try request.requiredKey
         let body = try await request.decoded(ReservationRequest.self, upTo: shop.settings.limits.bodyBytes)
-        let lines = try await shop.cart(body.lines)
+        let lines = try body.lines.cart()
         let ttl = body.ttl.map { Duration.seconds($0) }
-        if let best = body.best { try await checkHall(best.item) }
+        let key = try await sent.text(for: .reserve(holder: caller.holder), in: shop)
+        do {
+            _ = try await shop.cart(body.lines)
+            if let best = body.best { try await checkHall(best.item) }
+        } catch {
+            // An import may have changed the catalogue since this request was accepted.
+            guard try await wasAccepted(RequestName(caller: caller.holder, key: key)) else { throw error }
+        }
         guard shop.line.isRunning || !shop.isQueued(lines) else {
             throw Problem(.lineClosed, retryAfter: .seconds(1))
         }
-        let key = try await sent.text(for: .reserve(holder: caller.holder), in: shop)
         let submission = try await shop.backlog.admit(body.best?.item ?? lines.first?.bucket.item ?? "") {
             guard let best = body.best else {
                 return try await shop.service.submit(lines, for: caller.holder, ttl: ttl, key: key)
@@ -113,6 +119,19 @@ struct ReservationRoutes {
             let key = try request.requiredKey.text
             let body = try await request.decoded(LinesRequest.self, upTo: shop.settings.limits.bodyBytes)
             return try await shop.service.orders.exchange(id, to: shop.cart(body.lines), for: holder, key: key)
+        }
+    }
+
+    /// The key of a request that a waiting line has refused is known, too, but may be used again.
+    private func wasAccepted(_ name: RequestName) async throws -> Bool {
+        do throws(StoreError) {
+            guard try await shop.store.hasRequest(name) else { return false }
+            switch try await shop.store.requests([name]).first??.state {
+            case nil, .waiting, .decided(.held), .decided(.replayed): return true
+            default: return false
+            }
+        } catch {
+            throw ReservationError(reading: error)
         }
     }
 

@@ -4,7 +4,7 @@ import ServiceLifecycle
 /// Keeps the offer as the store has it, whichever process imports or closes an item.
 struct CatalogueWatch: Service {
     private let offer: Offer
-    /// One at a time, so that an old list never replaces a newer one. Tells how many items there are.
+    /// Tells how many items there are.
     private let reading: SharedReading<Int>
 
     init(offer: Offer) {
@@ -14,7 +14,8 @@ struct CatalogueWatch: Service {
             read: {
                 do {
                     // Not by the service, which would log and count a failure every second.
-                    try offer.adopt(await offer.store.itemStates(after: nil, limit: Int(Int32.max)))
+                    let start = ContinuousClock.now
+                    try offer.adopt(await offer.store.itemStates(after: nil, limit: Int(Int32.max)), readAt: start)
                 } catch let error as StoreError where error.code == .misconfigured {
                     // A schema that its owner has not migrated yet has no imports.
                 }

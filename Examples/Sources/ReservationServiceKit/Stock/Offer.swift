@@ -7,6 +7,7 @@ import Synchronization
 final class Offer: Sendable {
     private struct State {
         var stored: [ItemState] = []
+        var readAt: ContinuousClock.Instant = .now
         var catalogue: Catalogue
         var documents: CatalogueDocuments
         var service: ReservationService
@@ -14,7 +15,7 @@ final class Offer: Sendable {
 
     let store: any ShopStore
     private let settings: ServiceSettings
-    private let makeService: @Sendable (Catalogue) throws -> ReservationService
+    private let strategies: [StrategyName: Strategy]
     private let state: Mutex<State>
 
     init(
@@ -24,19 +25,17 @@ final class Offer: Sendable {
         // Made once, for they know whose turn it is.
         let strategies = Dictionary(
             uniqueKeysWithValues: StrategyName.allCases.map { ($0, Self.strategy($0, settings, locks, line)) })
-        let makeService = { @Sendable (catalogue: Catalogue) throws -> ReservationService in
-            var configuration = settings.reservations
-            configuration.observer = observer
-            if let strategy = strategies[settings.strategy] { configuration.strategy = strategy }
-            for item in catalogue.items { configuration.strategies[item.id] = item.strategy.flatMap { strategies[$0] } }
-            return try ReservationService(store: store, configuration: configuration, logger: logger)
-        }
         let catalogue = Catalogue(stored: [], strategies: settings.itemStrategies)
+        var configuration = settings.reservations
+        configuration.observer = observer
+        if let strategy = strategies[settings.strategy] { configuration.strategy = strategy }
+        configuration.strategies = Self.strategies(of: catalogue, among: strategies)
+        let service = try ReservationService(store: store, configuration: configuration, logger: logger)
         let documents = CatalogueDocuments(catalogue, settings: settings)
-        state = Mutex(State(catalogue: catalogue, documents: documents, service: try makeService(catalogue)))
+        state = Mutex(State(catalogue: catalogue, documents: documents, service: service))
         self.store = store
         self.settings = settings
-        self.makeService = makeService
+        self.strategies = strategies
     }
 
     var catalogue: Catalogue { state.withLock { $0.catalogue } }
@@ -45,14 +44,23 @@ final class Offer: Sendable {
 
     func strategy(of item: Catalogue.Item?) -> StrategyName { item?.strategy ?? settings.strategy }
 
-    /// Requests under way go on with the service that they have.
-    func adopt(_ stored: [ItemState]) throws {
-        guard stored != state.withLock({ $0.stored }) else { return }
+    /// Requests under way go on with the service that they have. An old list never replaces a newer one.
+    func adopt(_ stored: [ItemState], readAt: ContinuousClock.Instant) throws {
+        let known: [ItemState] = state.withLock { state in
+            state.readAt = max(state.readAt, readAt)
+            return state.stored
+        }
+        guard stored != known else { return }
         let catalogue = Catalogue(stored: stored, strategies: settings.itemStrategies)
         let next = State(
-            stored: stored, catalogue: catalogue, documents: CatalogueDocuments(catalogue, settings: settings),
-            service: try makeService(catalogue))
-        state.withLock { $0 = next }
+            stored: stored, readAt: readAt, catalogue: catalogue,
+            documents: CatalogueDocuments(catalogue, settings: settings),
+            service: try ReservationService(service, strategies: Self.strategies(of: catalogue, among: strategies)))
+        state.withLock { if $0.readAt <= readAt { $0 = next } }
+    }
+
+    private static func strategies(of catalogue: Catalogue, among all: [StrategyName: Strategy]) -> [String: Strategy] {
+        catalogue.items.reduce(into: [:]) { $0[$1.id] = $1.strategy.flatMap { all[$0] } }
     }
 
     private static func strategy(

@@ -1,39 +1,61 @@
 /// A read that may be long, so there is one at a time, for all who wait for it.
+///
+/// If a read takes much longer than usual, its connection may be silent. Later callers then get a second read beside it.
 actor SharedReading<Value: Sendable> {
     private let read: @Sendable () async throws -> Value
     private let keeps: @Sendable (Value) -> Bool
+    private let maximumReads: Int
     /// The value of the latest read, if it is kept.
     private(set) var last: Value?
-    private var running: Task<Value, any Error>?
-    /// Of the last one, whether or not it came to an end.
+    /// The reads that have not ended, the oldest first.
+    private var running: [(task: Task<Value, any Error>, begun: ContinuousClock.Instant)] = []
+    /// When the latest of the reads that have ended began.
     private var begun: ContinuousClock.Instant?
     private var took = Duration.zero
 
     /// - Parameter keeps: whether a value is remembered, for those who can do with an old one.
     init(
-        keeps: @escaping @Sendable (Value) -> Bool = { _ in false },
+        maximumReads: Int = 2, keeps: @escaping @Sendable (Value) -> Bool = { _ in false },
         read: @escaping @Sendable () async throws -> Value
     ) {
+        self.maximumReads = maximumReads
         self.keeps = keeps
         self.read = read
     }
+
+    /// The read that has begun last, unless a later one has already ended or it has stalled.
+    private var current: (task: Task<Value, any Error>, begun: ContinuousClock.Instant)? {
+        guard let read = running.last else { return nil }
+        guard running.count < maximumReads else { return read }
+        return isLatest(read.begun) && .now < read.begun + stallTime ? read : nil
+    }
+
+    private func isLatest(_ start: ContinuousClock.Instant) -> Bool { begun.map { $0 < start } ?? true }
+
+    private var stallTime: Duration { .milliseconds(500) + min(took * 2, .seconds(5)) }
 
     /// The value of this moment. Whoever asks during a read gets the next, for that one does not know what has happened since
     /// it began.
     func fresh() async throws -> Value {
         let asked = ContinuousClock.now
-        while let running, let begun, begun < asked {
-            _ = try? await Self.value(of: running)
+        while let current, current.begun < asked {
+            let limit = stallTime
+            await withTaskGroup(of: Void.self) { group in
+                group.addTask { _ = try? await Self.value(of: current.task) }
+                group.addTask { try? await Task.sleep(for: limit) }
+                await group.next()
+                group.cancelAll()
+            }
             try Task.checkCancellation()
         }
-        return try await Self.value(of: running ?? begin())
+        return try await Self.value(of: current?.task ?? begin())
     }
 
     /// The kept value while it is young, else a new one: reads take a fifth of the time at most.
     func paced() async throws -> Value {
         guard let last, let begun else { return try await fresh() }
-        if running == nil, ContinuousClock.now - begun < took * 5 { return last }
-        return try await Self.value(of: running ?? begin())
+        if current == nil, ContinuousClock.now - begun < took * 5 { return last }
+        return try await Self.value(of: current?.task ?? begin())
     }
 
     /// The read goes on when whoever waits for it is cancelled, but the wait ends.
@@ -51,12 +73,18 @@ actor SharedReading<Value: Sendable> {
     private func begin() -> Task<Value, any Error> {
         let start = ContinuousClock.now
         let task = Task {
-            defer { (running, took) = (nil, .now - start) }
+            defer {
+                running.removeAll { $0.begun == start }
+                if isLatest(start) {
+                    begun = start
+                    took = .now - start
+                }
+            }
             let value = try await read()
-            last = keeps(value) ? value : nil
+            if isLatest(start) { last = keeps(value) ? value : nil }
             return value
         }
-        (running, begun) = (task, start)
+        running.append((task, start))
         return task
     }
 }

@@ -168,7 +168,7 @@ struct TicketTests {
             var answers = [click()]
             try await waitUntil("the first is being written down") { calls.value == 1 }
             answers += (0..<100).map { _ in click() }
-            try await waitUntil("all have come") { await rig.line.gathered == 100 }
+            try await waitUntil("all have come") { rig.line.gathered == 100 }
             gate.open()
             var ids: Set<ReservationID> = []
             for answer in answers { ids.insert(try await answer.value) }

@@ -9,6 +9,10 @@ package final class BatchProbe: StoreWrapper, BatchingStore {
     private let before: Hook
     private let after: Hook
     private let sizes = Mutex<[Int]>([])
+    private let locked: Mutex<(buckets: Set<Bucket>, gate: Gate)> = Mutex(([], Gate()))
+    private let silence: Mutex<Gate?> = Mutex(nil)
+    private let waits: Tally = Tally()
+    private let reads: Tally = Tally()
 
     /// - Parameter after: its error comes although the write has taken effect.
     package init(_ store: any BatchingStore, before: @escaping Hook, after: @escaping Hook = { _, _ in nil }) {
@@ -19,37 +23,70 @@ package final class BatchProbe: StoreWrapper, BatchingStore {
 
     package var inner: any ReservationStore { batching }
     package var maximumBatchSize: Int { batching.maximumBatchSize }
+    package var concurrentBatches: Int { batching.concurrentBatches }
     package var settlingTime: Duration { .zero }
     /// How many calls each write had.
     package var writes: [Int] { sizes.withLock { $0 } }
 
+    /// How many writes have waited for a locked bucket, and how many look-ups have begun.
+    var rowWaits: Int { waits.value }
+    var lookups: Int { reads.value }
+
+    /// Acts for claims as though another transaction had these buckets, until the gate is opened.
+    func lock(_ buckets: [Bucket]) -> Gate {
+        locked.withLock { locked in
+            locked.buckets = Set(buckets)
+            return locked.gate
+        }
+    }
+
+    func silenceNextLookup(until gate: Gate) { silence.withLock { $0 = gate } }
+
+    private func isLocked(_ claim: Claim) -> Bool {
+        locked.withLock { !$0.buckets.isDisjoint(with: claim.cart.buckets) }
+    }
+
+    private func waitForRows(of claims: [Claim]) async {
+        guard claims.contains(where: isLocked) else { return }
+        waits.add()
+        await locked.withLock { $0.gate }.wait()
+    }
+
     package func claim(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimOutcome {
-        try await write([claim.holder], claim.cart.buckets) { () async throws(StoreError) in
+        await waitForRows(of: [claim])
+        return try await write([claim.holder], claim.cart.buckets) { () async throws(StoreError) in
             try await inner.claim(claim, by: rule)
         }
     }
 
-    package func attempt(batch: [Claim], by rule: ClaimRule) async throws(StoreError) -> [ClaimAnswer?] {
-        try await write(batch.map(\.holder), batch.flatMap(\.cart.buckets)) { () async throws(StoreError) in
-            try await batching.attempt(batch: batch, by: rule)
-        }
+    package func attempt(batch: [Claim], by rule: ClaimRule, mayWait: Bool) async throws(StoreError) -> [ClaimAnswer?] {
+        if mayWait { await waitForRows(of: batch) }
+        let sent = batch.filter { mayWait || !isLocked($0) }
+        var answers = try await write(batch.map(\.holder), batch.flatMap(\.cart.buckets)) {
+            () async throws(StoreError) in
+            sent.isEmpty ? [] : try await batching.attempt(batch: sent, by: rule, mayWait: mayWait)
+        }[...]
+        return batch.map { mayWait || !isLocked($0) ? answers.removeFirst() : nil }
     }
 
     package func resolve(_ resolution: Resolution) async throws(StoreError) -> ResolutionOutcome {
-        try await write([resolution.actor], buckets(of: [resolution.id])[0]) { () async throws(StoreError) in
+        try await write([resolution.actor], batching.buckets(of: [resolution.id])[0]) { () async throws(StoreError) in
             try await inner.resolve(resolution)
         }
     }
 
-    package func resolve(batch: [Resolution]) async throws(StoreError) -> [ResolutionOutcome?] {
-        try await write(batch.map(\.actor), buckets(of: batch.map(\.id)).flatMap(\.self)) {
+    package func resolve(batch: [Resolution], mayWait: Bool) async throws(StoreError) -> [ResolutionOutcome?] {
+        try await write(batch.map(\.actor), batching.buckets(of: batch.map(\.id)).flatMap(\.self)) {
             () async throws(StoreError) in
-            try await batching.resolve(batch: batch)
+            try await batching.resolve(batch: batch, mayWait: mayWait)
         }
     }
 
     package func buckets(of ids: [ReservationID]) async throws(StoreError) -> [[Bucket]] {
-        try await batching.buckets(of: ids)
+        let gate = silence.withLock { $0.take() }
+        reads.add()
+        await gate?.wait()
+        return try await batching.buckets(of: ids)
     }
 
     private func write<Answer>(
@@ -87,6 +124,7 @@ package struct Crowd: Sendable {
             }, after: after)
         service = try rig.service(over: probe) {
             $0.timeout = .seconds(200)
+            $0.stallTime = .seconds(200)
             change(&$0)
         }
     }
@@ -97,6 +135,13 @@ package struct Crowd: Sendable {
         let first = buy(buckets.map { Line($0) }, as: "first", key: "\(writes)")
         try await wait("the first is sent") { probe.writes.count > writes }
         return first
+    }
+
+    /// Holds up a write in each place for batches, so that all further buyers wait. Returns the number of places.
+    @discardableResult
+    package func blockAllPlaces() async throws -> Int {
+        for place in 0..<probe.concurrentBatches { _ = try await block(rig.stock(.counted("place \(place)"), 1)) }
+        return probe.concurrentBatches
     }
 
     package func buy(_ lines: [Line], as holder: String, key: String = "click") -> Buyer {

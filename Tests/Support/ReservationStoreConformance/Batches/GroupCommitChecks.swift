@@ -11,9 +11,8 @@ enum GroupCommitChecks {
         ConformanceCheck("A batch whose answer is lost is found done", lostAnswer),
         ConformanceCheck("One bad member fails nobody else", badMember),
         ConformanceCheck("A blocked bucket fails no cart without it", blockedBucket),
-        ConformanceCheck("A cart that was blocked joins no batch of other carts for a while", quarantine),
         ConformanceCheck("Those who wait hear of an outage without asking", outage),
-        ConformanceCheck("Seats that are held up do not stop their hall", otherSeats),
+        ConformanceCheck("A locked seat does not stop its hall", otherSeats),
         ConformanceCheck("A batch gets the units of holds whose time is up", expiredHolds),
         ConformanceCheck("Confirmations of an item go in one write, and pass those of a blocked item", confirmations),
         ConformanceCheck("The observer hears each member in the member's own context", observer),
@@ -120,27 +119,6 @@ enum GroupCommitChecks {
         try same(await crowd.answers(buyers), ["held", "held", "held", "held", "busy", "busy"], "The answers")
     }
 
-    private static func quarantine(_ rig: Rig) async throws {
-        let a = try await rig.stock(.counted("a"), 9)
-        let b = try await rig.stock(.counted("b"), 9)
-        var rig = rig
-        if rig.strategy.name == "optimistic" { rig.strategy = .optimistic(attempts: 1) }
-        let delayed = Tally()
-        let crowd = try Crowd(
-            rig,
-            before: { holders, buckets in
-                guard buckets.contains(b) else { return nil }
-                delayed.add(holders.count { $0 == "ann" })
-                return StoreError(.busy, "A lock timeout.")
-            })
-        try same(await crowd.answers([crowd.buy([Line(a), Line(b)], as: "bob")]), ["busy"], "The first cart")
-        _ = try await crowd.block(a)
-        let buyers = [crowd.buy([Line(a), Line(b)], as: "cid"), crowd.buy([Line(a)], as: "ann")]
-        try await crowd.release(whenWaiting: 1)
-        try same(await crowd.answers(buyers), ["busy", "held"], "The answers")
-        try same(delayed.value, 0, "Ann's batches with the blocked cart")
-    }
-
     private static func outage(_ rig: Rig) async throws {
         let shirt = try await rig.stock(.counted("shirt"), 9)
         let crowd = try Crowd(rig, firstFailsWith: StoreError(.unavailable, "No connection.", attempts: 0))
@@ -154,18 +132,14 @@ enum GroupCommitChecks {
         var seats: [Bucket] = []
         for number in 0..<40 { seats.append(try await rig.stock(.seat("hall", "A\(number)"), 1)) }
         let crowd = try Crowd(rig)
-        // As many as a hall has batches under way.
-        var blocked: [Crowd.Buyer] = []
-        for seat in seats.prefix(3) { blocked.append(try await crowd.block(seat)) }
-        let rival = crowd.buy([Line(seats[0])], as: "rival")
-        // Until they count as stalled, the others wait; the next to come takes them along.
-        let buyers = seats[3..<39].map { crowd.buy([Line($0)], as: $0.label) }
-        try await Task.sleep(for: .milliseconds(600))  // sleep: the time after which a batch counts as stalled
-        let last = crowd.buy([Line(seats[39])], as: "last")
-        try same(counts(await crowd.answers(buyers + [last])), ["held": 37], "The other seats")
-        try await crowd.release(whenWaiting: 1)
-        try same(
-            await crowd.answers(blocked + [rival]), ["held", "held", "held", "seat-unavailable"], "The first seats")
+        let lock = crowd.probe.lock([seats[0]])
+        defer { lock.open() }
+        let blocked = ["ann", "bob"].map { crowd.buy([Line(seats[0])], as: $0) }
+        try await crowd.wait("one waits for the seat") { crowd.probe.rowWaits == 1 }
+        let buyers = seats.dropFirst().map { crowd.buy([Line($0)], as: $0.label) }
+        try same(counts(await crowd.answers(buyers)), ["held": 39], "The other seats")
+        lock.open()
+        try same(counts(await crowd.answers(blocked)), ["held": 1, "seat-unavailable": 1], "The locked seat")
     }
 
     private static func expiredHolds(_ rig: Rig) async throws {

@@ -18,7 +18,7 @@ import TestSupport
 /// decided LINE TOKEN FROM    it has decided on a batch of its line that was read from there
 /// rewinding LINE TOKEN       it is about to set its line back
 /// inside                     it has a lock, and is about to write under it
-/// batch KIND                 several claims or resolutions have gone to the store together
+/// batch KIND                 several claims, resolutions or items have gone to the store together
 /// stale                      a row has refused a write, for a greater token was there
 /// order JSON                 a regular's receipt
 /// broken SENTENCE            something that must never be
@@ -227,15 +227,17 @@ private struct LateStore: StoreWrapper, BatchingStore {
 
     var inner: any ReservationStore { batching }
     var maximumBatchSize: Int { batching.maximumBatchSize }
+    /// Few, so that the buyers of one process fill them.
+    var concurrentBatches: Int { min(batching.concurrentBatches, 2) }
 
     func resolve(_ resolution: Resolution) async throws(StoreError) -> ResolutionOutcome {
         if mutant == .forgetful, Int.random(in: 0..<20) == 0 { return .notFound }
         return try await inner.resolve(resolution)
     }
 
-    func resolve(batch: [Resolution]) async throws(StoreError) -> [ResolutionOutcome?] {
-        say("batch resolutions")
-        return try await batching.resolve(batch: batch)
+    func resolve(batch: [Resolution], mayWait: Bool) async throws(StoreError) -> [ResolutionOutcome?] {
+        if batch.count > 1 { say("batch resolutions") }
+        return try await batching.resolve(batch: batch, mayWait: mayWait)
     }
 
     func buckets(of ids: [ReservationID]) async throws(StoreError) -> [[Bucket]] { try await batching.buckets(of: ids) }
@@ -249,10 +251,11 @@ private struct LateStore: StoreWrapper, BatchingStore {
         return outcome
     }
 
-    func attempt(batch: [Claim], by rule: ClaimRule) async throws(StoreError) -> [ClaimAnswer?] {
-        say("batch claims")
+    func attempt(batch: [Claim], by rule: ClaimRule, mayWait: Bool) async throws(StoreError) -> [ClaimAnswer?] {
+        if batch.count > 1 { say("batch claims") }
+        if !mayWait, Set(batch.map(\.cart.buckets[0].item)).count > 1 { say("batch items") }
         let answers = try await late(under: rule) { () async throws(StoreError) in
-            try await batching.attempt(batch: batch, by: rule)
+            try await batching.attempt(batch: batch, by: rule, mayWait: mayWait)
         }
         for case .staleFence? in answers.map({ $0?.outcome }) { say("stale") }
         return answers

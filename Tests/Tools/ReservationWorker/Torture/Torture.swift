@@ -197,7 +197,7 @@ struct Torture {
         }
     }
 
-    private var lacksBatches: Bool { !isLine && book.all.groupCommits.count < 2 }
+    private var lacksBatches: Bool { !isLine && book.all.groupCommits.count < 3 }
 
     private var lacksParties: Bool { !book.all.held.contains { $0.holder.hasPrefix(TortureHall.partyPrefix) } }
 

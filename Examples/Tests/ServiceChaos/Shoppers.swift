@@ -1,0 +1,47 @@
+import RedislockKit
+import Reservations
+
+/// Crowds that buy many different items at once, so that the processes have batches of several items.
+struct Shoppers {
+    private static let items: [Bucket] = (0..<24).map { .counted("shelf-\($0)") }
+
+    let backend: Backend
+    let service: ReservationService
+
+    /// Returns what is wrong. `isOver` is told whether such a batch is still missing.
+    func run(isOver: (_ isIncomplete: Bool) -> Bool) async throws -> [String] {
+        try await service.inventory.set(Self.items.map { StockLevel($0, capacity: 1_000_000) }, actor: "stock")
+        var crowds = 0
+        var mixedBatches = 0
+        while !isOver(mixedBatches == 0) {
+            crowds += 1
+            let sales: [Reservation] = try await withThrowingTaskGroup(of: Reservation.self) { [crowds] group in
+                for (index, item) in (Self.items + Self.items).enumerated() {
+                    group.addTask { try await buy(item, as: "shopper-\(crowds)-\(index)") }
+                }
+                return try await group.reduce(into: []) { $0.append($1) }
+            }
+            // The holds of a batch begin in the same microsecond.
+            mixedBatches += Dictionary(grouping: sales, by: \.createdAt).values.count { Set($0.map(\.lines)).count > 1 }
+            try await Task.sleep(for: .seconds(2))  // sleep: leaves room for the other buyers
+        }
+        Console.print("batches of several items: \(mixedBatches), from \(crowds) crowds")
+        let stock: [BucketState] = try await withThrowingTaskGroup(of: [BucketState].self) { group in
+            for item in Self.items { group.addTask { try await service.allBuckets(of: item.item) } }
+            return try await group.reduce(into: []) { $0 += $1 }
+        }
+        return (mixedBatches == 0 ? ["no batch had several items"] : [])
+            + stock.filter { $0.sold != 2 * crowds || $0.held != 0 }.map { "\($0.bucket) has the wrong counts" }
+    }
+
+    private func buy(_ item: Bucket, as holder: String) async throws -> Reservation {
+        var id = ReservationID.make()
+        for step in [OrderRequest.Step.hold, .confirm] {
+            let answer = try await backend.send(
+                OrderRequest(step: step, id: id, holder: holder, lines: [Line(item)], key: "k"))
+            guard case .done(let found) = answer else { throw ReservationError(.failed, "\(holder) got \(answer).") }
+            id = found
+        }
+        return try await service.orders.reservation(id)
+    }
+}

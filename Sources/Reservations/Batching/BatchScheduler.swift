@@ -1,0 +1,187 @@
+import DequeModule
+
+/// How a lane forms batches. The first member of a batch always fits.
+struct BatchLimits: Sendable {
+    /// How many batches may be under way.
+    var places: Int = 1
+    /// How many of them may have the same bucket.
+    var placesPerBucket: Int = 1
+    var members: Int = 256
+    /// Distinct buckets.
+    var buckets: Int = .max
+    /// The buckets of all members, added up: a batch of large carts must end within the store's timeout.
+    let lines: Int = 2_048
+    /// A batch that takes longer waits for a lock or has a silent connection, so it stops holding up other calls.
+    var stallTime: Duration?
+}
+
+/// Decides which calls go next, and which go together. It has no tasks and no clock: ``Batcher`` performs its actions.
+///
+/// Each key has a lane of its own. A call that finds a free place, and none of its buckets under way, goes at once and alone.
+/// When a place becomes free, it takes the waiting calls whose buckets are free, in their order. Buckets are given by their
+/// hash values, which are cheap to compare: a collision only makes a call wait for another batch.
+struct BatchScheduler<Key: Hashable, Call> {
+    struct Batch {
+        let number: Int
+        let calls: [Call]
+        /// Whether no other batch of the lane was under way. Only such a batch may wait for a row and still have a place.
+        let isOnly: Bool
+    }
+
+    struct Actions {
+        var start: [Batch] = []
+        /// Call ``BatchScheduler/tick(_:at:)`` then.
+        var tickAt: ContinuousClock.Instant?
+    }
+
+    private typealias Waiter = (call: Call, buckets: [Int])
+    private typealias Running = (number: Int, buckets: Set<Int>, isOnly: Bool, stallsAt: ContinuousClock.Instant?)
+
+    private struct Lane {
+        let limits: BatchLimits
+        var waiting: Deque<Waiter> = []
+        var running: [Running] = []
+        var stalled: Int = 0
+        /// How many running batches have each bucket.
+        var load: [Int: Int] = [:]
+        /// The buckets of waiting carts. Later calls leave them alone, or a cart of two popular buckets could starve.
+        var reserved: Set<Int> = []
+        var tickAt: ContinuousClock.Instant?
+
+        mutating func holdsBack(_ buckets: [Int]) -> Bool {
+            let isTaken = { [load, reserved, limits] in
+                load[$0, default: 0] >= limits.placesPerBucket || reserved.contains($0)
+            }
+            guard buckets.contains(where: isTaken) else { return false }
+            guard buckets.count > 1 else { return true }
+            // Behind a batch that may be waiting for a row, the cart would delay the buyers of its other items.
+            let blocked: Set<Int> = running.first.flatMap { $0.isOnly ? $0.buckets : nil } ?? []
+            if blocked.isDisjoint(with: buckets) { reserved.formUnion(buckets) }
+            return true
+        }
+
+        mutating func takeWaiters(upTo size: Int) -> [Waiter] {
+            var taken: [Waiter] = []
+            var passed: [Waiter] = []
+            var buckets: Set<Int> = []
+            var lines = 0
+            reserved = []
+            while taken.count < size, let waiter = waiting.first {
+                if holdsBack(waiter.buckets) {
+                    passed.append(waiter)
+                } else {
+                    lines += waiter.buckets.count
+                    buckets.formUnion(waiter.buckets)
+                    guard taken.isEmpty || lines <= limits.lines && buckets.count <= limits.buckets else { break }
+                    taken.append(waiter)
+                }
+                waiting.removeFirst()
+            }
+            waiting.prepend(contentsOf: passed)
+            return taken
+        }
+
+        mutating func start(_ waiters: [Waiter], as number: Int, at now: ContinuousClock.Instant) -> Batch {
+            let batch = Batch(number: number, calls: waiters.map(\.call), isOnly: running.isEmpty)
+            let buckets = Set(waiters.lazy.flatMap(\.buckets))
+            for bucket in buckets { load[bucket, default: 0] += 1 }
+            // Longer with each stalled batch, so that work that is merely slow does not pile up.
+            running.append((number, buckets, batch.isOnly, limits.stallTime.map { now + $0 * (stalled + 1) }))
+            return batch
+        }
+
+        mutating func vacate(at index: Int) {
+            for bucket in running.remove(at: index).buckets {
+                load[bucket] = load[bucket].flatMap { $0 > 1 ? $0 - 1 : nil }
+            }
+        }
+    }
+
+    /// Beyond so many members in all batches, new batches are small: each member takes an entry in PostgreSQL's lock table.
+    private static var maximumMembers: Int { 1_024 }
+    private static var smallBatch: Int { 16 }
+
+    private var lanes: [Key: Lane] = [:]
+    private var latestBatch: Int = 0
+    private var membersUnderWay: Int = 0
+
+    var waitingCount: Int { lanes.values.reduce(0) { $0 + $1.waiting.count } }
+
+    func isActive(_ key: Key) -> Bool { lanes[key] != nil }
+
+    /// - Parameter limits: those of a new lane.
+    mutating func add(
+        _ call: Call, buckets: [Int], to key: Key, limits: @autoclosure () -> BatchLimits,
+        at now: ContinuousClock.Instant
+    ) -> Actions {
+        var lane = lanes.removeValue(forKey: key) ?? Lane(limits: limits())
+        guard lane.running.count < lane.limits.places, !lane.holdsBack(buckets) else {
+            lane.waiting.append((call, buckets))
+            return store(&lane, as: key, starting: [])
+        }
+        return store(&lane, as: key, starting: [start([(call, buckets)], in: &lane, at: now)])
+    }
+
+    mutating func finish(_ batch: Batch, in key: Key, at now: ContinuousClock.Instant) -> Actions {
+        guard var lane = lanes.removeValue(forKey: key) else { return Actions() }
+        membersUnderWay -= batch.calls.count
+        if let index = lane.running.firstIndex(where: { $0.number == batch.number }) {
+            lane.vacate(at: index)
+        } else {
+            lane.stalled -= 1
+        }
+        return fillPlaces(of: &lane, key, at: now)
+    }
+
+    mutating func tick(_ key: Key, at now: ContinuousClock.Instant) -> Actions {
+        guard var lane = lanes.removeValue(forKey: key) else { return Actions() }
+        lane.tickAt = lane.tickAt.flatMap { $0 > now ? $0 : nil }
+        while let index = lane.running.firstIndex(where: { $0.stallsAt.map { $0 <= now } ?? false }) {
+            lane.vacate(at: index)
+            lane.stalled += 1
+        }
+        return fillPlaces(of: &lane, key, at: now)
+    }
+
+    /// Takes out a waiting call whose caller has left.
+    mutating func removeFirst(from key: Key, where isLeaving: (Call) -> Bool) {
+        guard let index = lanes[key]?.waiting.firstIndex(where: { isLeaving($0.call) }) else { return }
+        lanes[key]?.waiting.remove(at: index)
+    }
+
+    /// Takes out waiting calls that want one of these buckets.
+    mutating func removeAll(from key: Key, wanting buckets: Set<Int>, where isAnswered: (Call) -> Bool) {
+        lanes[key]?.waiting.removeAll { !buckets.isDisjoint(with: $0.buckets) && isAnswered($0.call) }
+    }
+
+    private mutating func fillPlaces(of lane: inout Lane, _ key: Key, at now: ContinuousClock.Instant) -> Actions {
+        var batches: [Batch] = []
+        while lane.running.count < lane.limits.places {
+            let room = max(Self.maximumMembers - membersUnderWay, Self.smallBatch)
+            let waiters = lane.takeWaiters(upTo: min(lane.limits.members, room))
+            if waiters.isEmpty { break }
+            batches.append(start(waiters, in: &lane, at: now))
+        }
+        return store(&lane, as: key, starting: batches)
+    }
+
+    private mutating func start(_ waiters: [Waiter], in lane: inout Lane, at now: ContinuousClock.Instant) -> Batch {
+        latestBatch += 1
+        membersUnderWay += waiters.count
+        return lane.start(waiters, as: latestBatch, at: now)
+    }
+
+    /// Keeps the lane while it has batches, and asks for a tick while calls wait behind one that may stall.
+    private mutating func store(_ lane: inout Lane, as key: Key, starting batches: [Batch]) -> Actions {
+        var actions = Actions(start: batches)
+        if !lane.waiting.isEmpty, lane.tickAt == nil {
+            lane.tickAt = lane.running.lazy.compactMap(\.stallsAt).min()
+            actions.tickAt = lane.tickAt
+        }
+        if lane.running.count + lane.stalled > 0 { lanes[key] = lane }
+        return actions
+    }
+}
+
+extension BatchScheduler.Batch: Sendable where Call: Sendable {}
+extension BatchScheduler.Actions: Sendable where Call: Sendable {}

@@ -1,0 +1,82 @@
+/// A strategy of the library's own: it brings one claim or a batch to the store in the same way. ``Retry`` repeats what fails.
+protocol BuiltInStrategy: ReservationStrategy, AnyObject {
+    /// How often a claim is tried if the store is busy, or refuses its fencing token.
+    var maximumTries: Int { get }
+    /// Whether a batch may have claims for different items.
+    var mixesItems: Bool { get }
+    /// Where claims that go without a batch take turns; `nil` if they need not.
+    var turns: ClaimQueue? { get }
+
+    /// One try. Returns a result for each claim.
+    func attempt(_ batch: ClaimBatch) async -> [StrategyResult]
+}
+
+extension BuiltInStrategy {
+    var maximumTries: Int { 3 }
+    var mixesItems: Bool { true }
+    var turns: ClaimQueue? { nil }
+
+    /// For strategies that wrap this one. The service has its own loop, which also settles doubts and expires holds.
+    func claim(_ claim: Claim, in store: any ReservationStore) async -> StrategyResult {
+        var retry = Retry(maximumTries: maximumTries, maximumRounds: 1)
+        return await retry.claim { _ in await attemptAlone(claim, in: store) }
+    }
+
+    func attemptAlone(_ claim: Claim, in store: any ReservationStore) async -> StrategyResult {
+        if let turns { return await turns.attempt(claim, by: self, in: store) }
+        return await attempt(ClaimBatch(members: [BatchMember(claim)], store: store))[0]
+    }
+}
+
+/// The claims that a strategy brings to the store together.
+struct ClaimBatch: Sendable {
+    var members: [BatchMember<Claim>]
+    /// A ``BatchingStore``, unless there is one member and it may wait.
+    let store: any ReservationStore
+    /// Whether it may wait for rows and locks. Otherwise the members that would have to are left out.
+    var mayWait: Bool = true
+
+    /// Those of all carts, each once.
+    var buckets: [Bucket] { Set(members.lazy.flatMap(\.request.cart.buckets)).sorted() }
+
+    /// One transaction.
+    func send(by rule: ClaimRule) async -> [StrategyResult] {
+        let answers = await members.send(
+            mayWait: mayWait, one: { (claim) async throws(StoreError) in try await store.attempt(claim, by: rule) },
+            many: { (claims) async throws(StoreError) in
+                try await (store as? any BatchingStore)?.attempt(batch: claims, by: rule, mayWait: mayWait)
+                    ?? claims.map { _ in nil }
+            })
+        return answers.map { answer in
+            switch answer {
+            case .success(let answer):
+                var result = StrategyResult(.success(answer.outcome), attempts: answer.attempts)
+                if case .fenced(let token) = rule { result.fencingToken = token }
+                if case .staleFence = answer.outcome { result.staleFences = 1 }
+                return result
+            case .failure(let error): return StrategyResult(error)
+            }
+        }
+    }
+
+    /// For claims that did not get to the store, though they have waited for as long as they may.
+    func fail(with error: StoreError) -> [StrategyResult] {
+        members.map { _ in StrategyResult(.failure(error.with(error.detail ?? .exhausted)), attempts: 0) }
+    }
+}
+
+extension StrategyResult: Attempt {
+    init(_ error: StoreError) {
+        self.init(.failure(error), attempts: error.attempts)
+    }
+
+    /// This result, with what an earlier try has counted.
+    func following(_ earlier: StrategyResult?) -> StrategyResult {
+        guard let earlier else { return self }
+        var result = self
+        result.attempts += earlier.attempts
+        result.staleFences += earlier.staleFences
+        result.fellBack = fellBack || earlier.fellBack
+        return result
+    }
+}

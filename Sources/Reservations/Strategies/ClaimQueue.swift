@@ -1,0 +1,57 @@
+/// Lets only so many single claims of a process try for a bucket at once, as batches of one. A user's own store gets only such claims.
+///
+/// A claim need not wait for its turn to learn that its bucket is sold out, or that the store or the lock is unavailable.
+final class ClaimQueue: Sendable {
+    private typealias Request = (
+        claim: Claim, strategy: any BuiltInStrategy, store: any ReservationStore, hasReadStock: Bool
+    )
+
+    private enum Answer {
+        case result(StrategyResult, buckets: Int)
+        case soldOut
+    }
+
+    private let batcher: Batcher<Int, Request, Answer>
+
+    init(width: Int) {
+        batcher = Batcher { _ in
+            BatchLimits(places: .max, placesPerBucket: width, members: 1)
+        } broadcast: { answer in
+            guard case .result(let result, let buckets) = answer else { return nil }
+            switch result.outcome {
+            case .success(.short(let shortages)) where shortages.contains(where: \.isSoldOut):
+                return { $0.hasReadStock ? nil : .soldOut }
+            // Of a cart it is not known which lock was busy.
+            case .failure(let error)
+            where error.code == .unavailable || error.code == .busy && result.attempts == 0 && buckets == 1:
+                let failure = StoreError(error.code, error.message).with(.exhausted)
+                return { _ in .result(StrategyResult(.failure(failure), attempts: 0), buckets: buckets) }
+            default: return nil
+            }
+        } work: { _, members, _ in
+            let (claim, strategy, store, _) = members[0].request
+            guard members[0].markSent() else { return [.soldOut] }
+            let results = await strategy.attempt(ClaimBatch(members: [BatchMember(claim)], store: store))
+            return [.result(results[0], buckets: claim.cart.lines.count)]
+        }
+    }
+
+    func attempt(
+        _ claim: Claim, by strategy: any BuiltInStrategy, in store: any ReservationStore, hasReadStock: Bool = false
+    ) async -> StrategyResult {
+        switch await batcher.submit((claim, strategy, store, hasReadStock), key: 0, buckets: claim.cart.buckets) {
+        case .result(let result, _): return result
+        case nil: return StrategyResult(.cancelledBeforeSending)
+        case .soldOut:
+            let shortages = try? await store.shortages(for: [claim]).first
+            if let refusal = ClaimOutcome(final: shortages ?? []) {
+                return StrategyResult(.success(refusal), attempts: 1)
+            }
+            return await attempt(claim, by: strategy, in: store, hasReadStock: true)
+        }
+    }
+}
+
+extension Shortage {
+    fileprivate var isSoldOut: Bool { state?.available == 0 && !countsOverdue && restriction == nil }
+}

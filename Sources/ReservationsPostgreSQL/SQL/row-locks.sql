@@ -1,0 +1,64 @@
+-- Locking buckets, so that one that another transaction keeps locked delays no buyer of another item.
+-- A statement ends with a semicolon before an empty line; a function's body has no empty lines.
+
+-- Makes the batch that follows in this transaction leave out the members whose buckets or holders are locked. Keys cannot be
+-- skipped, so the batch waits a moment for them. It is a setting, because released programs call the functions as they are.
+CREATE OR REPLACE FUNCTION skip_locked_rows() RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+    value text;
+BEGIN
+    value := set_config('reservations.skips_locked', 'on', true);
+    value := set_config('lock_timeout', '20ms', true);
+END
+$$;
+
+CREATE OR REPLACE FUNCTION skips_locked_rows() RETURNS boolean LANGUAGE sql STABLE AS $$
+    SELECT coalesce(current_setting('reservations.skips_locked', true) = 'on', false)
+$$;
+
+-- Locks the buckets that are free, and returns the others.
+CREATE OR REPLACE FUNCTION lock_free_buckets(p_ids bigint[]) RETURNS bigint[] LANGUAGE plpgsql
+    SET plan_cache_mode = force_generic_plan AS $$
+DECLARE
+    locked CONSTANT bigint[] := ARRAY(SELECT b.id FROM bucket b WHERE b.id = ANY (p_ids) FOR NO KEY UPDATE SKIP LOCKED);
+BEGIN
+    RETURN ARRAY(SELECT b.id FROM bucket b WHERE b.id = ANY (p_ids) AND b.id <> ALL (locked) ORDER BY b.id);
+END
+$$;
+
+-- Locks all these buckets if that takes only a moment, and else none.
+CREATE OR REPLACE FUNCTION lock_buckets_briefly(p_ids bigint[]) RETURNS boolean LANGUAGE plpgsql SET lock_timeout = '50ms' AS $$
+BEGIN
+    PERFORM FROM bucket b WHERE b.id = ANY (p_ids) ORDER BY b.id FOR NO KEY UPDATE;
+    RETURN true;
+EXCEPTION WHEN lock_not_available THEN
+    RETURN false;
+END
+$$;
+
+-- Call this before you lock buckets of several items. It waits for each one that is locked, and holds none meanwhile:
+-- otherwise the buyers of the other items would wait, too. Each exception rolls back the locks of its block.
+CREATE OR REPLACE FUNCTION await_buckets(p_ids bigint[]) RETURNS void LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan AS $$
+DECLARE
+    missed bigint[];
+    wanted bigint;
+BEGIN
+    IF (SELECT min(b.item) <> max(b.item) FROM (SELECT x.item FROM bucket x WHERE x.id = ANY (p_ids) OFFSET 0) b) IS NOT TRUE THEN
+        RETURN;
+    END IF;
+    BEGIN
+        missed := lock_free_buckets(p_ids);
+        RAISE SQLSTATE 'RS004';
+    EXCEPTION WHEN SQLSTATE 'RS004' THEN
+        NULL;
+    END;
+    FOREACH wanted IN ARRAY missed LOOP
+        BEGIN
+            PERFORM FROM bucket b WHERE b.id = wanted FOR NO KEY UPDATE;
+            RAISE SQLSTATE 'RS004';
+        EXCEPTION WHEN SQLSTATE 'RS004' THEN
+            NULL;
+        END;
+    END LOOP;
+END
+$$;

@@ -112,9 +112,24 @@ final class BatchQueries: Sendable {
         return buckets.map { $0.sorted() }
     }
 
+    func awaitBuckets(_ buckets: [Bucket]) async throws(StoreError) {
+        guard canSkipRows else { return }
+        do throws(StoreError) {
+            _ = try await query(
+                """
+                SELECT await_buckets(ARRAY(
+                    SELECT (SELECT b.id FROM bucket b WHERE b.item = l.item AND b.label = l.label AND b.night = l.night AND b.kind = l.kind)
+                    FROM unnest($1::text[], $2::text[], $3::text[], $4::text[]) AS l(kind, item, label, night)))
+                """, BucketArrays(buckets).parameters, .wait(lockTimeout: nil), needs: .skipping)
+        } catch {
+            // It changes nothing, so a lost response leaves no doubt.
+            throw StoreError(error.code, error.message, attempts: error.attempts)
+        }
+    }
+
     /// `nil` if the statement had no effect, and smaller batches or single calls can do its work.
     private func query(
-        _ sql: String, _ parameters: [String?], _ mode: Mode, isUrgent: Bool = false
+        _ sql: String, _ parameters: [String?], _ mode: Mode, isUrgent: Bool = false, needs feature: Feature = .batches
     ) async throws(StoreError) -> Rows? {
         let skips = if case .skip = mode { true } else { false }
         do throws(DatabaseError) {
@@ -131,7 +146,7 @@ final class BatchQueries: Sendable {
             guard !error.effectIsUnknown else { throw StoreError(error) }
             switch error.sqlState {
             case "42883":  // An undefined function.
-                missingSince.withLock { $0[skips ? .skipping : .batches] = .now }
+                missingSince.withLock { $0[skips ? .skipping : feature] = .now }
                 return nil
             case "55P03" where skips: return nil  // A lock that cannot be skipped, such as that of a table.
             case "53200": return nil  // The table of locks is full.

@@ -45,7 +45,7 @@ public final class PostgreSQLReservationStore: ReservationStore, Service {
         /// Concurrent calls share connections, so even a flash sale does not need a larger pool. More than a
         /// few dozen connections make the server slower, not faster. In a pool of five or more, a fifth of the
         /// connections is kept for calls that confirm, cancel, return or extend a reservation. At most three
-        /// quarters of the others wait for locked rows at the same time.
+        /// quarters of the other connections wait for locked rows at the same time.
         public var maximumConnections = 10
         /// The maximum number of calls that may wait for a connection while all are in use, 0 or more. The default is
         /// 10,000.

@@ -89,6 +89,10 @@ extension PostgreSQLReservationStore: BatchingStore {
         try await batches.resolve(batch, mayWait: mayWait)
     }
 
+    package func awaitBuckets(_ buckets: [Bucket]) async throws(StoreError) {
+        try await batches.awaitBuckets(buckets)
+    }
+
     package func buckets(of ids: [ReservationID]) async throws(StoreError) -> [[Bucket]] {
         try await batches.buckets(of: ids)
     }

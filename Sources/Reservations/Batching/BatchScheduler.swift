@@ -174,9 +174,11 @@ struct BatchScheduler<Key: Hashable, Call> {
     /// Keeps the lane while it has batches, and asks for a tick while calls wait behind one that may stall.
     private mutating func store(_ lane: inout Lane, as key: Key, starting batches: [Batch]) -> Actions {
         var actions = Actions(start: batches)
-        if !lane.waiting.isEmpty, lane.tickAt == nil {
-            lane.tickAt = lane.running.lazy.compactMap(\.stallsAt).min()
-            actions.tickAt = lane.tickAt
+        if !lane.waiting.isEmpty, let next = lane.running.lazy.compactMap(\.stallsAt).min(),
+            lane.tickAt.map({ next < $0 }) ?? true
+        {
+            lane.tickAt = next
+            actions.tickAt = next
         }
         if lane.running.count + lane.stalled > 0 { lanes[key] = lane }
         return actions

@@ -20,4 +20,12 @@ package protocol BatchingStore: ReservationStore {
 
     /// The buckets of each reservation, sorted; none for an unknown id.
     func buckets(of ids: [ReservationID]) async throws(StoreError) -> [[Bucket]]
+
+    /// Waits while another transaction has one of these buckets locked.
+    func awaitBuckets(_ buckets: [Bucket]) async throws(StoreError)
+}
+
+extension BatchingStore {
+    /// For a store that locks no single rows.
+    package func awaitBuckets(_ buckets: [Bucket]) async throws(StoreError) {}
 }

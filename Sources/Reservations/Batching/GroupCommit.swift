@@ -46,7 +46,7 @@ final class GroupCommit<Kind: Hashable & Sendable, Request: Sendable, Answer: At
         batcher = Batcher { lane in
             // Several places for an item, so that carts without a blocked bucket can pass those with it.
             BatchLimits(
-                places: lane.buckets.isEmpty ? max(store.concurrentBatches, 1) : 3, members: store.maximumBatchSize,
+                places: lane.buckets.isEmpty ? max(store.concurrentBatches, 2) : 3, members: store.maximumBatchSize,
                 buckets: maximumBuckets(lane.kind) ?? .max, stallTime: stallTime)
         } broadcast: { reply in
             reply.answer.isOutage ? { _ in Reply(answer: reply.answer) } : nil
@@ -82,7 +82,7 @@ final class GroupCommit<Kind: Hashable & Sendable, Request: Sendable, Answer: At
             case _ where error.detail == .leftOut:
                 reply.didWait ? .alone : grouping == .anyItem ? .anyItemAgain : .sameItems
             // Without an attempt there was no room for the batch, and its parts would need more.
-            case .busy: error.attempts > 0 && reply.isMixed ? .sameCart : nil
+            case .busy: error.attempts > 0 && reply.isMixed && grouping != .sameCart ? .sameCart : nil
             case .failed, .refusedByConstraint, .misconfigured: reply.isShared ? .alone : nil
             case .unavailable, .cancelled, .closed: nil
             }

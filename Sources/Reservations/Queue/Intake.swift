@@ -11,7 +11,7 @@ final class Intake: Sendable {
 
     private static let maximumGathered = 20_000
 
-    private let batcher: Batcher<Int, Entry, Answer>
+    private let batcher: Batcher<Int, Entry, Answer?>
 
     init(
         partition: Int, store: any QueueingReservationStore, queue: any ReservationQueue, board: TicketBoard,
@@ -42,6 +42,7 @@ final class Intake: Sendable {
         guard !Task.isCancelled, let answer = await batcher.submit((claim, limits, limit), key: 0) else {
             throw StoreError(.cancelled, "The task was cancelled before its request joined the queue.")
         }
+        guard let answer else { return try await enter(claim, limits: limits, until: limit) }
         return try answer.get()
     }
 }
@@ -66,10 +67,10 @@ private struct IntakeWriter: Sendable {
     /// A transaction has one request for each name. Repetitions share its outcome, and another request with that name comes later.
     ///
     /// - Parameter entries: `nil` for a caller who was cancelled.
-    func write(_ entries: [Entry?]) async -> [Answer] {
+    /// - Returns: `nil` for a request that must join the next batch.
+    func write(_ entries: [Entry?]) async -> [Answer?] {
         var firsts: [RequestName: Int] = [:]
         var groups: [[(index: Int, entry: Entry)]] = []
-        var later: [Entry?] = entries.map { _ in nil }
         for case (let index, let entry?) in entries.enumerated() {
             guard let group = firsts[entry.claim.name] else {
                 firsts[entry.claim.name] = groups.count
@@ -79,13 +80,10 @@ private struct IntakeWriter: Sendable {
             let first = groups[group][0].entry.claim
             if first.request == entry.claim.request, first.asker == entry.claim.asker {
                 groups[group].append((index, entry))
-            } else {
-                later[index] = entry
             }
         }
-        guard !groups.isEmpty else { return entries.map { _ in .failure(.cancelledBeforeSending) } }
-        let accepted = await accept(groups.map { $0.map(\.entry) })
-        var answers = await write(later)
+        var answers: [Answer?] = entries.map { _ in nil }
+        let accepted: [Answer] = groups.isEmpty ? [] : await accept(groups.map { $0.map(\.entry) })
         for (member, answer) in zip(groups.joined(), accepted) { answers[member.index] = answer }
         return answers
     }

@@ -2,9 +2,8 @@
 ///
 /// A claim need not wait for its turn to learn that its bucket is sold out, or that the store or the lock is unavailable.
 final class ClaimQueue: Sendable {
-    private typealias Request = (
-        claim: Claim, strategy: any BuiltInStrategy, store: any ReservationStore, hasReadStock: Bool
-    )
+    /// The batch only keeps the turn. The claim runs in its caller's task, whose task-local values a user's store may read.
+    private typealias Request = (turn: Promise<Bool>, done: Promise<Answer>, hasReadStock: Bool)
 
     private enum Answer {
         case result(StrategyResult, buckets: Int)
@@ -29,17 +28,22 @@ final class ClaimQueue: Sendable {
             default: return nil
             }
         } work: { _, members, _ in
-            let (claim, strategy, store, _) = members[0].request
-            guard members[0].markSent() else { return [.soldOut] }
-            let results = await strategy.attempt(ClaimBatch(members: [BatchMember(claim)], store: store))
-            return [.result(results[0], buckets: claim.cart.lines.count)]
+            guard members[0].markSent() else { return [] }
+            members[0].request.turn.fulfill(true)
+            return [await members[0].request.done.value]
         }
     }
 
     func attempt(
         _ claim: Claim, by strategy: any BuiltInStrategy, in store: any ReservationStore, hasReadStock: Bool = false
     ) async -> StrategyResult {
-        switch await batcher.submit((claim, strategy, store, hasReadStock), key: 0, buckets: claim.cart.buckets) {
+        let request: Request = (Promise(), Promise(), hasReadStock)
+        async let answer: Answer? = submit(request, buckets: claim.cart.buckets)
+        if await request.turn.value {
+            let results = await strategy.attempt(ClaimBatch(members: [BatchMember(claim)], store: store))
+            request.done.fulfill(.result(results[0], buckets: claim.cart.lines.count))
+        }
+        switch await answer {
         case .result(let result, _): return result
         case nil: return StrategyResult(.cancelledBeforeSending)
         case .soldOut:
@@ -49,6 +53,11 @@ final class ClaimQueue: Sendable {
             }
             return await attempt(claim, by: strategy, in: store, hasReadStock: true)
         }
+    }
+
+    private func submit(_ request: Request, buckets: [Bucket]) async -> Answer? {
+        defer { request.turn.fulfill(false) }
+        return await batcher.submit(request, key: 0, buckets: buckets)
     }
 }
 

@@ -28,6 +28,16 @@ final class LockedStrategy: BuiltInStrategy {
             // The store refuses a claim for an unknown bucket. If the bucket is made just now, its row still decides.
             return batch.members.count == 1 ? await batch.send(by: .atomic) : batch.fail(with: .leftOutOfBatch)
         }
+        // A cart that waited for a row under its lease would delay the buyers of its other items.
+        if batch.mayWait, let store = batch.store as? any BatchingStore, case let buckets = batch.buckets,
+            buckets.first?.item != buckets.last?.item
+        {
+            do throws(StoreError) {
+                try await store.awaitBuckets(buckets)
+            } catch {
+                return batch.members.map { _ in StrategyResult(error) }
+            }
+        }
         switch await tryOnce(batch) {
         case .success(let results): return results
         case .failure(let error) where mayFallBack && error.code == .unavailable:

@@ -7,7 +7,7 @@ import Reactor
 /// others wait, too. The connection that was used last is given first, so that those which are not needed grow old and go.
 ///
 /// Calls that may wait for rows have a limit of their own, so that locked rows cannot take the last connections. A call beyond that
-/// limit waits for one of the others to end. If they all seem blocked, it goes ahead on the condition that it does not wait for rows.
+/// limit waits for one of the others to end. If they seem blocked, it goes ahead on the condition that it does not wait for rows.
 struct PoolMachine {
     typealias ConnectionID = UInt64
     typealias WaiterID = UInt64
@@ -50,7 +50,9 @@ struct PoolMachine {
     /// Those whose turn has come while their limit was reached.
     private var parked: Deque<(waiter: WaiterID, isUrgent: Bool)> = []
     /// Since when each connection has been lent to a call that may wait for rows.
-    private var rowWaits: [ConnectionID: Instant] = [:]
+    private var rowWaits: [ConnectionID: (since: Instant, isReserved: Bool)] = [:]
+    /// When such a call last ended without having been blocked.
+    private var lastProgress: Instant?
     private var lastID: UInt64 = 0
     private var failures = 0
     private var lastFailure: DatabaseError?
@@ -79,7 +81,7 @@ struct PoolMachine {
         guard !isClosing else { return [.refuse(waiter, .closed)] }
         var actions = dropOld(at: now)
         let isFirst = urgent.isEmpty && (isUrgent || (waiters.isEmpty && freeForAll > 0))
-        if isFirst, !waitsForRows || parked.isEmpty && hasRoomForRowWait, !idle.isEmpty {
+        if isFirst, !waitsForRows || parked.isEmpty && hasRoomForRowWait(isReserved: false), !idle.isEmpty {
             return actions + [lend(to: waiter, isUrgent: isUrgent, waitsForRows: waitsForRows, at: now)]
         }
         if let refusal = standingRefusal(at: now) { return actions + [.refuse(waiter, refusal)] }
@@ -133,7 +135,7 @@ struct PoolMachine {
 
     mutating func release(_ id: ConnectionID, isUsable: Bool, at now: Instant) -> [Action] {
         guard let connection = connections[id], connection.use.isLent else { return [] }
-        rowWaits[id] = nil
+        if let wait = rowWaits.removeValue(forKey: id), now - wait.since < Self.blockedTime { lastProgress = now }
         guard isUsable, !isClosing, now < connection.end else { return remove(id) + serve(at: now) }
         connections[id]?.use = .idle(since: now)
         idle.append(id)
@@ -213,32 +215,41 @@ struct PoolMachine {
         limits.maximum - limits.reserved - connections.values.count { $0.use == .lent(isUrgent: false) }
     }
 
-    /// Calls that have had their connections for this long are taken to be blocked.
+    /// If no call that may wait for rows ends within this time, they are taken to be blocked.
     private static let blockedTime: Duration = .milliseconds(100)
 
-    private var hasRoomForRowWait: Bool { rowWaits.count < limits.rowWaits }
+    /// Urgent calls also have the reserved connections for that.
+    private func hasRoomForRowWait(isReserved: Bool) -> Bool {
+        rowWaits.values.count { $0.isReserved == isReserved } < (isReserved ? limits.reserved : limits.rowWaits)
+    }
 
     /// From when a call that may wait for rows can go.
     private func rowWaitersTurn(after now: Instant) -> Instant {
-        hasRoomForRowWait ? now : rowWaits.values.max().map { $0 + Self.blockedTime } ?? now
+        guard !hasRoomForRowWait(isReserved: false), let oldest = rowWaits.values.map(\.since).min() else { return now }
+        return max(oldest, lastProgress ?? oldest) + Self.blockedTime
     }
 
     private mutating func lend(to waiter: WaiterID, isUrgent: Bool, waitsForRows: Bool, at now: Instant) -> Action {
         let id = idle.removeLast()
         connections[id]?.use = .lent(isUrgent: isUrgent)
-        if waitsForRows, hasRoomForRowWait { rowWaits[id] = now }
+        let isReserved = waitsForRows && isUrgent && hasRoomForRowWait(isReserved: true)
+        if waitsForRows, hasRoomForRowWait(isReserved: isReserved) { rowWaits[id] = (now, isReserved) }
         return .give(id, to: waiter)
     }
 
-    private func canUnpark(at now: Instant) -> Bool {
-        parked.first.map { ($0.isUrgent || freeForAll > 0) && rowWaitersTurn(after: now) <= now } ?? false
+    /// The index of the parked call that can go now.
+    private func nextParked(at now: Instant) -> Int? {
+        guard !parked.isEmpty else { return nil }
+        let isTurn = rowWaitersTurn(after: now) <= now
+        if isTurn, freeForAll > 0 { return 0 }
+        return isTurn || hasRoomForRowWait(isReserved: true) ? parked.firstIndex(where: \.isUrgent) : nil
     }
 
     private mutating func serve(at now: Instant) -> [Action] {
         var actions: [Action] = []
         while !idle.isEmpty {
-            if canUnpark(at: now), urgent.isEmpty || hasRoomForRowWait {
-                let (waiter, isUrgent) = parked.removeFirst()
+            if urgent.isEmpty || hasRoomForRowWait(isReserved: false), let index = nextParked(at: now) {
+                let (waiter, isUrgent) = parked.remove(at: index)
                 actions.append(lend(to: waiter, isUrgent: isUrgent, waitsForRows: true, at: now))
                 continue
             }
@@ -248,8 +259,8 @@ struct PoolMachine {
             guard let waiter = isUrgent ? urgent.popFirst() : waiters.popFirst() else { break }
             row = isUrgent && mayServeOthers ? row + 1 : 0
             let waitsForRows = rowWaiters.remove(waiter) != nil
-            if waitsForRows, rowWaitersTurn(after: now) > now {
-                parked.insert((waiter, isUrgent), at: isUrgent ? parked.prefix(while: \.isUrgent).count : parked.count)
+            if waitsForRows, rowWaitersTurn(after: now) > now, !(isUrgent && hasRoomForRowWait(isReserved: true)) {
+                parked.append((waiter, isUrgent))
             } else {
                 actions.append(lend(to: waiter, isUrgent: isUrgent, waitsForRows: waitsForRows, at: now))
             }
@@ -264,7 +275,7 @@ struct PoolMachine {
         let opening = connections.values.count { $0.use == .opening }
         let isProbing = lastFailure != nil
         if let retryAt, now < retryAt { return [] }
-        let useful = urgent.count + min(waiters.count, max(freeForAll, 0)) + (canUnpark(at: now) ? 1 : 0)
+        let useful = urgent.count + min(waiters.count, max(freeForAll, 0)) + (nextParked(at: now) == nil ? 0 : 1)
         var wanted = max(useful - opening, limits.minimum - connections.count)
         wanted = min(wanted, limits.maximum - connections.count)
         if isProbing { wanted = min(wanted, 1 - opening) }
@@ -307,7 +318,7 @@ struct PoolLimits {
     var maximum: Int
     /// How many of them are for urgent calls only.
     var reserved = 0
-    /// How many of them may be waiting for rows.
+    /// How many of the others may be waiting for rows.
     var rowWaits: Int = .max
     var maximumWaiters: Int
     var lifetime: Duration

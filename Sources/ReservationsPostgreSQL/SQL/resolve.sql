@@ -221,7 +221,8 @@ END
 $$;
 
 -- One transaction by itself: ends holds whose time is up, the oldest first; of these buckets, or of all when the arrays are
--- NULL. Those that somebody else is ending are passed over, and a sweep of all also passes over buckets that stay locked.
+-- NULL. Those that somebody else is ending are passed over, and so are those with a bucket that stays locked, unless it was
+-- asked for.
 CREATE OR REPLACE FUNCTION expire(
     p_kinds text[], p_items text[], p_labels text[], p_nights text[], p_limit bigint
 ) RETURNS SETOF text LANGUAGE plpgsql AS $$
@@ -285,6 +286,14 @@ BEGIN
             ORDER BY r.expires_at LIMIT p_limit
             FOR NO KEY UPDATE OF r SKIP LOCKED
         ) s;
+        wanted := ARRAY(SELECT l.bucket_id FROM reservation_line l WHERE l.reservation_id = ANY (due));
+        IF NOT wanted <@ buckets THEN
+            IF NOT lock_buckets_briefly(wanted) THEN
+                blocked := locked_buckets(ARRAY(SELECT w FROM unnest(wanted) w WHERE w <> ALL (buckets)));
+                SELECT array_agg(d.id ORDER BY d.position) INTO due FROM unnest(due) WITH ORDINALITY AS d(id, position)
+                WHERE NOT blocked && ARRAY(SELECT l.bucket_id FROM reservation_line l WHERE l.reservation_id = d.id);
+            END IF;
+        END IF;
     END IF;
     IF due IS NULL THEN
         RETURN;

@@ -36,23 +36,28 @@ EXCEPTION WHEN lock_not_available THEN
 END
 $$;
 
--- Call this before you lock buckets of several items. It waits for each one that is locked, and holds none meanwhile:
--- otherwise the buyers of the other items would wait, too. Each exception rolls back the locks of its block.
-CREATE OR REPLACE FUNCTION await_buckets(p_ids bigint[]) RETURNS void LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan AS $$
+-- The buckets among these that another transaction has locked. The exception rolls back the locks that it takes to find out.
+CREATE OR REPLACE FUNCTION locked_buckets(p_ids bigint[]) RETURNS bigint[] LANGUAGE plpgsql AS $$
 DECLARE
     missed bigint[];
+BEGIN
+    missed := lock_free_buckets(p_ids);
+    RAISE SQLSTATE 'RS004';
+EXCEPTION WHEN SQLSTATE 'RS004' THEN
+    RETURN missed;
+END
+$$;
+
+-- Call this before you lock buckets of several items. It waits for each one that is locked, and holds none meanwhile:
+-- otherwise the buyers of the other items would wait, too.
+CREATE OR REPLACE FUNCTION await_buckets(p_ids bigint[]) RETURNS void LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan AS $$
+DECLARE
     wanted bigint;
 BEGIN
     IF (SELECT min(b.item) <> max(b.item) FROM (SELECT x.item FROM bucket x WHERE x.id = ANY (p_ids) OFFSET 0) b) IS NOT TRUE THEN
         RETURN;
     END IF;
-    BEGIN
-        missed := lock_free_buckets(p_ids);
-        RAISE SQLSTATE 'RS004';
-    EXCEPTION WHEN SQLSTATE 'RS004' THEN
-        NULL;
-    END;
-    FOREACH wanted IN ARRAY missed LOOP
+    FOREACH wanted IN ARRAY locked_buckets(p_ids) LOOP
         BEGIN
             PERFORM FROM bucket b WHERE b.id = wanted FOR NO KEY UPDATE;
             RAISE SQLSTATE 'RS004';

@@ -1,3 +1,4 @@
+import RedisLocksTesting
 import ReservationStoreConformance
 import Reservations
 import ReservationsPostgreSQL
@@ -129,6 +130,39 @@ struct LockedRowTests {
         case "return": _ = try await service.giveBack(hold.id, for: hold.holder)
         case "change": _ = try await service.orders.change(hold.id, to: [locked], for: hold.holder, key: "change")
         default: try await service.restock(locked.bucket, by: 1, actor: "stock", key: "delivery")
+        }
+    }
+
+    @Test("Under `locked`, a cart that waits for a row holds no lease on its other item")
+    func lease() async throws {
+        try await withShop { shop, store, bystander in
+            let bed = try LockTestBed()
+            var configuration = ReservationService.Configuration()
+            configuration.strategy = .locked(bed.locks)
+            let service = try ReservationService(store: store, configuration: configuration)
+            let cart = [Line(try await shop.stock("free", 9)), Line(try await shop.stock("locked", 9))]
+            let blocked = try await bystander.during([Self.lock], commits: false) { () async throws in
+                let blocked = try await bystander.start(until: "transactionid") {
+                    try await service.reserve(cart, for: "bob")
+                }
+                #expect(try await service.reserve([cart[0]], for: "ann").state == .held)
+                return blocked
+            }
+            #expect(try await blocked.value.state == .held)
+            await bed.shutdown()
+        }
+    }
+
+    @Test("An expired cart with a locked bucket keeps no other expired hold from being released")
+    func expiredCart() async throws {
+        try await withShop { shop, _, bystander in
+            let free = try await shop.stock("free", 2)
+            try await shop.outlive(shop.hold(Line(free), Line(shop.stock("locked", 1))))
+            try await shop.outlive(shop.hold(Line(free)))
+            let hold = try await bystander.during([Self.lock], commits: false) {
+                try await shop.hold(Line(free), by: "bob")
+            }
+            #expect(hold.state == .held)
         }
     }
 

@@ -62,6 +62,26 @@ struct PoolMachineTests {
         #expect(machine.allowsRowWait(on: 1))
     }
 
+    @Test("a lock timeout is no progress, and an urgent call may wait for rows on its reserved connection")
+    func blockedRowWaits() {
+        var machine = machine {
+            $0.maximum = 4
+            $0.reserved = 1
+            $0.rowWaits = 1
+        }
+        for waiter in UInt64(1)...3 { _ = machine.acquire(waiter, isUrgent: waiter == 3, at: now) }
+        for id in UInt64(1)...3 { _ = machine.opened(id, at: now) }
+        for id in UInt64(1)...3 { _ = machine.release(id, isUsable: true, at: now) }
+        #expect(machine.acquire(4, waitsForRows: true, at: now) == [.give(3, to: 4)])
+        #expect(machine.acquire(5, isUrgent: true, waitsForRows: true, at: now) == [.give(2, to: 5)])
+        #expect(machine.allowsRowWait(on: 2))
+        let later = now + .milliseconds(200)
+        _ = machine.release(3, isUsable: true, at: later)
+        #expect(machine.acquire(6, waitsForRows: true, at: later) == [.give(3, to: 6)])
+        #expect(machine.acquire(7, waitsForRows: true, at: later) == [.give(1, to: 7)])
+        #expect(!machine.allowsRowWait(on: 1))
+    }
+
     @Test("the line has an end")
     func boundedLine() {
         var machine = machine { $0.maximum = 1 }

@@ -145,6 +145,22 @@ struct FlashSaleTests {
         await bed.shutdown()
     }
 
+    @TaskLocal private static var buyer = ""
+
+    @Test("A user's store sees the task-local values of a buyer who has waited for a turn")
+    func taskLocals() async throws {
+        let strangers = Tally()
+        let store = ScriptedStore { _, claim, _ in
+            if claim.holder != Self.buyer { strangers.add() }
+            return nil
+        }
+        try await store.stockShirts(200)
+        let service = try ReservationService(store: store, configuration: .with(.optimistic(attempts: 1)))
+        let buyers = (1...200).map { number in Self.$buyer.withValue("\(number)") { buy(service, as: "\(number)") } }
+        #expect(await answers(buyers) == ["held": 200])
+        #expect(strangers.value == 0)
+    }
+
     @Test("Optimistic carts that overlap take turns, too")
     func carts() async throws {
         let store = Counting()

@@ -20,7 +20,7 @@ enum ManyItemChecks {
 
     private static func oneWrite(_ rig: Rig) async throws {
         let items = try await stock(rig, 6, each: 2)
-        let crowd = try Crowd(rig, configure: { $0.limits.liveHoldsPerHolder = 20 })
+        let crowd = try Crowd(rig)
         try await ShopChecker(rig).limit("item 1", to: 1)
         let places = try await crowd.blockAllPlaces()
         let wishes: [(holder: String, key: String, items: [Int])] = [

@@ -193,7 +193,7 @@ struct LockedRowTests {
                 _ = try await shop.service.cancel(hold.id, for: "ann")
                 return Int(hold.lines[0].bucket.label) ?? 0
             }
-            _ = try await best()
+            #expect(try await best() == (isAdding ? 140 : 100))
             let change = """
                 SELECT restock('seat', 'hall', n::text, '', \(isAdding ? 1 : -1), 1, 'x', NULL, NULL, NULL, NULL)
                 FROM generate_series(100, 139) n

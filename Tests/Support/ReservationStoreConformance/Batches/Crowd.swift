@@ -101,6 +101,9 @@ package final class BatchProbe: StoreWrapper, BatchingStore {
 }
 
 /// Buyers who are certain to form one batch: they come while the write of the holder `first` is held up.
+///
+/// The writes of the holder `blocker` are held up too, and then fail without reaching the store. Writes that run side by side
+/// wait only briefly for a lock, so on a slow machine one of them could be repeated.
 package struct Crowd: Sendable {
     package typealias Buyer = Task<Result<Reservation, ReservationError>, Never>
 
@@ -118,9 +121,9 @@ package struct Crowd: Sendable {
         probe = BatchProbe(
             try rig.batchingStore,
             before: { [gate] holders, buckets in
-                guard holders == ["first"] else { return await before(holders, buckets) }
+                guard holders == ["first"] || holders == ["blocker"] else { return await before(holders, buckets) }
                 await gate.wait()
-                return error
+                return holders == ["first"] ? error : StoreError(.failed, "Injected.")
             }, after: after)
         service = try rig.service(over: probe) {
             $0.timeout = .seconds(200)
@@ -130,9 +133,9 @@ package struct Crowd: Sendable {
     }
 
     /// Returns when the first buyer's write is held up.
-    package func block(_ buckets: Bucket...) async throws -> Buyer {
+    package func block(_ buckets: Bucket..., as holder: String = "first") async throws -> Buyer {
         let writes = probe.writes.count
-        let first = buy(buckets.map { Line($0) }, as: "first", key: "\(writes)")
+        let first = buy(buckets.map { Line($0) }, as: holder, key: "\(writes)")
         try await wait("the first is sent") { probe.writes.count > writes }
         return first
     }
@@ -140,7 +143,9 @@ package struct Crowd: Sendable {
     /// Holds up a write in each place for batches, so that all further buyers wait. Returns the number of places.
     @discardableResult
     package func blockAllPlaces() async throws -> Int {
-        for place in 0..<probe.concurrentBatches { _ = try await block(rig.stock(.counted("place \(place)"), 1)) }
+        for place in 0..<probe.concurrentBatches {
+            _ = try await block(rig.stock(.counted("place \(place)"), 1), as: "blocker")
+        }
         return probe.concurrentBatches
     }
 

@@ -100,7 +100,7 @@ enum ManyItemChecks {
             let blockers = 2 + crowd.probe.concurrentBatches
             var buyers: [Crowd.Buyer] = []
             for (index, item) in items.enumerated() {
-                let hold = try await rig.hold([Line(item)], by: index < blockers ? "first" : "ann")
+                let hold = try await rig.hold([Line(item)], by: index < blockers ? "blocker" : "ann")
                 buyers.append(
                     crowd.start { () async throws(ReservationError) in
                         guard kind == .confirm else { return try await crowd.service.cancel(hold.id, for: hold.holder) }
@@ -109,10 +109,12 @@ enum ManyItemChecks {
                 try await crowd.wait("it is sent") { crowd.probe.writes.count >= min(index + 1, blockers) }
             }
             try await crowd.release(whenWaiting: items.count - blockers)
-            try same(Set(await crowd.answers(buyers)), [kind == .confirm ? "confirmed" : "cancelled"], "The answers")
+            let answers = await crowd.answers(buyers).dropFirst(blockers)
+            try same(Set(answers), [kind == .confirm ? "confirmed" : "cancelled"], "The answers")
             try same(crowd.probe.writes.dropFirst(blockers), [items.count - blockers], "The writes")
+            let states = try await rig.store.states(of: Array(items.dropFirst(blockers)))
+            try same(Set(states.map { [$0.held, $0.sold] }), [[0, 1]], "Held and sold")
         }
-        try same(Set(try await rig.store.states(of: items).map { [$0.held, $0.sold] }), [[0, 1]], "Held and sold")
     }
 
     private static func silentLookups(_ rig: Rig) async throws {

@@ -24,6 +24,14 @@ redis_locks_file redis_locks_lua_forget_run = (const unsigned char[]){
 #embed "../RedisLocks/Scripts/forget_run.lua"
     , 0};
 
+redis_locks_file redis_locks_lua_resume = (const unsigned char[]){
+#embed "../RedisLocks/Scripts/resume.lua"
+    , 0};
+
+redis_locks_file redis_locks_lua_scan = (const unsigned char[]){
+#embed "../RedisLocks/Scripts/scan.lua"
+    , 0};
+
 redis_locks_file redis_locks_lua_occurrence = (const unsigned char[]){
 #embed "../RedisLocks/Scripts/occurrence.lua"
     , 0};

@@ -42,6 +42,8 @@ package struct RedisScriptCall {
     package var isAsking = false
     /// Whether it is meant for the present connection only: if that is lost before the call is sent, the call fails.
     package var isBoundToConnection: Bool = false
+    /// Whether it is sent with the read-only commands of Redis 7, for a user who may only read its keys.
+    package var isReadOnly: Bool = false
     private let keyCount: Int
     private let write: (inout RedisCommand) -> Void
 
@@ -68,7 +70,10 @@ package struct RedisScriptCall {
 
     /// EVALSHA, or EVAL where the server does not have the script.
     func command(bySource: Bool) -> RedisCommand {
-        var command = RedisCommand(verb: bySource ? "EVAL" : "EVALSHA")
+        var command =
+            isReadOnly
+            ? RedisCommand(verb: bySource ? "EVAL_RO" : "EVALSHA_RO")
+            : RedisCommand(verb: bySource ? "EVAL" : "EVALSHA")
         command.append(bySource ? script.source : script.sha1)
         command.append(keyCount)
         write(&command)

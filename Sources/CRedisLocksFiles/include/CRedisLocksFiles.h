@@ -20,6 +20,8 @@ extern redis_locks_file redis_locks_lua_record_term;
 extern redis_locks_file redis_locks_lua_release;
 extern redis_locks_file redis_locks_lua_release_batch;
 extern redis_locks_file redis_locks_lua_run_id;
+extern redis_locks_file redis_locks_lua_resume;
+extern redis_locks_file redis_locks_lua_scan;
 extern redis_locks_file redis_locks_lua_term;
 extern redis_locks_file redis_locks_lua_turn;
 

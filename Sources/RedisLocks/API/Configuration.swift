@@ -159,6 +159,14 @@ extension RedisLocks {
         /// checks on each connection that one server has all keys, but that check cannot find every such proxy: see `docs/redis.md`.
         public var batchesRequests: Bool = true
 
+        /// Called with a sentence when `runOnce` skips an occurrence although the job's record does not show that it has run, as when
+        /// two schedules share a name. The logger gets a warning in any case. Default `nil`.
+        public var onUnexplainedSkip: (@Sendable (String) -> Void)?
+
+        /// Set this to `false` for a client that only reads statuses, lists and leaders. Its Redis user then needs no permission to
+        /// write, and a request for a lock throws ``LockError/Code/misconfigured``. Default `true`.
+        public var takesLocks: Bool = true
+
         /// How many names one lock may cover: 1 ... 128. Default 16.
         public var maximumNamesPerLock = 16
 

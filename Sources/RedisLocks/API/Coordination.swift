@@ -1,4 +1,4 @@
-// The calls for modes, leaders and periodic jobs. They keep no state: `LockClient` and `PeriodicJob` do the work.
+// The calls for modes, detached locks, leaders and periodic jobs. They keep no state: `LockClient` and `PeriodicJob` do the work.
 extension RedisLocks {
     // MARK: Modes
 
@@ -59,6 +59,39 @@ extension RedisLocks {
         _ name: String, as mode: LockMode, ttl: Duration? = nil
     ) async throws(LockError) -> Lease? {
         try await client.acquireIfAvailable([name], as: mode, ttl: ttl)
+    }
+
+    // MARK: Detached locks
+
+    /// Takes over the lock `name`, which was detached with ``Lease/detach()``. The new lease has a greater fencing token.
+    ///
+    /// A handle works once, and the call does not wait. To release a detached lock, resume it and release the lease. To give it
+    /// more time, resume it and detach it again.
+    ///
+    /// After a retryable error, you can try the same handle again. But a takeover that fails or is cancelled halfway releases the
+    /// lock, and the next one then throws `leaseLost`.
+    ///
+    /// - Throws: ``LockError/Code/leaseLost(_:)`` if the lock has expired, was broken or was resumed before. Otherwise as
+    ///   ``acquire(_:ttl:wait:)-(String,_,_)``.
+    public func acquire(_ name: String, resuming handle: LockHandle, ttl: Duration? = nil) async throws(LockError)
+        -> Lease
+    {
+        try await client.acquire(client.request(name, resuming: handle, ttl: ttl, hasBody: false))
+    }
+
+    /// Takes over a detached lock as ``acquire(_:resuming:ttl:)`` does, runs `body` under it, and releases it.
+    ///
+    /// See ``withLock(_:ttl:wait:release:isolation:_:)-(String,_,_,_,_,_)`` for everything else.
+    public func withLock<Result>(
+        _ name: String,
+        resuming handle: LockHandle,
+        ttl: Duration? = nil,
+        release: ReleaseMode = .confirmed,
+        isolation: isolated (any Actor)? = #isolation,
+        _ body: nonisolated(nonsending) (Lease) async throws -> Result
+    ) async throws -> Result {
+        let request = try client.request(name, resuming: handle, ttl: ttl, hasBody: true)
+        return try await LeaseScope(client: client, request: request, mode: release).run(isolation: isolation, body)
     }
 
     // MARK: Leaders

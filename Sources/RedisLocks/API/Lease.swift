@@ -6,7 +6,7 @@ import Reactor
 /// may hold the name then. Hand the ``fencingToken`` to whatever you write to, and let it refuse smaller ones than it has
 /// seen: then a holder that was paused past its deadline can do no harm.
 ///
-/// A lease may be stored and passed on; it ends with ``release()``. One that is thrown away without it is released as well,
+/// A lease may be stored and passed on; it ends with ``release()`` or ``detach()``. One that is thrown away without them is released as well,
 /// and reported in the log as a mistake.
 public struct Lease: Sendable {
     let handle: LeaseHandle
@@ -93,6 +93,26 @@ public struct Lease: Sendable {
                 names: names, nodes: nodes)
         }
     }
+
+    /// Ends the lease in this process, but leaves the lock held. Returns a handle with which any process can resume the lock once:
+    /// see ``RedisLocks/acquire(_:resuming:ttl:)``.
+    ///
+    /// Nobody renews a detached lock, so it must be resumed within the time that was ``remaining``. Stop your work under the lease
+    /// before you detach it. The call sends nothing to the servers.
+    ///
+    /// - Throws: ``LockError/Code/misconfigured`` for the lease of a body, of several names, or of a name with a queue
+    ///   (``LockMode``), which all stay held. Otherwise as ``checkValid()``.
+    public func detach() async throws(LockError) -> LockHandle {
+        switch await handle.detach() {
+        case .detached(let handle): return handle
+        case .ended:
+            try checkValid()
+            throw .notHeldLease(names)
+        case .refused(let reason):
+            throw LockError(
+                .misconfigured, "The lease on \(names.quoted) cannot be detached, because \(reason).", names: names)
+        }
+    }
 }
 
 /// ``Lease``, for code that has a `Lease` of its own: `RedisLocks.Lease` is looked up in the class, not in the module.
@@ -115,6 +135,6 @@ extension LockError {
     }
 
     static func notHeldLease(_ names: [String]) -> LockError {
-        LockError(.notHeld, "The lease on \(names.quoted) was released before.", names: names)
+        LockError(.notHeld, "The lease on \(names.quoted) was released before, or detached.", names: names)
     }
 }

@@ -2,7 +2,8 @@
 public struct LockList: Sendable, Hashable {
     /// The locks, sorted by name.
     public internal(set) var locks: [HeldLock] = []
-    /// Whether the search stopped at a limit, so that more locks may be held. A longer prefix narrows the search.
+    /// Whether the search stopped at a limit, so that more locks may be held. If there are as many ``locks`` as you
+    /// allowed, raise that limit. Otherwise, narrow the search with a longer prefix.
     public internal(set) var isTruncated: Bool = false
     /// Why some servers could not be asked. In a Cluster, the locks of those shards are missing.
     public internal(set) var failures: [NodeReport] = []

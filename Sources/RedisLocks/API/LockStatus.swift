@@ -119,6 +119,9 @@ public struct LockStatus: Sendable, Hashable {
     public let name: String
     /// The last run that `runOnce` has recorded under this name; `nil` if no node that answered has a record.
     public let lastRun: Run?
+    /// The last run under this name that has really started, even if it has failed. Version 0.3.0 and earlier
+    /// ones do not record their starts, so beside them it may be missing or outdated.
+    public internal(set) var lastAttempt: RunAttempt?
     /// One entry for each node, in the order of the configuration.
     public let nodes: [Node]
 

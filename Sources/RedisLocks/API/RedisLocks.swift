@@ -318,7 +318,8 @@ public final class RedisLocks: Service, Sendable {
     ///
     /// It uses `SCAN`, so it needs the permission `+scan` and is no snapshot: a lock that comes or goes meanwhile may be missing.
     /// Only keys that expire and have one of this library's formats are listed. Each server is scanned for at most 30 s and
-    /// 100,000 matching keys; ``LockList/isTruncated`` tells whether that, or `limit`, has cut the list short.
+    /// 100,000 locks; ``LockList/isTruncated`` tells whether that, or `limit`, has cut the list short. Locks that are only
+    /// probable (``HeldLock/isProbable``) are left out first.
     ///
     /// - Parameters:
     ///   - prefix: what the names begin with. It is plain text, not a pattern.

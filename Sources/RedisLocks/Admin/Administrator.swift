@@ -28,7 +28,7 @@ struct Administrator {
     }
 
     private func checkReplicas() async throws(LockError) {
-        guard client.engine.runtime.hasFailoverGuard else { return }
+        guard client.engine.runtime.hasFailoverGuard, client.configuration.takesLocks else { return }
         let answers = try await poll.ask(.checkReplicas, of: [0], within: connectTimeout * 2)
         guard let reports = tooFew(answers) else { return }
         if areRefusals(answers) { throw .refusedByNodes(reports) }
@@ -55,8 +55,11 @@ struct Administrator {
         let holders = try await poll.ask(.readHolder(key, mayBeLarge: false), of: held, within: connectTimeout)
         for (node, response) in zip(held, holders.responses) { nodes[node].holderName = response.holding?.holderName }
         let runs = try await poll.ask(.lastRun(key, forgetting: nil), of: answering, within: connectTimeout)
-        return LockStatus(
+        let attempts = try await poll.ask(.lastAttempt(key, writing: nil), of: answering, within: connectTimeout)
+        var status = LockStatus(
             name: name, nodes: nodes, lastRun: LockStatus.Run.latest(of: runs.responses.compactMap(\.lastRun)))
+        status.lastAttempt = RunAttempt.latest(of: attempts.responses.compactMap(\.lastAttempt), since: status.lastRun)
+        return status
     }
 
     func breakLock(_ name: String) async throws(LockError) -> Bool {

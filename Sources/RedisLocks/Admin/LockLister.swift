@@ -30,11 +30,11 @@ struct LockLister {
             if Task.isCancelled { throw LockError(.cancelled, "The task was cancelled while it listed locks.") }
         }
         if list.locks.count > limit { list.isTruncated = true }
-        list.locks = Array(list.locks.prefix(limit))
+        list.locks = list.locks.prefix(limit).sorted { $0.name.utf8.lexicographicallyPrecedes($1.name.utf8) }
         return list
     }
 
-    /// Returns the keys in the order of their bytes.
+    /// Returns the keys in the order of their bytes, but those that are only probably locks last.
     private mutating func scan(for prefix: String) async throws(LockError) -> [LockName] {
         let answers = try await poll.askReachable(.scan(prefix: prefix), within: Self.scanTimeout)
         labels = answers.labels
@@ -44,6 +44,7 @@ struct LockLister {
             throw error
         }
         var names: Set<LockName> = []
+        var probable: Set<LockName> = []
         for (node, response) in answers.responses.enumerated() {
             for failure in response.scan?.failures ?? [response.failure?.outcome ?? .timedOut] {
                 note(failure, at: node)
@@ -51,9 +52,12 @@ struct LockLister {
             guard let scan = response.scan else { continue }
             asked.append(node)
             names.formUnion(scan.names)
+            probable.formUnion(scan.probableNames)
             if scan.isTruncated { list.isTruncated = true }
         }
-        return names.sorted { $0.bytes.lexicographicallyPrecedes($1.bytes) }
+        return [names, probable.subtracting(names)].flatMap {
+            $0.sorted { $0.bytes.lexicographicallyPrecedes($1.bytes) }
+        }
     }
 
     private mutating func read(_ names: [LockName]) async throws(LockError) {

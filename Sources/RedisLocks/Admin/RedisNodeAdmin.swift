@@ -9,6 +9,7 @@ struct RedisNodeAdmin {
     let completion: (NodeResponse) -> Void
 
     private static let readHolderScript = RedisScript(source: LockScripts.readHolder)
+    private static let scanScript: RedisScript = RedisScript(source: LockScripts.scan)
     private static let forgetRunScript = RedisScript(source: LockScripts.forgetRun)
 
     private var facts: ServerFacts { node.server.facts }
@@ -66,17 +67,25 @@ struct RedisNodeAdmin {
     func readHolder(of name: LockName, mayBeLarge: Bool, isAsking: Bool) {
         var call = RedisScriptCall(Self.readHolderScript, keys: [name.string], arguments: mayBeLarge ? ["large"] : [])
         call.isAsking = isAsking
-        node.run(call, deadline: deadline, decode: ScriptReply.holding) { response, _ in completion(response) }
+        read(by: call, deadline: deadline, decode: ScriptReply.holding, then: completion)
+    }
+
+    func readQueue(of name: LockName, isTracked: Bool) {
+        read(
+            by: TicketPrimitive.read(name), deadline: deadline, trackedKeys: isTracked ? [name.bytes] : [],
+            decode: ScriptReply.queue, then: completion)
+    }
+
+    func lastAttempt(of name: LockName, writing attempt: RunAttempt?, isAsking: Bool) {
+        let key = Keyspace.attemptKey(of: name)
+        let write = attempt.map { RedisCommand("SET", key, $0.record, "PX", "\($0.retention)") }
+        finish(with: write ?? RedisCommand("GET", key), isAsking: isAsking, decode: ScriptReply.lastAttempt)
     }
 
     func lastRun(of name: LockName, forgetting occurrence: Int64?, isAsking: Bool) {
         let key = Keyspace.occurrenceKey(of: name)
         guard let occurrence else {
-            let get = RedisCommand("GET", key)
-            node.connection.submit(isAsking ? [.asking, get] : [get], deadline: deadline) { results in
-                completion(node.response(to: results[results.count - 1], ScriptReply.lastRun))
-            }
-            return
+            return finish(with: RedisCommand("GET", key), isAsking: isAsking, decode: ScriptReply.lastRun)
         }
         var call = RedisScriptCall(Self.forgetRunScript, keys: [key], arguments: ["\(occurrence)"])
         call.isAsking = isAsking
@@ -110,22 +119,29 @@ struct RedisNodeAdmin {
         }
     }
 
-    /// Stops at ``KeyScan/mostKeys``, and when half of its time is over, so that there is an answer.
+    /// Stops when half of its time is over, so that there is an answer.
     func scan(for prefix: String) {
         let escaped = prefix.unicodeScalars.map { "*?[]\\".unicodeScalars.contains($0) ? "\\\($0)" : String($0) }
-        let now = node.reactor.now
+        let end = node.reactor.now + (deadline - node.reactor.now) / 2
         var scan = KeyScan()
-        func read(from cursor: String) {
-            scanPage(at: cursor, matching: escaped.joined() + "*") { next, keys in
-                for case .bulk(let key) in keys { scan.add(key) }
-                if next == "0" { return completion(.reply(.scanned(scan))) }
-                let hasTime = node.reactor.now < now + (deadline - now) / 2
-                if hasTime, scan.names.count < KeyScan.mostKeys { return read(from: next) }
-                scan.isTruncated = true
+        var cursor = "0"
+        func addPage(_ value: RedisValue) -> NodeReply? {
+            guard let page = value.array, page.count == 3, let next = page[0].string else { return nil }
+            for case .bulk(let key) in page[1].array ?? [] { scan.add(key, isProbable: false) }
+            for case .bulk(let key) in page[2].array ?? [] { scan.add(key, isProbable: true) }
+            cursor = next
+            return .pong
+        }
+        func readPage() {
+            let call = RedisScriptCall(Self.scanScript, keys: [], arguments: [cursor, escaped.joined() + "*"])
+            read(by: call, deadline: stepDeadline, decode: addPage) { response in
+                guard response.failure == nil else { return completion(response) }
+                if cursor != "0", node.reactor.now < end { return readPage() }
+                if cursor != "0" { scan.isTruncated = true }
                 completion(.reply(.scanned(scan)))
             }
         }
-        read(from: "0")
+        readPage()
     }
 
     // MARK: The boot record
@@ -201,7 +217,26 @@ struct RedisNodeAdmin {
         }
     }
 
-    private func finish(with command: RedisCommand, decode: @escaping (RedisValue) -> NodeReply?) {
-        node.connection.submit(command, deadline: deadline) { completion(node.response(to: $0, decode)) }
+    /// Runs a script that writes nothing. Redis 7 refuses `EVALSHA` to a user who may only read its keys.
+    private func read(
+        by call: RedisScriptCall, deadline: Instant, trackedKeys: [[UInt8]] = [],
+        decode: @escaping (RedisValue) -> NodeReply?, then next: @escaping (NodeResponse) -> Void
+    ) {
+        node.run(call, deadline: deadline, trackedKeys: trackedKeys, decode: decode) { refusal, _ in
+            guard refusal.failure?.outcome.phrase.hasPrefix("NOPERM") == true else { return next(refusal) }
+            var call = call
+            call.isReadOnly = true
+            node.run(call, deadline: deadline, trackedKeys: trackedKeys, decode: decode) { response, _ in
+                next(response.failure?.effect == .permanent ? refusal : response)
+            }
+        }
+    }
+
+    private func finish(
+        with command: RedisCommand, isAsking: Bool = false, decode: @escaping (RedisValue) -> NodeReply?
+    ) {
+        node.connection.submit(isAsking ? [.asking, command] : [command], deadline: deadline) { results in
+            completion(node.response(to: results[results.count - 1], decode))
+        }
     }
 }

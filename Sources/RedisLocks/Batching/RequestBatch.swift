@@ -23,7 +23,7 @@ struct RequestBatch {
             switch request {
             case .acquire(let acquire):
                 guard case .exclusive = acquire.kind, acquire.names.count == 1, acquire.block == 1, !acquire.isTracked,
-                    acquire.claim == nil
+                    acquire.claim == nil, acquire.handle == nil
                 else { return nil }
                 kind = .acquire(
                     ttl: acquire.ttl, guardTime: acquire.guardTime, isDurable: acquire.isDurable,

@@ -19,6 +19,12 @@ final class LeaseHandle: Sendable {
         client.engine.runtime.reactor.execute { [client] in withExtendedLifetime(client) {} }
     }
 
+    func detach() async -> DetachResult {
+        let result = await client.detach(grant)
+        if case .detached = result { isReleased.store(true, ordering: .relaxed) }
+        return result
+    }
+
     /// `nil` if another call has released it.
     func release(_ mode: ReleaseMode) async -> ReleaseResult? {
         if isReleased.exchange(true, ordering: .relaxed) { return nil }

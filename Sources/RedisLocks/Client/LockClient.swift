@@ -53,6 +53,10 @@ final class LockClient: Sendable {
     func request(_ strings: [String], as mode: LockMode = .exclusive, ttl: Duration?, wait: Wait?, hasBody: Bool)
         throws(LockError) -> LockRequest
     {
+        guard configuration.takesLocks else {
+            throw LockError(
+                .misconfigured, "This client takes no locks, because `takesLocks` is false.", names: strings)
+        }
         let names = try configuration.names(strings)
         var terms =
             ttl == nil || ttl == defaultTimes.ttl
@@ -61,6 +65,15 @@ final class LockClient: Sendable {
         try mode.apply(to: &terms, nodes: quorum.size)
         let held = try HeldLocks.names(in: self, besides: names)
         return engine.request(terms, wait: (wait ?? configuration.wait).budget, hasBody: hasBody, holding: held)
+    }
+
+    /// A takeover waits for nobody. Its time is for asking again after a lost response.
+    func request(_ name: String, resuming handle: LockHandle, ttl: Duration?, hasBody: Bool) throws(LockError)
+        -> LockRequest
+    {
+        var request = try request([name], ttl: ttl, wait: .upTo(configuration.connectTimeout), hasBody: hasBody)
+        request.handle = handle
+        return request
     }
 
     func acquire(_ request: LockRequest) async throws(LockError) -> Lease {
@@ -88,8 +101,9 @@ final class LockClient: Sendable {
     }
 
     private func wait(for request: LockRequest) async -> AcquireResult {
-        let result =
-            waitsOutPauses && request.mayQueue ? await waitOutPauses(for: request) : await waitOnce(for: request)
+        // A pause outlasts the key of a detached lease.
+        let mayWaitOut = waitsOutPauses && request.mayQueue && request.handle == nil
+        let result = mayWaitOut ? await waitOutPauses(for: request) : await waitOnce(for: request)
         observer.tell(result, of: request, on: engine.runtime.timers)
         return result
     }
@@ -139,6 +153,8 @@ final class LockClient: Sendable {
             engine.cancel(id)
         }
     }
+
+    func detach(_ grant: Grant) async -> DetachResult { await suspend { engine.detach(grant, completion: $0) } }
 
     /// Not cancellable, and bounded in time.
     func release(_ grant: Grant, _ mode: ReleaseMode) async -> ReleaseResult {

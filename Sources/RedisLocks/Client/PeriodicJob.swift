@@ -6,16 +6,19 @@ struct PeriodicJob {
 
     private let client: LockClient
     private let occurrence: Occurrence
+    /// `nil` if the caller has named the occurrence.
+    private let period: Duration?
 
     /// - Parameter instant: in ms since 1970.
-    init(_ name: String, instant: Int64, period: Duration = .seconds(86_400), in client: LockClient) throws(LockError) {
+    init(_ name: String, instant: Int64, period: Duration? = nil, in client: LockClient) throws(LockError) {
         guard instant >= 0 else {
             throw LockError(
                 .misconfigured, "The occurrence of \([name].quoted) is \(instant); use milliseconds since 1970.",
                 names: [name])
         }
         self.client = client
-        occurrence = Occurrence(name: try LockName(name), instant: instant, period: period.milliseconds)
+        self.period = period.map { .milliseconds($0.milliseconds) }
+        occurrence = Occurrence(name: try LockName(name), instant: instant, period: period?.milliseconds ?? 86_400_000)
     }
 
     /// The period in which the caller's clock is now.
@@ -48,14 +51,58 @@ struct PeriodicJob {
                 recordError = error
                 return .alreadyDone
             }
-            try lease.checkValid()
-            let result = try await body(lease)
-            // A body that was cancelled may have returned early.
-            if guarantee == .untilDone, !Task.isCancelled { await recordSuccess(lease, request.terms.times) }
-            return .ran(result)
+            return .ran(try await attempt(body, guarantee, under: lease, request.terms.times))
         }
         if let recordError { throw recordError }
+        switch outcome {
+        case .ran: break
+        case .alreadyDone: await reportSkip(afterWaiting: nil, request.terms.times)
+        case .runningElsewhere, nil: await reportSkip(afterWaiting: wait.budget, request.terms.times)
+        }
         return outcome ?? .runningElsewhere
+    }
+
+    private nonisolated(nonsending) func attempt<Result>(
+        _ body: LockBody.Closure<Result>, _ guarantee: RunGuarantee, under lease: Lease, _ times: LockTimes
+    ) async throws -> Result {
+        try lease.checkValid()
+        var attempt = RunAttempt(
+            occurrence: occurrence.instant, period: period, started: client.engine.runtime.wallClock(),
+            result: .unfinished, holderName: client.configuration.holderName)
+        await record(attempt, under: lease, times)
+        try lease.checkValid()
+        let result: Result
+        do {
+            result = try await body(lease)
+        } catch {
+            attempt.result = .failed
+            await record(attempt, under: lease, times)
+            throw error
+        }
+        // A body that was cancelled may have returned early.
+        attempt.result = Task.isCancelled ? .failed : .succeeded
+        if guarantee == .untilDone, attempt.result == .succeeded { await recordSuccess(lease, times) }
+        await record(attempt, under: lease, times)
+        return result
+    }
+
+    /// It is only for operators, so it may fail. Without the lease, it could overwrite the attempt of the next holder.
+    private func record(_ attempt: RunAttempt, under lease: Lease, _ times: LockTimes) async {
+        guard lease.isValid else { return }
+        _ = await askAll(.lastAttempt(occurrence.name, writing: attempt), times)
+    }
+
+    private func reportSkip(afterWaiting wait: Duration?, _ times: LockTimes) async {
+        let runs = await askAll(.lastRun(occurrence.name, forgetting: nil), times)?.responses ?? []
+        let attempts = await askAll(.lastAttempt(occurrence.name, writing: nil), times)?.responses ?? []
+        let run = LockStatus.Run.latest(of: runs.compactMap(\.lastRun))
+        let skip = SkippedRun(
+            name: occurrence.name.string, occurrence: occurrence.instant, period: period, wait: wait, lastRun: run,
+            lastAttempt: RunAttempt.latest(of: attempts.compactMap(\.lastAttempt), since: run))
+        guard let warning = skip.warning else { return }
+        client.observer.log(
+            .warning, "A periodic job was skipped", ["names": [.string(skip.name)], "reason": "\(warning)"])
+        client.configuration.onUnexplainedSkip?(warning)
     }
 
     /// The work is done, so a failure is not the caller's: an error would invite a repetition.
@@ -90,15 +137,8 @@ struct PeriodicJob {
     /// Due only if a majority says so, and no node knows better: the others may have forgotten.
     private func ask(_ occurrence: Occurrence, _ times: LockTimes) async throws(LockError) -> Bool {
         let name = occurrence.name.string
-        let answers: ([String], [NodeResponse])? = await client.engine.withNodes { nodes, done in
-            nodes.gather(from: Array(nodes.quorum.nodes)) { node, answer in
-                let deadline = client.now + nodes.timeout(at: node, times)
-                nodes.send(.occurrence(occurrence), to: node, deadline: deadline, completion: answer)
-            } completion: {
-                done((nodes.labels, $0))
-            }
-        }
-        guard let (labels, responses) = answers else { throw .closedClient([name]) }
+        guard let answers = await askAll(.occurrence(occurrence), times) else { throw .closedClient([name]) }
+        let (labels, responses) = (answers.labels, answers.responses)
         if responses.contains(.reply(.occurrence(.done))) { return false }
         if client.quorum.isReached(by: responses.count { $0 == .reply(.occurrence(.due)) }) { return true }
         if let error = LockError.tooFewAnswers(responses, of: labels, to: "keep the record of", name) { throw error }
@@ -108,5 +148,12 @@ struct PeriodicJob {
                 + "\(Duration.milliseconds(occurrence.period).inSeconds) ahead of the server's clock, and would suppress all runs "
                 + "until then; check this machine's clock, and that the occurrence is in milliseconds.",
             names: [name])
+    }
+
+    /// `nil` when the client is closing.
+    private func askAll(_ request: NodeRequest, _ times: LockTimes) async -> NodePoll.Answers? {
+        try? await NodePoll(client: client).ask(of: Array(client.quorum.nodes)) { [client] nodes, node, answer in
+            nodes.send(request, to: node, deadline: client.now + nodes.timeout(at: node, times), completion: answer)
+        }
     }
 }

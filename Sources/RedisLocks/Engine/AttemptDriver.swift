@@ -37,6 +37,7 @@ final class AttemptDriver {
         request = AcquireRequest(terms, owner: owner ?? context.makeOwner())
         (request.block, request.isTracked) = (block, isTracked)
         request.claim = claim
+        request.handle = waiter.handle
         send(took: .zero)
     }
 

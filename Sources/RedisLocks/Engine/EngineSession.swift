@@ -4,6 +4,7 @@ final class EngineSession {
     let waiters: WaiterDriver
     let tickets: TicketDriver
     let leases: LeaseDriver
+    let takeovers: ResumeDriver
     let observers: LeaderWatchDriver
 
     init(_ context: EngineContext) {
@@ -11,11 +12,13 @@ final class EngineSession {
         leases = LeaseDriver(context)
         tickets = TicketDriver(context, leases: leases)
         waiters = WaiterDriver(context, tickets: tickets, leases: leases)
+        takeovers = ResumeDriver(context, leases: leases)
         observers = LeaderWatchDriver(context)
         leases.onLoss = { [weak self] in self?.waiters.holderLost($0) }
         context.nodes.onReady = { [weak self] in
             self?.tickets.nodesAreReady()
             self?.waiters.nodesAreReady()
+            self?.takeovers.nodesAreReady()
         }
         context.nodes.observe { [weak self] in
             self?.isIdle == false
@@ -26,10 +29,13 @@ final class EngineSession {
         }
     }
 
-    private var isIdle: Bool { waiters.isEmpty && tickets.isEmpty && leases.isEmpty && observers.isEmpty }
+    private var isIdle: Bool {
+        waiters.isEmpty && tickets.isEmpty && leases.isEmpty && observers.isEmpty && takeovers.isEmpty
+    }
 
     func admit(_ request: LockRequest, completion: @escaping (AcquireResult) -> Void) {
         switch request.terms.kind {
+        case .exclusive where request.handle != nil: takeovers.admit(request, completion: completion)
         case .exclusive: waiters.admit(request, completion: completion)
         case .ticket: tickets.admit(request, completion: completion)
         }
@@ -39,6 +45,7 @@ final class EngineSession {
         tickets.cancel(id)
         waiters.cancel(id)
         observers.cancel(id)
+        takeovers.cancel(id)
     }
 
     /// Returns the result if no node is waited for; otherwise `later` gets it.
@@ -51,10 +58,18 @@ final class EngineSession {
         return known
     }
 
+    func detach(_ id: LockRequest.ID) -> DetachResult {
+        let result = leases.detach(id)
+        // Those next in line ask the nodes, which refuse them.
+        if case .detached = result { waiters.holderLost(id) }
+        return result
+    }
+
     func close() {
         waiters.close()
         tickets.close()
         observers.close()
+        takeovers.close()
         leases.close()
     }
 }

@@ -99,6 +99,14 @@ final class LeaseDriver {
         return .lost(reason)
     }
 
+    /// Forgets the lease, and leaves its keys on the nodes.
+    func detach(_ id: LockRequest.ID) -> DetachResult {
+        guard let lease = leases[id], lease.shared.status(at: context.now) == .held else { return .ended }
+        if let reason = lease.holder.reasonNotToDetach { return .refused(reason: reason) }
+        drive(take(id)) { machine, _ in machine.detach() }
+        return .detached(LockHandle(of: lease.request.owner))
+    }
+
     private func take(_ id: LockRequest.ID) -> Lease {
         guard let lease = leases.removeValue(forKey: id) else { preconditionFailure("Request \(id) has no lease.") }
         return lease
@@ -158,6 +166,7 @@ final class LeaseDriver {
             var request = lease.request
             request.isTracked = false
             request.claim = nil
+            request.handle = nil
             request.kind.ticket?.prepareRepair()
             send(.acquire(request), to: node, for: lease) {
                 $0.repairAnswered(by: node, with: $1, at: $2, using: &self.context.generator)

@@ -21,6 +21,7 @@ package actor LockEngine {
         case acquire(LockRequest, @Sendable (AcquireResult) -> Void)
         case release(LockRequest.ID, LeaseState, began: Instant, ReleaseMode, @Sendable (ReleaseResult?) -> Void)
         case abandon(LockRequest.ID, LeaseState)
+        case detach(LockRequest.ID, @Sendable (DetachResult) -> Void)
         case leader(
             LockName, LeaderWatchStateMachine.Question, LockRequest.ID,
             @Sendable (LeaderWatchStateMachine.Answer) -> Void)
@@ -93,6 +94,11 @@ package actor LockEngine {
         submit(.release(grant.id, grant.state, began: grant.began, mode, completion))
     }
 
+    /// Ends the lease in this process, and sends nothing.
+    package nonisolated func detach(_ grant: Grant, completion: @escaping @Sendable (DetachResult) -> Void) {
+        submit(.detach(grant.id, completion))
+    }
+
     /// The holder threw its lease away: release it, and say so, for that is a mistake in the program.
     nonisolated func abandon(_ grant: Grant) { submit(.abandon(grant.id, grant.state)) }
 
@@ -124,6 +130,9 @@ package actor LockEngine {
                 report(.leaseAbandoned(names: lease.names.map(\.string)))
             }
             _ = session?.release(id) { _ in }
+        case .detach(let id, let completion):
+            let result = session?.detach(id) ?? .ended
+            turns.afterTurn { completion(result) }
         case .leader(let name, let question, let id, let completion):
             guard let session = open() else { return completion(.failure(.closedClient([name.string]))) }
             session.observers.add(id, name, question) { answer in turns.afterTurn { completion(answer) } }

@@ -48,7 +48,7 @@ package final class GuardedNode: MasterNode {
         case .initialize: initialize(request, deadline: deadline) { completion($0, nil) }
         case .release(let names, _, _): release(request, of: names.count, isAsking, deadline, completion)
         case .lastRun(_, forgetting: .some): write(request, isAsking, deadline, completion)
-        case .look, .readQueue, .readHolder, .lastRun, .scan, .breakLock, .findTokens, .propose:
+        case .look, .readQueue, .readHolder, .lastRun, .lastAttempt, .scan, .breakLock, .findTokens, .propose:
             node.send(request, isAsking: isAsking, deadline: deadline, completion: completion)
         }
     }
@@ -123,7 +123,7 @@ package final class GuardedNode: MasterNode {
         terms.inquire(by: deadline) { [self] result in
             // Without its term, that a name is free there says nothing.
             if case .failure(let failure) = result,
-                terms.status == nil || terms.status?.surplus != nil || failure.effect == .permanent
+                terms.status == nil || terms.status?.surplus != nil || failure.effect == .permanent && rules.needsTerm
             {
                 return completion(.failure(failure))
             }

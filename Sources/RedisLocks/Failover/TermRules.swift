@@ -10,6 +10,8 @@ package struct TermRules: Sendable, Equatable {
     package let clockSkew: Duration
     /// Whether the addresses that a master tells of its replicas can be reached: not so behind a managed endpoint.
     package let asksReplicas: Bool
+    /// Whether the client takes locks. Otherwise it can do without recording a term.
+    let needsTerm: Bool
 
     /// Servers count whole seconds, by their clock's boundaries.
     private static let rounding: Duration = .seconds(1)
@@ -29,6 +31,7 @@ package struct TermRules: Sendable, Equatable {
         pause = configuration.longestLeaseWithMargin
         clockSkew = configuration.maximumClockSkew
         asksReplicas = isDiscovered
+        needsTerm = configuration.takesLocks
     }
 
     /// Whether replicas could show that the pause is needless.

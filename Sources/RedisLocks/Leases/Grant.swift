@@ -32,3 +32,11 @@ package enum ReleaseResult: Sendable, Equatable {
     /// No answer in time: the names expire by themselves.
     case unknown([NodeReport])
 }
+
+package enum DetachResult: Sendable {
+    case detached(LockHandle)
+    /// It was released, detached or lost before.
+    case ended
+    /// It is still held. The reason completes "The lease cannot be detached, because ...".
+    case refused(reason: String)
+}

@@ -8,7 +8,7 @@ struct LeaseStateMachine {
         /// For good. Its keys stay until the holder, which may still be winding down, lets go.
         case lost(LeaseLossReason)
         case releasing(ReleaseRound)
-        /// It was lost, and its holder has let go.
+        /// Its holder has detached it, or has let go after it was lost.
         case abandoned
     }
 
@@ -259,6 +259,13 @@ struct LeaseStateMachine {
             return releaseInBackground(at: quorum.nodes)
         case .releasing, .abandoned: impossible("is released")
         }
+    }
+
+    /// Its keys stay on the nodes, for whoever resumes it.
+    mutating func detach() -> [Action] {
+        guard !hasEnded else { impossible("is detached") }
+        state = .abandoned
+        return [.invalidate]
     }
 
     mutating func releaseAnswered(by node: Int, with response: NodeResponse) -> [Action] {

@@ -96,7 +96,7 @@ struct NodeFactory: Sendable {
         }
         guard let rules else { return node }
         let replicated = RedisReplicatedMaster(
-            node, needsWait: rules.confirmations > 0, shard: shard, reactor: reactor)
+            node, needsWait: rules.confirmations > 0 && configuration.takesLocks, shard: shard, reactor: reactor)
         return GuardedNode(
             node, replicated, rules: rules, timeout: configuration.connectTimeout, timers: reactor, turns: reactor)
     }

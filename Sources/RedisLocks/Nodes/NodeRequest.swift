@@ -21,6 +21,8 @@ package enum NodeRequest: Sendable, Equatable {
     case readHolder(LockName, mayBeLarge: Bool)
     /// Reads the record of a periodic job. If that is of the occurrence to forget, it is set back.
     case lastRun(LockName, forgetting: Int64?)
+    /// Reads the last attempt of a periodic job, or replaces it.
+    indirect case lastAttempt(LockName, writing: RunAttempt?)
     /// Finds the keys that begin with this text, and could be the names of locks.
     case scan(prefix: String)
     /// Deletes a name, whoever holds it. Never its tokens.
@@ -53,6 +55,8 @@ package struct AcquireRequest: Sendable, Equatable {
     package var term: Term?
     /// Set if the request respects the claims of older waiters, and leaves one itself.
     package var claim: WaiterClaim?
+    /// Set if the request takes the name only from the detached lease that has this handle.
+    package var handle: LockHandle?
 
     package init(
         names: [LockName], owner: OwnerID, ttl: Int64, block: Int64 = 1, top: Int64 = 0, guardTime: Int64 = 0,

@@ -8,6 +8,7 @@ package enum NodeResponse: Sendable, Equatable {
     var queue: LockStatus.Queue? { if case .reply(.queue(let queue)) = self { queue } else { nil } }
     var holding: Holding? { if case .reply(.holding(let holding)) = self { holding } else { nil } }
     var lastRun: LockStatus.Run? { if case .reply(.lastRun(let run)) = self { run } else { nil } }
+    var lastAttempt: RunAttempt? { if case .reply(.lastAttempt(let attempt)) = self { attempt } else { nil } }
     var scan: KeyScan? { if case .reply(.scanned(let scan)) = self { scan } else { nil } }
 
     /// Whether a ticket that got this answer may be waiting in the queue. A node also keeps tickets during a pause.
@@ -49,6 +50,8 @@ package enum NodeReply: Sendable, Equatable {
     indirect case holding(Holding?)
     /// `nil` without a record.
     indirect case lastRun(LockStatus.Run?)
+    /// `nil` if none is recorded, and in reply to a write.
+    indirect case lastAttempt(RunAttempt?)
     indirect case scanned(KeyScan)
     /// What `look` saw: nobody holds the name. Otherwise it answers `held`.
     case free

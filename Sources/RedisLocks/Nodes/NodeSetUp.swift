@@ -6,6 +6,7 @@ struct NodeSetUp: Sendable {
     private let allowsEviction: Bool
     private let needsRunID: Bool
     private let isGuarded: Bool
+    private let takesLocks: Bool
     private let facts: FactsCell
 
     /// The scripts' commands, tried on a missing key: some users may take locks, but not renew or release them.
@@ -18,11 +19,13 @@ struct NodeSetUp: Sendable {
         self.identity = identity
         self.facts = facts
         self.isGuarded = isGuarded
+        takesLocks = configuration.takesLocks
         allowsEviction = configuration.unsafeAllowEviction
         needsRunID = !identity.isAlone || configuration.restartGuard == .on
     }
 
     var preamble: RedisPreamble {
+        guard takesLocks else { return RedisPreamble(commands: ServerFacts.commands) { verdict(on: $0) } }
         let loads = (ExclusivePrimitive.scripts + (isGuarded ? [ExclusivePrimitive().guardedAcquire] : [])).map(
             \.loadCommand)
         return RedisPreamble(commands: ServerFacts.commands + Self.probes + loads) { verdict(on: $0) }

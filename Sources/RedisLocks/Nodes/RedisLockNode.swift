@@ -90,6 +90,10 @@ final class RedisLockNode: MasterNode {
         switch request {
         case .acquire(let request) where request.kind != .exclusive: take(request, deadline: deadline, completion)
         case .acquire(let request):
+            if let handle = request.handle {
+                let call = ExclusivePrimitive().acquire(request, resuming: handle, on: server)
+                return run(call, deadline: deadline, decode: ScriptReply.acquire, completion)
+            }
             if let claim = request.claim, acceptsClaims {
                 return acquire(request, claiming: claim, deadline, completion)
             }
@@ -104,10 +108,6 @@ final class RedisLockNode: MasterNode {
         case .align(let names, let owner, let top):
             let call = ExclusivePrimitive().align(names, owner: owner, top: top)
             run(call, deadline: deadline, decode: ScriptReply.extend, completion)
-        case .readQueue(let name, let isTracked):
-            run(
-                TicketPrimitive.read(name), deadline: deadline, trackedKeys: isTracked ? [name.bytes] : [],
-                decode: ScriptReply.queue, completion)
         case .occurrence(let occurrence):
             var call = occurrence.call
             call.isAsking = isAsking
@@ -116,8 +116,10 @@ final class RedisLockNode: MasterNode {
         case .ping, .checkReplicas: ping(deadline: deadline, completion)
         case .raise(let name, let top): admin.raiseSequence(of: name, to: top)
         case .inspect(let name, let tokens): admin.inspect(name, tokens: tokens)
+        case .readQueue(let name, let isTracked): admin.readQueue(of: name, isTracked: isTracked)
         case .readHolder(let name, let mayBeLarge):
             admin.readHolder(of: name, mayBeLarge: mayBeLarge, isAsking: isAsking)
+        case .lastAttempt(let name, let attempt): admin.lastAttempt(of: name, writing: attempt, isAsking: isAsking)
         case .lastRun(let name, let occurrence): admin.lastRun(of: name, forgetting: occurrence, isAsking: isAsking)
         case .scan(let prefix): admin.scan(for: prefix)
         case .findTokens: admin.findTokens()

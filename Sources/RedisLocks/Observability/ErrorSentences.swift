@@ -8,6 +8,13 @@ extension LockError {
         LockError(.cancelled, "The task was cancelled while it waited for the lock \(names.quoted).", names: names)
     }
 
+    static func spentHandle(_ names: [String]) -> LockError {
+        LockError(
+            .leaseLost(.taken),
+            "The lock \(names.quoted) cannot be resumed: it has expired or was broken, or its handle was used before or "
+                + "belongs to another lock. Others may hold it now.", names: names)
+    }
+
     static func tooManyWaiters(_ names: [String], _ limit: Int) -> LockError {
         LockError(
             .overloaded,
@@ -142,6 +149,11 @@ extension LockError {
             names: names, nodes: reports)
     }
 
+    /// Each version of Redis has its own words for it, and most of them do not name the key.
+    private static func deniesKey(_ reason: String) -> Bool {
+        reason.contains("key") && ["permissions to access", "can't access"].contains(where: reason.contains)
+    }
+
     static func refusedByNodes(_ reports: [NodeReport], names: [String] = []) -> LockError {
         let refusal = reports.first { if case .refused = $0.outcome { true } else { false } }
         let reason = refusal?.reasonWithAddress ?? "no reason given"
@@ -156,6 +168,9 @@ extension LockError {
             } else if reason.contains("INFO is refused inside a script") {
                 "The failover guard calls INFO inside a script, which this server forbids, as Redis Cloud does. Allow it, use "
                     + "Redlock, or set `failoverGuard` to `.unsafeOff` and rely on fencing tokens after a failover. \(reason)"
+            } else if let name = names.lazy.compactMap({ try? LockName($0) }).first, deniesKey(reason) {
+                "The Redis user may not access a key of the lock \([name.string].quoted). Allow the keys "
+                    + "\(Keyspace.patterns(of: name).quoted), as `docs/redis.md#the-user` describes. \(reason)"
             } else if ["NOPERM", "can't run this command", "ACL failure in script"].contains(where: reason.contains) {
                 "The server or its Redis user does not allow a command that locks need; grant the permissions "
                     + "that `docs/redis.md#the-user` lists. "

@@ -9,6 +9,8 @@ struct ExclusivePrimitive: LockPrimitive {
     private static let guardedAcquire = RedisScript(source: LockScripts.term + LockScripts.acquire)
     private static let turn: RedisScript = RedisScript(source: LockScripts.turn)
     private static let guardedTurn: RedisScript = RedisScript(source: LockScripts.term + LockScripts.turn)
+    private static let resume: RedisScript = RedisScript(source: LockScripts.resume)
+    private static let guardedResume: RedisScript = RedisScript(source: LockScripts.term + LockScripts.resume)
 
     /// Loaded on each new connection. Other scripts are sent when they are first needed.
     static var scripts: [RedisScript] { [acquire, extend, release] }
@@ -38,6 +40,13 @@ struct ExclusivePrimitive: LockPrimitive {
             for number in [claim.client, claim.age, claim.grace, claim.budget] { command.append(number) }
         }
         return request.term.map { call.wrapped(in: Self.guardedTurn, adding: $0.arguments) } ?? call
+    }
+
+    /// The same as `acquire`, but it takes the name only from a detached lease.
+    func acquire(_ request: AcquireRequest, resuming handle: LockHandle, on server: FactsCell) -> RedisScriptCall {
+        let call = acquire(request, lanesOf: request.names, on: server).wrapped(
+            in: Self.resume, adding: [handle.secret])
+        return request.term.map { call.wrapped(in: Self.guardedResume, adding: $0.arguments) } ?? call
     }
 
     func extend(_ names: [LockName], owner: OwnerID, ttl: Int64) -> RedisScriptCall {

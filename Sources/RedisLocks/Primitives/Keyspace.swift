@@ -46,6 +46,14 @@ package enum Keyspace {
     /// The last occurrence of a periodic job that has run.
     package static func occurrenceKey(of name: LockName) -> String { key("done", of: name) }
 
+    /// The last run of a periodic job that has started.
+    package static func attemptKey(of name: LockName) -> String { key("attempt", of: name) }
+
+    /// The keys that a lock may use, as ACL patterns.
+    static func patterns(of name: LockName) -> [String] {
+        [name.string, fenceKey(of: name), key("*", of: name), "{redis-locks:*}\(fenceSuffix)", bootKey]
+    }
+
     /// The first braces put it in the name's slot. With the second, a plain lock's permission `~{prefix*}:fence` covers it.
     private static func key(_ purpose: String, of name: LockName) -> String {
         "{\(String(decoding: name.tag, as: UTF8.self))}:\(name.string):{\(purpose)}\(fenceSuffix)"

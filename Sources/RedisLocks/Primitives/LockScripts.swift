@@ -7,6 +7,9 @@ package enum LockScripts {
     package static let release = String(cString: redis_locks_lua_release)
     package static let queue: String = acquireFunction + String(cString: redis_locks_lua_queue)
     package static let turn: String = acquireFunction + String(cString: redis_locks_lua_turn)
+    static let resume: String = acquireFunction + String(cString: redis_locks_lua_resume)
+    static let scan: String =
+        "local function read_holder(KEYS, ARGV)\n\(readHolder)end\n" + String(cString: redis_locks_lua_scan)
     static let acquireBatch: String = acquireFunction + String(cString: redis_locks_lua_acquire_batch)
     static let releaseBatch: String = String(cString: redis_locks_lua_release_batch)
     static let runID: String = String(cString: redis_locks_lua_run_id)

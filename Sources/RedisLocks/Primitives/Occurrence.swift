@@ -23,8 +23,10 @@ package struct Occurrence: Sendable, Equatable {
         self.claim = claim
     }
 
+    package var retention: Int64 { Self.retention(period: period) }
+
     /// At least two months, for a scheduler that passes its own instants may fire once a month.
-    package var retention: Int64 { max(2 * period, 62 * 86_400_000) }
+    static func retention(period: Int64) -> Int64 { max(2 * period, 62 * 86_400_000) }
 
     var call: RedisScriptCall {
         RedisScriptCall(Self.script, keys: 1) { command in

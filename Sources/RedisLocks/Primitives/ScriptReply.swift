@@ -50,6 +50,10 @@ enum ScriptReply {
 
     static func lastRun(_ value: RedisValue) -> NodeReply? { .lastRun(value.string.flatMap(LockStatus.Run.init)) }
 
+    static func lastAttempt(_ value: RedisValue) -> NodeReply? {
+        if case .bulk(let record) = value { .lastAttempt(RunAttempt(record: record)) } else { .lastAttempt(nil) }
+    }
+
     static func queue(_ value: RedisValue) -> NodeReply? {
         guard let fields = value.array, fields.count == 3, let waiting = fields[0].integer,
             let admitted = fields[1].integer, let holders = fields[2].array

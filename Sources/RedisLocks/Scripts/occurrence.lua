@@ -10,5 +10,7 @@ local time = redis.call('TIME')
 if ARGV[1] - ARGV[3] > time[1] * 1000 + math.floor(time[2] / 1000) then return -1 end
 local kept, mine = redis.call('GET', KEYS[1]), ARGV[1] .. ' ' .. ARGV[2]
 if kept and kept ~= mine and (tonumber(string.match(kept, '^%d+')) or -1) >= tonumber(ARGV[1]) then return 0 end
-if ARGV[2] ~= '' then redis.call('SET', KEYS[1], mine, 'PX', ARGV[4]) end
+if ARGV[2] == '' then return 1 end
+-- A repetition names its occurrence instead of its period, and must not shorten the record of a yearly job.
+redis.call('SET', KEYS[1], mine, 'PX', string.format('%.0f', math.max(ARGV[4] + 0, redis.call('PTTL', KEYS[1]))))
 return 1

@@ -18,6 +18,16 @@ package struct LockRequest: Sendable {
     var isProlonged: Bool = false
     /// Told each new place in the server's queue.
     var onPosition: (@Sendable (Int) -> Void)?
+    /// Set if it takes over a detached lease, instead of waiting for the name.
+    package var handle: LockHandle?
+
+    var reasonNotToDetach: String? {
+        if hasBody { return "its body would go on working without the lock; take the lock with `acquire` instead" }
+        if terms.names.count > 1 { return "it covers several names; only a plain lock on one name can be detached" }
+        guard terms.kind != .exclusive else { return nil }
+        return
+            "it was granted through a queue; only a plain lock can be detached, on a name that nobody uses in another mode"
+    }
 
     /// Whether it may stand in line, or must be answered at once.
     var mayQueue: Bool { budgetEnd > started }

@@ -22,6 +22,7 @@ extension InMemoryRedis {
         switch request {
         case .acquire(let arguments):
             switch (arguments.kind, arguments.claim) {
+            case (.exclusive, _) where arguments.handle != nil: decode(try resume(arguments, at: now), Self.acquired)
             case (.exclusive, nil): decode(acquire(arguments, runID: runID, at: now), Self.acquired)
             case (.exclusive, let claim?): try TurnScript(arguments, claim, at: now).run(on: &self)
             case (.ticket(let ticket), _): try take(ticket, arguments, at: now)
@@ -40,9 +41,10 @@ extension InMemoryRedis {
             .reply(.holding(holding(of: name, at: now)))
         case .lastRun(let name, let occurrence):
             .reply(.lastRun(try lastRun(of: name, forgetting: occurrence, at: now)))
+        case .lastAttempt(let name, let attempt):
+            .reply(.lastAttempt(try lastAttempt(of: name, writing: attempt, at: now)))
         case .scan(let prefix):
-            .reply(
-                .scanned(keys(at: now).keys.reduce(into: KeyScan()) { if $1.starts(with: prefix.utf8) { $0.add($1) } }))
+            .reply(.scanned(scan(for: prefix, at: now)))
         case .propose(let arguments, let names):
             decode(acquire(arguments, lanesOf: names, runID: runID, at: now), Self.acquired)
         case .extend(let names, let owner, let ttl, .exclusive):

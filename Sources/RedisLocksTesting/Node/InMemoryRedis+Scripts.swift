@@ -15,6 +15,23 @@ extension InMemoryRedis {
         }
     }
 
+    /// RESUME.
+    mutating func resume(_ request: AcquireRequest, at now: WallTime) throws(ScriptError) -> Reply {
+        let name = request.names[0].bytes
+        let holder = try get(name, at: now) ?? []
+        guard
+            holder == request.owner.bytes
+                || request.handle?.secret.utf8.elementsEqual(holder.prefix(OwnerID.length)) == true
+        else { return .array([.integer(0), .text(""), .integer(-1), .integer(now.microseconds)]) }
+        var nameless = request
+        nameless.names = []
+        let reply = try runAcquire(nameless, lanesOf: request.names, runID: runID, at: now)
+        if case .array(let fields) = reply, [.integer(1), .integer(2)].contains(fields[0]) {
+            set(name, request.owner.bytes, expiringIn: request.ttl, at: now)
+        }
+        return reply
+    }
+
     /// EXTEND.
     package mutating func extend(names: [LockName], owner: OwnerID, ttl: Int64, at now: WallTime) -> Reply {
         reply { redis throws(ScriptError) in
@@ -48,7 +65,8 @@ extension InMemoryRedis {
         {
             return .done
         }
-        if occurrence.claim != nil { set(key, mine, expiringIn: occurrence.retention, at: now) }
+        let retention = max(occurrence.retention, remaining(key, at: now))
+        if occurrence.claim != nil { set(key, mine, expiringIn: retention, at: now) }
         return .due
     }
 
@@ -61,6 +79,23 @@ extension InMemoryRedis {
         let holderName = HolderName.read(from: value.dropFirst(digits))
         guard digits == OwnerID.length, holderName != nil || value.count == digits else { return nil }
         return Holding(.plain(holderName: holderName), remaining: left)
+    }
+
+    /// SCAN, in one page.
+    func scan(for prefix: String, at now: WallTime) -> KeyScan {
+        keys(at: now).keys.reduce(into: KeyScan()) { scan, key in
+            guard key.starts(with: prefix.utf8), let holding = holding(of: LockName(key: key), at: now) else { return }
+            scan.add(key, isProbable: holding.kind == .plain(holderName: nil))
+        }
+    }
+
+    mutating func lastAttempt(of name: LockName, writing attempt: RunAttempt?, at now: WallTime) throws(ScriptError)
+        -> RunAttempt?
+    {
+        let key = Array(Keyspace.attemptKey(of: name).utf8)
+        guard let attempt else { return try get(key, at: now).flatMap(RunAttempt.init) }
+        set(key, Array(attempt.record.utf8), expiringIn: attempt.retention, at: now)
+        return nil
     }
 
     /// FORGET RUN, or without an occurrence only the reading of the record.

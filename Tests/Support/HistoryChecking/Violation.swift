@@ -15,6 +15,8 @@ package struct Violation: Error, Sendable, Hashable, CustomStringConvertible {
         case lostLeaseHeld, renewedWithoutMajority
         /// Its deadline is later than that of the keys at a majority of the nodes.
         case outlivesKeys
+        /// The handle of a detached lease has worked twice.
+        case resumedTwice
         /// Beyond the maximum hold.
         case heldTooLong
         /// Less of it was left than the minimum validity when it was handed out.

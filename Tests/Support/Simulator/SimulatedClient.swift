@@ -110,11 +110,12 @@ final class SimulatedClient: TimerScheduler, TurnScheduler, @unchecked Sendable 
 
     /// Asks the engine as a task does. Returns what cancels the request.
     func acquire(
-        _ terms: LockTerms, wait: Duration, hasBody: Bool = false,
+        _ terms: LockTerms, wait: Duration, hasBody: Bool = false, resuming handle: LockHandle? = nil,
         completion: @escaping @Sendable (AcquireResult) -> Void
     ) -> LockRequest.ID {
         guard let engine else { preconditionFailure("\(label) has no engine.") }
-        let request = engine.request(terms, wait: wait, hasBody: hasBody)
+        var request = engine.request(terms, wait: wait, hasBody: hasBody)
+        request.handle = handle
         engine.acquire(request, completion: completion)
         return request.id
     }

@@ -39,6 +39,7 @@ final class SimulatedTask: @unchecked Sendable {
     private var deadline: Int64 = 0
     private var raw: RawAttempt?
     private var isLast = false
+    private var handle: LockHandle?
 
     init(client: SimulatedClient, index: Int) {
         self.client = client
@@ -89,6 +90,9 @@ final class SimulatedTask: @unchecked Sendable {
         operationsLeft -= 1
         let isHasty = world.plan.isTokenStorm || client.random.chance(150)
         let wait = isHasty ? 0 : client.random.between(0, world.plan.catalogue.maximumTTL)
+        if !client.plan.isRaw, let (name, handle) = world.handles.next() {
+            return ask([name], terms: client.random.pick(world.plan.terms), wait: wait, resuming: handle)
+        }
         ask(world.randomNames(&client.random), terms: client.random.pick(world.plan.terms), wait: wait)
     }
 
@@ -101,10 +105,11 @@ final class SimulatedTask: @unchecked Sendable {
 
     var isDone: Bool { phase == .done || phase == .idle }
 
-    private func ask(_ names: [LockName], terms: LockTerms, wait: Int64) {
+    private func ask(_ names: [LockName], terms: LockTerms, wait: Int64, resuming handle: LockHandle? = nil) {
+        self.handle = handle
         var terms = terms
         terms = terms.with(names: names)
-        if world.plan.hasModes, !client.plan.isRaw {
+        if world.plan.hasModes, !client.plan.isRaw, handle == nil {
             terms = terms.with(client.random.pick(LockMode.mixed), nodes: world.servers.count)
         }
         self.terms = terms
@@ -119,7 +124,8 @@ final class SimulatedTask: @unchecked Sendable {
         let id = operation
         let hasBody = client.random.chance(500)
         let completion: @Sendable (AcquireResult) -> Void = { [self] in answered($0, id) }
-        waiter = client.acquire(terms, wait: .nanoseconds(wait), hasBody: hasBody, completion: completion)
+        waiter = client.acquire(
+            terms, wait: .nanoseconds(wait), hasBody: hasBody, resuming: handle, completion: completion)
         if phase == .asking, !isLast, world.plan.faults.has(.cancellation), client.random.chance(200) {
             let moment = world.now + client.random.between(0, 20 * world.plan.latency)
             world.push(.cancel, at: moment, client.index, Int32(index), 0, UInt32(id))
@@ -137,10 +143,12 @@ final class SimulatedTask: @unchecked Sendable {
         guard id == operation else { return }
         switch result {
         case .failed(let error):
+            if error.code == .leaseLost(.taken) { world.sometimes.note(.handleRefused) }
             world.refused(id, error, isLast: isLast)
             rest()
         case .granted(let grant):
             world.granted(grant)
+            if let handle { world.resumed(handle, by: id) }
             client.noteLease(grant, of: id)
             self.grant = grant
             hold(grant.state)
@@ -266,6 +274,15 @@ final class SimulatedTask: @unchecked Sendable {
             return rest()
         }
         guard let grant else { return }
+        guard world.plan.hasModes, !world.isHealed, client.random.chance(600) else { return release(grant, of: id) }
+        client.engine?.detach(grant) { [self, name = names[0]] result in
+            guard case .detached(let handle) = result else { return release(grant, of: id) }
+            world.handles.post(handle, of: name)
+            if id == operation { rest() }
+        }
+    }
+
+    private func release(_ grant: Grant, of id: Int) {
         client.engine?.release(grant) { [self] result in
             if result == .released { world.released(id) }
             if id == operation { rest() }

@@ -27,6 +27,7 @@ package final class Simulation: @unchecked Sendable {
     private(set) var isHealed = false
 
     var history = LockHistory()
+    var handles: SimulatedHandles = SimulatedHandles()
     var violations: [Violation] = []
     var sometimes = SometimesCounts()
     private(set) var eventCount = 0

@@ -128,6 +128,8 @@ package enum Sometimes: Int, CaseIterable, Sendable {
     case renewedEarly
     /// A token that was handed on as one of a block.
     case handedOff
+    /// A detached lease was taken over, or its handle was refused.
+    case resumed, handleRefused
     /// A client was told of a change.
     case told
     /// Tasks waited for a name of somebody else's in a world without other faults.
@@ -150,7 +152,9 @@ package enum Sometimes: Int, CaseIterable, Sendable {
     /// Tasks of all modes stood in line in a world without faults.
     case line
 
-    package var needsModes: Bool { [.woken, .wakeUpLost, .yielded, .plainTicket, .line].contains(self) }
+    package var needsModes: Bool {
+        [.woken, .wakeUpLost, .yielded, .plainTicket, .line, .resumed, .handleRefused].contains(self)
+    }
 }
 
 package struct SometimesCounts: Sendable {

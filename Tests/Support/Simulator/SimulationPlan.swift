@@ -22,7 +22,7 @@ package struct SimulationOptions: Sendable, Hashable {
     package var withoutFaults: SimulationFaults = []
     package var maximumClients = Int.max
     package var maximumOperations = Int.max
-    /// Whether tasks also take fair, shared and counted locks. A seed then means another schedule.
+    /// Whether tasks also take fair, shared and counted locks, and detach leases. A seed then means another schedule.
     package var hasModes: Bool
 
     package init(regime: SimulationRegime? = nil, hasModes: Bool = false) {

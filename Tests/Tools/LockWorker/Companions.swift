@@ -2,7 +2,7 @@ import RedisLocks
 
 /// Further tasks of a worker, which take other names at the same moment as the worker, so that requests travel in batches.
 ///
-/// All workers share these names, and the history has their leases, so exclusion and the order of tokens are checked for them too.
+/// One of them detaches and resumes its lease. All workers share these names, and the history has their leases, so exclusion and the order of tokens are checked for them too.
 struct Companions {
     private static let tasks: Int = 6
     private static let names: Int = 24
@@ -15,6 +15,9 @@ struct Companions {
         try await withThrowingDiscardingTaskGroup { group in
             for task in 0..<Self.tasks {
                 group.addTask { try await hold(on: locks, as: "\(client.name)\(label)-companion-\(task)") }
+            }
+            group.addTask {
+                try await Handover(client: client, holder: "\(client.name)\(label)-handover").run(on: locks)
             }
             try await work()
         }

@@ -91,7 +91,9 @@ struct ModeFleet: Sendable {
     func waitUntilNothingIsLeft() async throws {
         try await waitUntil("only tokens and records are left") {
             try servers.filter(\.isAnswering).flatMap { try $0.command("KEYS", "*").split(separator: "\n") }
-                .allSatisfy { $0.wholeMatch(of: #/\{[^}]*\}(.*\{done\})?:fence/#) != nil || $0 == Keyspace.bootKey }
+                .allSatisfy {
+                    $0.wholeMatch(of: #/\{[^}]*\}(.*\{(done|attempt)\})?:fence/#) != nil || $0 == Keyspace.bootKey
+                }
         }
     }
 }

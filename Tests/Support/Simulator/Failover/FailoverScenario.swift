@@ -4,7 +4,7 @@
 package enum FailoverScenario: String, CaseIterable, Sendable {
     /// Crashes, restarts, cuts, stalls and promotions by chance, with one to four replicas.
     case random
-    /// The same with fair, shared and counted locks among the plain ones.
+    /// The same with fair, shared and counted locks among the plain ones, and with detached leases.
     case randomModes
     /// The master crashes, and its replicas have everything: no pause is needed.
     case cleanFailover

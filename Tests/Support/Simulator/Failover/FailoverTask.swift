@@ -13,13 +13,14 @@ final class FailoverTask: @unchecked Sendable {
         var wait: ClosedRange<Int64>
         var hold: ClosedRange<Int64>
         var repeats = true
-        /// One of these each time; none for plain locks only.
+        /// One of these each time; none for plain locks only. With modes, tasks also detach and resume leases.
         var modes: [LockMode] = []
     }
 
     /// Of all tasks.
     final class Log {
         var history = LockHistory()
+        var handles: SimulatedHandles = SimulatedHandles()
         /// When the acquire began that a grant goes back to, by process and grant.
         var origins: [SIMD2<UInt64>: Int64] = [:]
     }
@@ -50,13 +51,17 @@ final class FailoverTask: @unchecked Sendable {
 
     func begin() {
         guard !isStopped else { return isDone = true }
-        self.terms = self.terms.with(names: loop.random.pick(habit.names))
-        let terms = habit.modes.isEmpty ? self.terms : self.terms.with(loop.random.pick(habit.modes), nodes: 1)
+        let delivery = habit.modes.isEmpty ? nil : log.handles.next()
+        self.terms = self.terms.with(names: delivery.map { [$0.name] } ?? loop.random.pick(habit.names))
+        let terms =
+            habit.modes.isEmpty || delivery != nil
+            ? self.terms : self.terms.with(loop.random.pick(habit.modes), nodes: 1)
         operation = log.history.operations.count
         log.history.operations.append(
             LockOperation(id: operation, client: label, names: terms.nameStrings, invoked: loop.now))
         log.history.operations[operation].share = terms.share
-        let request = engine.request(terms, wait: .nanoseconds(draw(habit.wait)), hasBody: false)
+        var request = engine.request(terms, wait: .nanoseconds(draw(habit.wait)), hasBody: false)
+        request.handle = delivery?.handle
         engine.acquire(request) { [self] result in
             log.history.operations[operation].returned = loop.now
             switch result {
@@ -100,6 +105,15 @@ final class FailoverTask: @unchecked Sendable {
         guard let (grant, timer) = held.take() else { return }
         loop.cancel(timer)
         log.history.operations[operation].releaseInvoked = loop.now
+        guard !habit.modes.isEmpty, !isStopped, loop.random.chance(400) else { return release(grant) }
+        engine.detach(grant) { [self] result in
+            guard case .detached(let handle) = result else { return release(grant) }
+            log.handles.post(handle, of: terms.names[0])
+            rest()
+        }
+    }
+
+    private func release(_ grant: Grant) {
         engine.release(grant) { [self] result in
             if result == .released { log.history.operations[operation].releaseReturned = loop.now }
             rest()

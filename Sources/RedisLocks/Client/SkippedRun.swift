@@ -1,0 +1,38 @@
+/// An occurrence that was not run here, and whether the job's record shows that it has run elsewhere.
+struct SkippedRun {
+    let name: String
+    let occurrence: Int64
+    /// `nil` if the caller named the occurrence.
+    let period: Duration?
+    /// How long the caller waited in vain for the job's lock; `nil` if it got the lock.
+    let wait: Duration?
+    let lastRun: LockStatus.Run?
+    let lastAttempt: RunAttempt?
+
+    /// A caller that waits less may have lost the race to one that has not yet recorded its start.
+    private static let timeToRecord: Duration = .seconds(1)
+
+    /// What to tell the operator; `nil` if the skip is an ordinary duplicate.
+    var warning: String? {
+        guard let reason else { return nil }
+        let start = lastAttempt.map { attempt in
+            let holder = attempt.holderName.map { " by \(HolderName.quoted($0))" } ?? ""
+            let schedule = attempt.period.map { ", with a period of \($0.inSeconds)" } ?? ""
+            return " The last run was started\(holder) for occurrence \(attempt.occurrence)\(schedule)."
+        }
+        return "The job \([name].quoted) was skipped for occurrence \(occurrence), because \(reason).\(start ?? "") "
+            + "If several schedules share this name, give each its own."
+    }
+
+    private var reason: String? {
+        if let later = lastRun?.occurrence, later > occurrence { return "the later occurrence \(later) is recorded" }
+        let attempt = lastAttempt?.occurrence == occurrence ? lastAttempt : nil
+        // An attempt without a period may be a repetition of this very schedule.
+        if let other = attempt?.period, other != period { return "another schedule has the same occurrence" }
+        if lastRun?.occurrence == occurrence, lastRun?.isForgotten == false { return nil }
+        if attempt?.result == .unfinished { return nil }
+        guard let wait else { return "a node counts it as done, but its record could not be read" }
+        guard wait >= Self.timeToRecord || lastAttempt?.result == .unfinished else { return nil }
+        return "it is due, but its lock was held for another purpose"
+    }
+}

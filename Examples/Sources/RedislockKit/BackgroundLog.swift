@@ -1,6 +1,7 @@
 import Dispatch
 import Foundation
 import Logging
+import RedisLocks
 
 /// Writes the log to stderr from a queue of its own.
 ///
@@ -48,6 +49,10 @@ package struct BackgroundLog: LogHandler {
     /// Writes one line after what the log has so far, as ``Console/complain(_:)`` does.
     package static func complain(_ sentence: String) {
         queue.async { Console.complain(sentence) }
+    }
+
+    @Sendable static func complain(ofPause error: LockError) {
+        complain("waiting for the servers' pause to end. \(Failure.namingFlags(in: error.message))")
     }
 
     /// Returns when all is written. If nobody reads it for a second, ends the process with this status: `exit` would wait for the

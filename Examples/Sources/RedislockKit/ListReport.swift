@@ -46,9 +46,14 @@ struct ListReport: Encodable, Sendable {
     }
 
     /// For stderr, if locks may be missing.
-    var caveat: String? {
+    func caveat(limit: Int) -> String? {
         var reasons = problems
-        if truncated { reasons.append("the search stopped at its limit; narrow it with --prefix, or raise --maximum") }
+        if truncated, locks.count == limit {
+            reasons.append("the list stopped at its limit of \(limit); narrow it with --prefix, or raise --maximum")
+        } else if truncated {
+            reasons.append(
+                "the search stopped at its limit of 30 s or 100,000 locks on a server; narrow it with --prefix")
+        }
         return reasons.isEmpty ? nil : "more locks may be held: \(reasons.joined(separator: "; "))"
     }
 }

@@ -13,6 +13,7 @@ package struct NodeSet: Sendable {
     package var restartGuard = RedisLocks.Configuration.RestartGuard.automatic
     package var failoverGuard = FailoverGuardChoice.automatic
     package var allowsEviction = false
+    package var batchesRequests: Bool = true
     // `nil` leaves the library's default.
     package var driftFactor: Double?
     package var maximumClockSkew: Duration?
@@ -69,6 +70,7 @@ package struct NodeSet: Sendable {
         configuration.unsafeAllowPlaintextPasswords = allowsPlaintextPassword
         configuration.unsafeAllowEviction = allowsEviction
         configuration.nodeTimeout = nodeTimeout
+        configuration.batchesRequests = batchesRequests
         configuration.credentials = passwordFile?.provider
         if let maximumClockSkew { configuration.maximumClockSkew = maximumClockSkew }
         if let driftFactor { configuration.driftFactor = driftFactor }

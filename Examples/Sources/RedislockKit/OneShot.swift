@@ -21,7 +21,7 @@ package struct OneShot: Sendable {
 
     /// Prints the state of a key.
     package func status(of key: String, asJSON: Bool) async -> Answer {
-        await withLocks { locks in
+        await withLocks(configuration(takesLocks: false)) { locks in
             let report = StatusReport(try await locks.status(of: key))
             // Prints what it knows even if that is only why it knows nothing.
             try answer(asJSON ? try report.json() : report.text)
@@ -36,7 +36,7 @@ package struct OneShot: Sendable {
 
     /// Prints who leads, and with `follow` each change, for as long as somebody reads it.
     package func leader(of key: String, follow: Bool, asJSON: Bool) async -> Answer {
-        await withLocks { locks in
+        await withLocks(configuration(takesLocks: false)) { locks in
             for try await leader in locks.leaders(of: key) {
                 let report = LeaderReport(key: key, leader: leader)
                 let hasReader = try answer(asJSON ? Printable.json(report, onOneLine: true) : report.text)
@@ -48,39 +48,50 @@ package struct OneShot: Sendable {
 
     /// Prints the locks that are held.
     package func list(prefix: String, limit: Int, asJSON: Bool) async -> Answer {
-        await withLocks { locks in
+        await withLocks(configuration(takesLocks: false)) { locks in
             let report = ListReport(try await locks.heldLocks(prefix: prefix, limit: limit))
             try answer(asJSON ? Printable.json(report, onOneLine: false) : report.text)
             // A majority of several nodes has all locks, but each shard of a Cluster has its own.
-            return (nodes.urls.count == 1 && !report.problems.isEmpty ? .unreachable : .success, report.caveat)
+            return (
+                nodes.urls.count == 1 && !report.problems.isEmpty ? .unreachable : .success, report.caveat(limit: limit)
+            )
         }
     }
 
     /// Makes a periodic job's last run due again, or says what that would do.
     package func forgetLastRun(of key: String, confirmed: Bool) async -> Answer {
-        await withLocks { locks in
+        await withLocks(configuration(takesLocks: true)) { locks in
             guard confirmed else {
                 try await locks.connect()
-                try answer(
-                    "\(key): "
-                        + (try await locks.status(of: key).lastRun.map { RunReport($0).text } ?? "no run is recorded"))
+                let runs = StatusReport(try await locks.status(of: key)).runs
+                try answer("\(key): \(runs.isEmpty ? "no run is recorded" : runs.joined(separator: "\n"))")
                 return (
                     .usage,
                     "nothing was changed; add --yes to forget the last run of \(key), so that it can run again"
                 )
             }
-            let wait: Duration = nodes.defaultWait(.seconds(30), outlasting: nodes.maximumTTL)
-            let forgotten = try await locks.forgetLastRun(of: key, wait: .upTo(wait)).map {
-                "the run of \(RunReport.describe($0)) was forgotten"
+            try await locks.connect()
+            let status = try await locks.status(of: key)
+            var due = status.lastAttempt?.occurrence ?? status.lastRun?.occurrence
+            var result = "there is no run to forget"
+            // A run that failed under --until-done was never recorded, and the run before it must stay done.
+            if status.lastAttempt?.result != .failed || due == status.lastRun?.occurrence {
+                await EnclosingLocks().warnOfDeadlock(on: key, share: .whole, asking: locks)
+                let wait: Duration = nodes.defaultWait(.seconds(30), outlasting: nodes.maximumTTL)
+                if let forgotten = try await locks.forgetLastRun(of: key, wait: .upTo(wait)) {
+                    result = "the run of \(RunReport.describe(forgotten)) was forgotten"
+                    due = max(forgotten, due ?? forgotten)
+                }
             }
-            try answer("\(key): \(forgotten ?? "there is no run to forget")")
+            try answer("\(key): \(result)")
+            if let due { try answer("To repeat the run, replace --once-per and --offset with: --occurrence \(due)") }
             return (.success, nil)
         }
     }
 
     /// Removes a lock, or says what that would do.
     package func breakLock(_ key: String, confirmed: Bool) async -> Answer {
-        await withLocks { locks in
+        await withLocks(configuration(takesLocks: true)) { locks in
             guard confirmed else {
                 try await locks.connect()
                 try answer(StatusReport(try await locks.status(of: key)).text)
@@ -98,7 +109,7 @@ package struct OneShot: Sendable {
 
     /// Makes new nodes vote, and prints what became of each.
     package func initialize(force: Bool) async -> Answer {
-        await withLocks { locks in
+        await withLocks(configuration(takesLocks: true)) { locks in
             // Its error says what to do about replicas that are missing.
             if nodes.countsReplicas { try await locks.connect() }
             let report = InitReport(nodes: try await locks.initializeNodes(force: force).map { .init($0) })
@@ -131,10 +142,17 @@ package struct OneShot: Sendable {
         }
     }
 
-    private func withLocks(_ body: (RedisLocks) async throws -> Answer) async -> Answer {
-        let locks: RedisLocks
+    func configuration(takesLocks: Bool) -> RedisLocks.Configuration {
         var configuration = nodes.configuration()
         configuration.holderName = ThisProcess.holderName
+        configuration.takesLocks = takesLocks
+        return configuration
+    }
+
+    func withLocks(_ configuration: RedisLocks.Configuration, _ body: (RedisLocks) async throws -> Answer) async
+        -> Answer
+    {
+        let locks: RedisLocks
         do {
             locks = try RedisLocks(nodes.lockNodes, configuration: configuration, logger: logger)
         } catch {

@@ -21,8 +21,14 @@ struct RunReport: Encodable, Sendable {
     }
 
     /// As `--occurrence` takes it, and as a time.
-    static func describe(_ occurrence: Int64) -> String {
-        let time = Date(timeIntervalSince1970: Double(occurrence / 1000)).formatted(.iso8601)
-        return "occurrence \(occurrence) (\(time))"
+    static func describe(_ occurrence: Int64) -> String { "occurrence \(occurrence) (\(time(occurrence)))" }
+
+    /// Adds the time to each occurrence that a sentence of the library names.
+    static func describeOccurrences(in sentence: String) -> String {
+        sentence.replacing(/occurrence (\d+)/) { match in Int64(match.1).map(describe) ?? String(match.0) }
+    }
+
+    static func time(_ milliseconds: Int64) -> String {
+        Date(timeIntervalSince1970: Double(milliseconds / 1000)).formatted(.iso8601)
     }
 }

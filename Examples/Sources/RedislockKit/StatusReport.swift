@@ -52,11 +52,13 @@ package struct StatusReport: Encodable, Sendable {
     /// Of all holders that have one, in any mode.
     let holderNames: [String]
     let lastRun: RunReport?
+    let lastAttempt: AttemptReport?
 
     enum CodingKeys: String, CodingKey {
         case key, state, nodes, holders, queue
         case holderNames = "holder_names"
         case lastRun = "last_run"
+        case lastAttempt = "last_attempt"
     }
 
     package func encode(to encoder: any Encoder) throws {
@@ -68,6 +70,7 @@ package struct StatusReport: Encodable, Sendable {
         try container.encode(queue, forKey: .queue)
         try container.encode(holderNames, forKey: .holderNames)
         try container.encode(lastRun, forKey: .lastRun)
+        try container.encode(lastAttempt, forKey: .lastAttempt)
     }
 
     package init(_ status: LockStatus) {
@@ -75,6 +78,7 @@ package struct StatusReport: Encodable, Sendable {
         state = Self.verdict(status)
         holderNames = status.holderNames
         lastRun = status.lastRun.map(RunReport.init)
+        lastAttempt = status.lastAttempt.map(AttemptReport.init)
         holders = status.holders.map { HolderReport(holder: $0) }
         queue = Queue(admitted: status.nodes.compactMap { $0.queue?.admitted }.max() ?? 0, waiting: status.queueLength)
         nodes = status.nodes.map { node in
@@ -113,10 +117,13 @@ package struct StatusReport: Encodable, Sendable {
         let masters = nodes.compactMap { $0.replication?.text(pause: $0.quarantineMilliseconds) }
         // The table of tickets has the names of all other holders.
         let holder = holders.isEmpty ? holderNames.map { "holder: \(Printable.text($0))" } : []
-        let run = lastRun.map { [$0.text] } ?? []
+        let run = runs.isEmpty ? [] : [runs.joined(separator: "\n")]
         return "\(key): \(state)\(nodes.count == 1 ? "" : " (\(count))")\n\n"
             + [[table], masters, holder, tickets, run].flatMap(\.self).joined(separator: "\n\n")
     }
+
+    /// The lines about a periodic job.
+    var runs: [String] { [lastRun?.text, lastAttempt?.text].compactMap(\.self) }
 
     private var tickets: [String] {
         guard queue.admitted + queue.waiting > 0 else { return [] }

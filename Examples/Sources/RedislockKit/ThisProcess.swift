@@ -1,3 +1,5 @@
+import CSpawn
+
 #if canImport(Darwin)
     import Darwin
 #elseif canImport(Glibc)
@@ -6,6 +8,16 @@
 
 /// This process, as others see it while it holds a lock.
 package enum ThisProcess {
+    /// The kernel drops a signal that a container's first process does not handle, so that process would ignore TERM and INT.
+    package static func stopOnSignals() {
+        for number in [SIGHUP, SIGINT, SIGTERM] where !SignalRelay.isIgnored(number) {
+            signal(number) { number in
+                cspawn_end_by(number)
+                _exit(128 + number)
+            }
+        }
+    }
+
     /// The host's name and the process id, as in `web-3/4711`.
     package static var holderName: String {
         // Short enough for a holder's name. The last byte stays zero, even if the host's name is cut off.

@@ -8,8 +8,12 @@ struct ForgetCommand: Operation {
         usage: "redislock forget [options] --key <key> [--yes]",
         discussion: """
             Use this command after a job that runs with --once-per or --occurrence has
-            failed, and then start the job again:
-              redislock forget --key nightly --yes
+            failed:
+              redislock forget --key nightly-report --yes
+
+            It prints the --occurrence option with which you repeat that run. Do not repeat
+            it with --once-per: if the next period has begun, the repetition counts as the
+            next run, which is then skipped.
 
             Without --yes, it only shows the last run, and exits with status 64.
 

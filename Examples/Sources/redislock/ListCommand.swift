@@ -16,8 +16,8 @@ struct ListCommand: Operation {
             marked "probable", because the key could also belong to another program.
 
             The Redis user needs the SCAN permission. The search of each server stops after
-            30 s or 100,000 matching keys. If it stops at a limit, a message on stderr says
-            so.
+            30 s or 100,000 locks, and probable locks are left out first. If it stops at a
+            limit, a message on stderr says so.
 
             EXIT STATUS
               0   The locks were listed, possibly only up to a limit.

@@ -63,7 +63,8 @@ struct ModeOptions: ParsableArguments {
             """
             Run the command for this scheduled time, in Unix milliseconds, unless it has already run for this \
             time or a later one.
-            """, valueName: "ms"))
+            """, valueName: "ms"),
+        transform: instant)
     var occurrence: Int64?
 
     @Flag(
@@ -74,6 +75,13 @@ struct ModeOptions: ParsableArguments {
             """,
             discussion: "This flag changes the default of --wait to the period, or to a day with --occurrence."))
     var untilDone = false
+
+    @Flag(
+        help: """
+            Take over the lock that redislock acquire has left held, with the handle in REDISLOCK_HANDLE. This does not \
+            wait, and exits with 74 if the lock was lost.
+            """)
+    var resume: Bool = false
 
     func validate() throws {
         try validateCombination()
@@ -95,7 +103,7 @@ struct ModeOptions: ParsableArguments {
     private func validateCombination() throws {
         let flags: [(name: String, isGiven: Bool)] = [
             ("--shared", shared), ("--limit", limit != nil), (fair ? "--fair" : "--metadata", fair || metadata != nil),
-            ("--once-per", oncePer != nil), ("--occurrence", occurrence != nil),
+            ("--once-per", oncePer != nil), ("--occurrence", occurrence != nil), ("--resume", resume),
             // The other modes are exclusive.
             ("--exclusive", exclusive && (shared || limit != nil)),
         ]
@@ -117,7 +125,10 @@ struct ModeOptions: ParsableArguments {
         return metadata == nil ? .seconds(30) : year
     }
 
+    var share: LockShare { LockShare(permits: permits ?? 1, limit: shared ? nil : limit ?? 1) }
+
     func resolve(on nodes: NodeSet, wait: Duration) throws -> RunMode {
+        if resume { return .resume(try DetachedLock.handleFromEnvironment()) }
         if let schedule {
             return .once(PeriodicRun(schedule, guarantee: untilDone ? .untilDone : .atMostOnce, wait: wait))
         }
@@ -147,4 +158,13 @@ private func period(_ text: String) throws -> Duration {
                 + "--occurrence (see `docs/redislock.md#a-monthly-job`)")
     }
     return try duration(text)
+}
+
+/// In `"$(date +%s)000"`, a `date` that fails leaves only the zeros.
+private func instant(_ text: String) throws -> Int64 {
+    guard let instant = Int64(text) else { throw ValidationError("write a whole number of milliseconds since 1970") }
+    guard instant != 0 || !text.hasSuffix("000") else {
+        throw ValidationError("the time before the zeros is missing; check the command that computes it, such as date")
+    }
+    return instant
 }

@@ -22,13 +22,15 @@ struct Redislock: ParsableCommand {
             """,
         version: "0.3.0",
         subcommands: [
-            RunCommand.self, StatusCommand.self, ListCommand.self, LeaderCommand.self, BreakCommand.self,
+            RunCommand.self, AcquireCommand.self, ReleaseCommand.self, StatusCommand.self, ListCommand.self,
+            LeaderCommand.self, BreakCommand.self,
             ForgetCommand.self, InitCommand.self, DemoCommand.self,
         ]
     )
 
     /// Everything that concerns the whole process happens here, on the main thread, while there is no other.
     static func main() {
+        ThisProcess.stopOnSignals()
         do {
             var command = try parseAsRoot()
             guard let operation = command as? any Operation else {
@@ -40,13 +42,18 @@ struct Redislock: ParsableCommand {
             Console.complain(failure.sentence)
             leave(failure.status)
         } catch {
-            guard exitCode(for: error) != .success else { exit(withError: error) }
-            // One line, as for every other failure; the parser would print the usage, too.
-            let subcommand = CommandLine.arguments.dropFirst().first { name in
-                configuration.subcommands.contains { $0.configuration.commandName == name }
+            let arguments = Array(CommandLine.arguments.dropFirst())
+            let subcommand = arguments.lazy.compactMap { name in
+                configuration.subcommands.first { $0.configuration.commandName == name }
+            }.first
+            let isHelp = exitCode(for: error) == .success
+            guard let flaw = isHelp ? HelpRequest.flaw(in: arguments, of: subcommand) : message(for: error) else {
+                exit(withError: error)
             }
-            let help = ["redislock", subcommand, "--help"].compactMap(\.self).joined(separator: " ")
-            let failure = Failure(.usage, Console.hidingPasswords(in: message(for: error)))
+            // One line, as for every other failure; the parser would print the usage, too.
+            let help = ["redislock", subcommand?.configuration.commandName, "--help"].compactMap(\.self).joined(
+                separator: " ")
+            let failure = Failure(.usage, Console.hidingPasswords(in: flaw))
             Console.complain("\(failure.sentence) (see \(help))")
             leave(.usage)
         }

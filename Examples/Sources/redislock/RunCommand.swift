@@ -15,22 +15,21 @@ struct RunCommand: Operation {
             inherits standard input, output and error, other open files and the terminal.
 
             EXAMPLES
-              Run deployments one at a time. Each waits for up to ten minutes:
-                redislock run --node redis://redis --key deploy --wait 10m -- ./deploy
-
-              Keep the lock on three independent servers, so that one of them may fail:
-                export REDISLOCK_NODES=redis://a,redis://b,redis://c
-                redislock init    # only once, while the servers are new
-                redislock run --key deploy -- ./deploy
+              Name the server, and run deployments one at a time:
+                export REDISLOCK_NODES=redis://redis.internal
+                redislock run --key deploy -- ./deploy.sh
 
               Run at most four commands at a time:
-                redislock run --node redis://redis --key encode --limit 4 -- ./encode
+                redislock run --key encode --limit 4 -- ./encode.sh
 
               Start a job on many machines at 03:00 UTC, and let only one of them run it:
-                redislock run --node redis://redis --key nightly --wait 5s \\
-                  --once-per 24h --offset 15h --conflict-exit-code 0 -- ./nightly
-              Keep a short --wait here. With several servers, simultaneous requests can
-              split the vote, so that nobody gets the lock until they retry.
+                redislock run --key nightly-report --once-per 24h --offset 15h \\
+                  --conflict-exit-code 0 -- ./report.sh
+              Do not add -n or a short --wait here. After a failover, the servers may grant
+              no lock for a minute, and only the default wait outlasts that pause.
+
+              To keep the lock on three independent servers, so that one of them may fail,
+              list them all in REDISLOCK_NODES, and see "redislock init --help".
 
             DURATIONS
               Write a duration as 5 (seconds), 0.5s, 500ms, 2m, 1m30s, 1h, 1d or 1w.
@@ -45,6 +44,8 @@ struct RunCommand: Operation {
                                        Unix milliseconds. The value is set once, when the
                                        command starts. The lock is renewed every third of
                                        the ttl.
+              REDISLOCK_ENCLOSING      For a redislock inside the command, which warns if
+                                       it waits for its own parent.
 
             EXIT STATUS
               redislock exits with the command's status, or with one of the following. For
@@ -53,6 +54,7 @@ struct RunCommand: Operation {
               69   Redis is unreachable, or too few nodes respond or vote.
               70   redislock had an internal error.
               74   The lock was lost while the command ran, and the command was terminated.
+                   With --resume, the lock may also have been lost before the start.
               75   Someone else held the lock for the whole --wait, the lock's queue is
                    full, or the job has already run. --conflict-exit-code replaces 75.
               78   Redis rejected the credentials, the Redis user lacks a permission, or
@@ -207,7 +209,8 @@ struct RunCommand: Operation {
         name: [.customShort("E", allowingJoined: true), .long],
         help: ArgumentHelp(
             """
-            Exit silently with this status (0 to 255) instead of 75, for example when someone else holds the lock.
+            Exit silently with this status (0 to 255) instead of 75, for example when someone else holds the lock. \
+            A periodic job that is skipped although it has not run is still reported on stderr, if --wait is at least 1s.
             """,
             valueName: "status"))
     var conflictExitCode: UInt8?
@@ -246,6 +249,9 @@ struct RunCommand: Operation {
         guard shellLine == nil || command.isEmpty else {
             throw ValidationError("two commands were given; give one command, either after -c or after --")
         }
+        guard mode.oncePer == nil && mode.occurrence == nil || shellLine?.allSatisfy(\.isWhitespace) != true else {
+            throw ValidationError("the command line after -c is empty, and would count as the job's run")
+        }
         // The parser has replaced the bytes that are no UTF-8.
         guard shellLine?.unicodeScalars.contains("\u{FFFD}") != true else {
             throw ValidationError("the command line after -c is not valid UTF-8; pass it as -- sh -c LINE instead")
@@ -278,6 +284,7 @@ struct RunCommand: Operation {
             minimumHold: minimumHold, conflictStatus: conflictExitCode.map { ExitStatus(code: Int32($0)) },
             command: line)
         request.holderName = holder ?? ThisProcess.holderName
+        request.share = mode.share
         request.waitsOutPauses = patience == nil
         let session = RunSession(request, logger: log.logger(for: set))
         return Job(

@@ -27,9 +27,10 @@ struct StatusCommand: Operation {
             confirm a grant, and how much longer the master pauses.
 
             The holder appears under the name that it chose (see run --holder). For a
-            periodic job, the output includes the last run. For a lock that is used with
-            run --shared, --limit or --fair, it includes the number of admitted and waiting
-            clients in the queue, and a table of up to 100 holders.
+            periodic job, the output includes the last run, when and by whom it was started,
+            and how it ended. For a lock that is used with run --shared, --limit or --fair,
+            it includes the number of admitted and waiting clients in the queue, and a
+            table of up to 100 holders.
 
             EXIT STATUS
               0   The query succeeded, whether the lock is held or free.
@@ -42,6 +43,9 @@ struct StatusCommand: Operation {
               { "key": "nightly", "state": "held" | "free" | "unknown",
                 "holder_names": [ "web-3/4711" ],
                 "last_run": { "occurrence": 1795446000000, "forgotten": false } | null,
+                "last_attempt": { "occurrence": 1795446000000, "period_ms": 86400000 | null,
+                                  "started_ms": 1795489200311, "holder": "web-3/4711" | null,
+                                  "result": "succeeded" | "failed" | "unfinished" } | null,
                 "queue": { "admitted": 1, "waiting": 3 },
                 "holders": [ { "token": 1795476033000001, "remaining_ms": 7412,
                                "mode": "exclusive" | "shared" | "semaphore" | "leader",

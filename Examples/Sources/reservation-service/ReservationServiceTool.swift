@@ -26,6 +26,7 @@ struct ReservationServiceTool: AsyncParsableCommand {
         ])
 
     static func main() async {
+        ThisProcess.stopOnSignals()
         signal(SIGPIPE, SIG_IGN)
         // Whoever started us may ignore it, and that is inherited: nobody would learn how a private Redis has ended.
         signal(SIGCHLD, SIG_DFL)
@@ -112,10 +113,16 @@ struct NodeOption: ParsableArguments {
         transform: duration)
     var maximumTokenLead: Duration?
 
+    @Flag(
+        name: .customLong("no-lock-batches"),
+        help: "Send each request for a lock to Redis on its own. You must pass this behind a proxy that shards.")
+    var sendsNoBatches: Bool = false
+
     func nodeSet() throws(Failure) -> NodeSet {
         var set = NodeSet(NodeList.given(options: nodes, environment: Console.environment(NodeList.variable)))
         set.allowsPlaintextPassword = allowsPlaintextPassword
         set.maximumTokenLead = maximumTokenLead
+        set.batchesRequests = !sendsNoBatches
         try fleet.apply(to: &set)
         client.apply(to: &set)
         return set

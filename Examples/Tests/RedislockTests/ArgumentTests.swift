@@ -112,7 +112,7 @@ struct ArgumentTests {
 
     @Test(
         "--help says what a user needs, within 80 columns",
-        arguments: ["run", "status", "leader", "break", "init", "demo"])
+        arguments: ["run", "status", "leader", "break", "init", "demo", "acquire", "release"])
     func help(command: String) async throws {
         let result = try await Tool.run(command, "--help", environment: ["COLUMNS": "80"])
         #expect(result.status == 0)
@@ -127,7 +127,7 @@ struct ArgumentTests {
             ] {
                 #expect(result.output.contains(word))
             }
-            #expect(result.output.contains("--wait 5s \\\n"), "a command over two lines can be pasted")
+            #expect(result.output.contains("--offset 15h \\\n"), "a command over two lines can be pasted")
         }
     }
 

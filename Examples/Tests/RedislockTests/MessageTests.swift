@@ -38,6 +38,7 @@ struct MessageTests {
         let unreachable: Set = [
             "maximumWaiters", "maximumNamesPerLock", "maximumCount", "maximumTime", "maximumBlocking", "clientName",
             "shutdownGrace", "minimumValidity", "earlyWarning", "unsafePauseOnly", "unsafeOff", "restartGuard",
+            "takesLocks",
         ]
         for setting in named.subtracting(unreachable) {
             #expect(Failure(.usage, "`\(setting)`").sentence.hasPrefix("--"), "\(setting)")
@@ -52,9 +53,9 @@ struct MessageTests {
         let text = try code(in: Self.library + Self.tool)
         let named = try matches(of: #"[ "](--[a-z][a-z-]+)"#, in: text).union(
             matches(of: #"`redislock (\w+)"#, in: text))
-        // Those of redis-cli, timeout and reservation-service.
+        // Those of redis-cli, timeout, reservation-service and the argument parser.
         let unknown = named.subtracting(known.map(String.init)).subtracting([
-            "--cluster", "--foreground", "--maximum-token-lead",
+            "--cluster", "--foreground", "--maximum-token-lead", "--generate-completion-script",
         ])
         #expect(named.count > 30 && unknown.isEmpty, "\(unknown)")
     }

@@ -60,6 +60,26 @@ struct SignalTests {
         }
     }
 
+    #if os(Linux)
+        @Test(
+            "have a handler in the other subcommands, without which a container's first process would not get them",
+            arguments: ["leader --follow", "forget --yes", "acquire -w 1h"], [Signal.terminate, .interrupt])
+        func handled(subcommand: String, signal: Signal) async throws {
+            try await JobLock.with { job in
+                try job.server.command("SET", "job", "somebody")
+                let arguments = "\(subcommand) --key job".split(separator: " ").map(String.init)
+                let result = try await Tool.run(arguments: arguments, environment: job.environment) { running, _ in
+                    try await waitUntil("it has asked the server") { try job.server.commandCounts()["evalsha"] != nil }
+                    let status = try readText("/proc/\(running.pid)/status")
+                    let caught = status.firstMatch(of: #/SigCgt:\s*(\w+)/#).flatMap { UInt64($0.1, radix: 16) } ?? 0
+                    #expect(caught >> (signal.rawValue - 1) & 1 == 1)
+                    try running.send(signal)
+                }
+                #expect(result.status == 128 + signal.rawValue && result.wasSignalled, "\(result)")
+            }
+        }
+    #endif
+
     @Test("do not come from a log that nobody reads any more")
     func brokenLog() async throws {
         try await RedisTestServer.with { server in

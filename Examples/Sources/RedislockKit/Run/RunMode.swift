@@ -5,24 +5,26 @@ import RedisLocks
 package enum RunMode: Sendable {
     case lock(LockMode)
     case once(PeriodicRun)
+    case resume(LockHandle)
 
     /// Tells `answer` once what came of it. May return only when the grant has been released.
     func acquire(
         _ key: String, from locks: RedisLocks, logger: Logger, answer: @Sendable (Result<Grant, Failure>) -> Void
     ) async {
-        switch self {
-        case .once(let run):
-            await run.acquire(key, from: locks, answer: answer)
-        case .lock(let mode):
-            do {
-                let lease = try await locks.acquire(key, as: mode) { position in
+        let lease: Lease
+        do {
+            switch self {
+            case .once(let run): return await run.acquire(key, from: locks, answer: answer)
+            case .resume(let handle): lease = try await locks.acquire(key, resuming: handle)
+            case .lock(let mode):
+                lease = try await locks.acquire(key, as: mode) { position in
                     logger.info("Waiting in the queue.", metadata: ["position": "\(position)"])
                 }
-                answer(.success(Grant(lease: lease) { _ throws(LockError) in try await lease.release() }))
-            } catch {
-                answer(.failure(Failure(error)))
             }
+        } catch {
+            return answer(.failure(Failure(error)))
         }
+        answer(.success(Grant(lease: lease) { _ throws(LockError) in try await lease.release() }))
     }
 }
 

@@ -27,6 +27,7 @@ package final class RunSession: Sendable {
         package var holderName: String?
         /// Whether a pause of the servers lengthens the wait.
         package var waitsOutPauses: Bool = false
+        package var share: LockShare = .whole
 
         package init(
             nodes: NodeSet, key: String, mode: RunMode, ttl: Duration, wait: Duration, grace: Duration,
@@ -53,6 +54,7 @@ package final class RunSession: Sendable {
 
     private let request: Request
     private let logger: Logger
+    private let enclosing: EnclosingLocks = EnclosingLocks()
     private let messages: AsyncStream<Message>
     private let inbox: AsyncStream<Message>.Continuation
 
@@ -89,9 +91,8 @@ package final class RunSession: Sendable {
         configuration.expiryGrace = request.grace
         configuration.holderName = request.holderName
         configuration.waitsOutPauses = request.waitsOutPauses
-        configuration.onPause = { error in
-            BackgroundLog.complain("waiting for the servers' pause to end. \(Failure.namingFlags(in: error.message))")
-        }
+        configuration.onPause = BackgroundLog.complain(ofPause:)
+        configuration.onUnexplainedSkip = { BackgroundLog.complain(RunReport.describeOccurrences(in: $0)) }
         return configuration
     }
 
@@ -169,6 +170,7 @@ package final class RunSession: Sendable {
 
     private func acquire(_ locks: RedisLocks) async {
         let start = ContinuousClock.now
+        await enclosing.warnOfDeadlock(on: request.key, share: request.share, asking: locks)
         await request.mode.acquire(request.key, from: locks, logger: logger) { answer in
             switch answer {
             case .success(let grant):
@@ -186,7 +188,8 @@ package final class RunSession: Sendable {
     }
 
     private func start(_ lease: Lease) -> Command {
-        let command = Command(request.command, variables: Self.variables(for: lease))
+        let held = enclosing.variable(adding: request.key, holderName: request.holderName ?? "", share: request.share)
+        let command = Command(request.command, variables: Self.variables(for: lease) + [held])
         command.start(
             remaining: { lease.remaining },
             onEnd: { [inbox, logger] end in

@@ -90,7 +90,7 @@ package struct SignalRelay: Sendable {
         return set
     }
 
-    private static func isIgnored(_ signal: Int32) -> Bool {
+    static func isIgnored(_ signal: Int32) -> Bool {
         var action = sigaction()
         guard sigaction(signal, nil, &action) == 0 else { return false }
         #if os(Linux)

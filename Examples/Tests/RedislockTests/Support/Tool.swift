@@ -50,7 +50,7 @@ enum Tool {
     /// Adds the patient times that fit a test's own. Its own options come later, and win.
     static func patient(_ arguments: [String]) -> [String] {
         guard let command = arguments.first,
-            ["run", "status", "break", "init", "leader", "list", "forget"].contains(command)
+            ["run", "status", "break", "init", "leader", "list", "forget", "acquire", "release"].contains(command)
         else {
             return arguments
         }

@@ -1,0 +1,33 @@
+import ArgumentParser
+import RedislockKit
+
+/// The parser answers `-h` and `--version` wherever they stand, with status 0. A job that has them among its own arguments would be
+/// skipped in silence.
+enum HelpRequest {
+    /// Why these arguments are not just a request for help; `nil` if they are.
+    static func flaw(in arguments: [String], of subcommand: (any ParsableCommand.Type)?) -> String? {
+        if arguments.first == "help" { return nil }
+        var optionsWithValue = subcommand.map(options) ?? []
+        optionsWithValue.insert("--generate-completion-script")
+        var words = arguments[...]
+        while let word = words.popFirst() {
+            if word == "--" && !words.isEmpty || word == "-c" || word.hasPrefix("--command") {
+                return
+                    "the command was not run, because -h, --help or --version is among the options; put all arguments "
+                    + "of the command after --, and name a server with --node"
+            }
+            if optionsWithValue.contains(word) {
+                words = words.dropFirst()
+            } else if !word.hasPrefix("-"), word != subcommand?.configuration.commandName {
+                return "unexpected argument '\(word)'; to run a command, write redislock run --key NAME -- COMMAND"
+            }
+        }
+        return nil
+    }
+
+    /// The parser has no public list of the options, except for the help.
+    private static func options(of command: any ParsableCommand.Type) -> Set<String> {
+        let lines = command.helpMessage(columns: 200).matches(of: /\n  ((?:-[\w-]+, )*-[\w-]+) </)
+        return Set(lines.flatMap { $0.1.split(separator: ", ").map(String.init) })
+    }
+}

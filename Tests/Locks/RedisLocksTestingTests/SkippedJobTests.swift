@@ -69,14 +69,18 @@ struct SkippedJobTests {
                 #expect(outcome == .runningElsewhere)
             }
             #expect(warnings.all.count == 1)
+            await bed.advance(by: .seconds(1))
             try await bed.locks.runOnce("x", occurrence: 1, guarantee: guarantee, wait: .seconds(1)) { _ in
                 let same = try await skip(1, .seconds(2))
                 #expect(same == .runningElsewhere && warnings.all.count == 1)
                 let next = try await skip(2, .zero)
                 #expect(next == .runningElsewhere && warnings.all.count == 2)
             }
-            try await bed.locks.forgetLastRun(of: "x")
-            let holder = try await bed.locks.acquire("x")
+            // After a contended lock, a client pauses for other processes, so the clock must move.
+            let holder = try await bed.advanceUntilDone {
+                try await bed.locks.forgetLastRun(of: "x")
+                return try await bed.locks.acquire("x")
+            }
             #expect(try await skip(1, .seconds(2)) == .runningElsewhere && warnings.all.count == 3)
             try await holder.release()
         }

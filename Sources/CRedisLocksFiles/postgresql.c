@@ -32,6 +32,10 @@ redis_locks_file redis_locks_postgresql_hold = (const unsigned char[]){
 #embed "../ReservationsPostgreSQL/SQL/hold.sql"
     , 0};
 
+redis_locks_file redis_locks_postgresql_interface = (const unsigned char[]){
+#embed "../ReservationsPostgreSQL/SQL/interface.sql"
+    , 0};
+
 redis_locks_file redis_locks_postgresql_inventory = (const unsigned char[]){
 #embed "../ReservationsPostgreSQL/SQL/inventory.sql"
     , 0};
@@ -70,6 +74,10 @@ redis_locks_file redis_locks_postgresql_schema_7 = (const unsigned char[]){
 
 redis_locks_file redis_locks_postgresql_schema_8 = (const unsigned char[]){
 #embed "../ReservationsPostgreSQL/SQL/schema-8.sql"
+    , 0};
+
+redis_locks_file redis_locks_postgresql_schema_9 = (const unsigned char[]){
+#embed "../ReservationsPostgreSQL/SQL/schema-9.sql"
     , 0};
 
 redis_locks_file redis_locks_postgresql_seats = (const unsigned char[]){

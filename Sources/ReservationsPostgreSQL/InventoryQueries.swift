@@ -100,7 +100,8 @@ struct InventoryQueries {
         let halls = terms.filter { hasSeating && $0.condition?.includesSeats == true }
         return [
             Statement(lock, ["\(isLocking)"]),
-            Statement("\(itemStates) WHERE item = ANY ($1)", [Statement.array(terms.map(\.item))]),
+            Statement(
+                "\(itemStates(hasWindows: hasSeating)) WHERE item = ANY ($1)", [Statement.array(terms.map(\.item))]),
         ] + halls.map { Statement(SeatQueries.seats, [$0.item]) }
     }
 
@@ -165,24 +166,26 @@ struct InventoryQueries {
     }
 
     func items(after last: String?, limit: Int) async throws(StoreError) -> [ItemState] {
-        try await store.read(
-            "\(Self.itemStates) WHERE item > $1 ORDER BY item LIMIT $2", [last ?? "", Answers.limit(limit)]
-        )
-        .map(Self.itemState)
+        let hasWindows = try await store.read("SELECT to_regclass('reservation_seat')", [])[0, 0] != nil
+        let sql = "\(Self.itemStates(hasWindows: hasWindows)) WHERE item > $1 ORDER BY item LIMIT $2"
+        return try await store.read(sql, [last ?? "", Answers.limit(limit)]).map(Self.itemState)
     }
 
-    /// Through JSON, because a schema that its owner has yet to migrate lacks the last two columns.
-    private static let itemStates: String = """
-        SELECT item, buyer_limit, attributes, closed,
-            micros((to_jsonb(i)->>'opens_at')::timestamptz), micros((to_jsonb(i)->>'closes_at')::timestamptz)
-        FROM reservation_item i
-        """
+    /// A schema that its owner has yet to migrate lacks the columns of windows.
+    private static func itemStates(hasWindows: Bool) -> String {
+        "SELECT item, buyer_limit, attributes, closed, \(hasWindows ? "micros(opens_at), micros(closes_at)" : "NULL, NULL") "
+            + "FROM reservation_item"
+    }
+
+    static func window(opens: String?, closes: String?) -> SaleWindow {
+        let times: [Date?] = [opens, closes].map { $0.flatMap { Int64($0) }.map { Answers.date($0) } }
+        return SaleWindow(opensAt: times[0], closesAt: times[1])
+    }
 
     private static func itemState(_ row: [String?]) throws(StoreError) -> ItemState {
         guard let item = row[0] else { throw .nonsense }
         let attributes = try Answers.decode([String: String].self, row[2])
-        let times: [Date?] = [row[4], row[5]].map { $0.flatMap { Int64($0) }.map { Answers.date($0) } }
-        let window = SaleWindow(opensAt: times[0], closesAt: times[1])
+        let window = window(opens: row[4], closes: row[5])
         return ItemState(
             terms: ItemTerms(item, limitPerBuyer: row[1].flatMap { Int($0) }, attributes: attributes, window: window),
             isClosed: row[3] == "t")

@@ -215,6 +215,40 @@ public final class PostgreSQLReservationStore: ReservationStore, Service {
         await SearchIndexes(client: client, configuration: configuration).buildMissing()
     }
 
+    /// Checks that the schema is up to date, without changing anything.
+    ///
+    /// Call this at every start in place of ``migrate()`` if your own migration tool runs ``migrationScript(schema:)``.
+    /// If the indexes for searches are missing, the method only logs a warning.
+    ///
+    /// - Throws: `StoreError.Code.misconfigured` if the schema is missing, older than this library, or too new for it.
+    ///   The message says what to do. `StoreError.Code.unavailable` if the server is unreachable.
+    public func verifySchema() async throws(StoreError) {
+        try await asking { () async throws(DatabaseError) in
+            try await client.withTransaction { [configuration] (transaction) async throws(DatabaseError) in
+                try await InstalledSchema(transaction: transaction, configuration: configuration).verify()
+            }
+        }
+        batches.didMigrate()
+        if try await SearchIndexes.exist(in: self) { return }
+        SearchIndexes(client: client, configuration: configuration)
+            .warnOfMissing(
+                because: "Call `migrate()` once as the schema's owner, which builds them while sales continue.")
+    }
+
+    /// Returns one SQL statement that creates the schema or brings it up to date, for a migration tool of your own.
+    ///
+    /// The statement is idempotent, and has the same result as ``migrate()``. See `docs/own-database.md#your-own-migrations`.
+    ///
+    /// - Parameter schema: the name of the schema, as in ``Configuration/schema``.
+    /// - Returns: the text of the statement.
+    /// - Throws: `StoreError.Code.misconfigured` if the name is invalid.
+    public static func migrationScript(schema: String = "reservations") throws(StoreError) -> String {
+        var configuration = Configuration()
+        configuration.schema = schema
+        try configuration.check()
+        return MigrationScript(schema: schema).text
+    }
+
     /// Waits for the calls in progress, then closes the store's connections and stops its thread.
     ///
     /// Later calls throw `StoreError.Code.closed`. If the store runs in a `ServiceGroup`, the group calls this method
@@ -333,5 +367,22 @@ extension PostgreSQLReservationStore: OrderStore, InventoryStore, SeatingStore {
     /// Reads a page of the items that have terms or were ever closed. See `InventoryStore.itemStates(after:limit:)`.
     public func itemStates(after last: String?, limit: Int) async throws(StoreError) -> [ItemState] {
         try await InventoryQueries(store: self).items(after: last, limit: limit)
+    }
+
+    /// Reads the totals of these items. See `InventoryStore.totals(of:)`.
+    public func totals(of items: [String]) async throws(StoreError) -> [ItemTotals] {
+        try await TotalsQueries(store: self).totals(of: items)
+    }
+
+    /// Reads the totals of a range of items. See `InventoryStore.totals(from:before:limit:)`.
+    public func totals(from first: String, before end: String?, limit: Int) async throws(StoreError) -> [ItemTotals] {
+        try await TotalsQueries(store: self).totals(from: first, before: end, limit: limit)
+    }
+
+    /// Changes whenever `itemStates` does. It is for the example service, and not part of the library's promised API.
+    @_spi(ReservationService)
+    public func termsVersion() async throws(StoreError) -> String {
+        try await read("SELECT string_agg(version::text, ' ' ORDER BY kind) FROM reservation_terms_version", [])[0, 0]
+            ?? ""
     }
 }

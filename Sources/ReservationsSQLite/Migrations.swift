@@ -9,9 +9,11 @@ import Reservations
 /// the same file.
 struct Migrations {
     /// A new step is added at the end; what was released is never changed. The first makes version ``first``.
+    ///
+    /// Add a table instead of a column: from SQLite 3.44 on, `ADD COLUMN` reads a whole `STRICT` table under the write lock.
     private static let steps: [String] = [
         redis_locks_sqlite_schema_5, redis_locks_sqlite_schema_6, redis_locks_sqlite_schema_7,
-        redis_locks_sqlite_schema_8,
+        redis_locks_sqlite_schema_8, redis_locks_sqlite_schema_9,
     ].map { String(cString: $0) }
 
     /// Those before it were drafts that no release had: they are not brought up to date.

@@ -399,4 +399,20 @@ extension SQLiteReservationStore: OrderStore, InventoryStore, SeatingStore {
     public func itemStates(after last: String?, limit: Int) async throws(StoreError) -> [ItemState] {
         try await connections.read { try $0.itemStates(after: last, limit: limit) }
     }
+
+    /// Reads the totals of these items. See `InventoryStore.totals(of:)`.
+    public func totals(of items: [String]) async throws(StoreError) -> [ItemTotals] {
+        try await connections.read { try TotalsQueries(tables: $0).totals(of: items) }
+    }
+
+    /// Reads the totals of a range of items. See `InventoryStore.totals(from:before:limit:)`.
+    public func totals(from first: String, before end: String?, limit: Int) async throws(StoreError) -> [ItemTotals] {
+        try await connections.read { try TotalsQueries(tables: $0).totals(from: first, before: end, limit: limit) }
+    }
+
+    /// Changes whenever `itemStates` does. It is for the example service, and not part of the library's promised API.
+    @_spi(ReservationService)
+    public func termsVersion() async throws(StoreError) -> String {
+        try await connections.read { String(try $0.number("SELECT version FROM reservation_terms_version", [])) }
+    }
 }

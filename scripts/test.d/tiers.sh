@@ -86,6 +86,8 @@ ci_phases() {
 
 full_phases() {
     $phase reservations root 'the store behind a pooler' run_tests --filter "$pooler"
+    $phase reservations root 'newer databases' \
+        with_newer_databases patient_tests --filter '^(ReservationsSQLite|ReservationsPostgreSQL|StoredData)Tests\.' --skip "$pooler"
     $phase locks,reservations address_sanitizer 'address sanitizer' address_sanitizer --skip "$real_time"
     for version in $(older_releases); do
         $phase reservations older_fleets "a shop beside $version" limited 600 Tests/Compatibility/mixed-fleet "$version" --shop

@@ -59,7 +59,8 @@ package struct Server: Sendable {
     ) async throws {
         var settings = settings
         settings.limits.fit(openFiles: OpenFiles.limit)
-        let store = try await StoreChoice.openAndMigrate(settings.store, schema: settings.schema)
+        let open = settings.migrates ? StoreChoice.openAndMigrate : StoreChoice.openAndVerify
+        let store = try await open(settings.store, settings.schema)
         do {
             // The store keeps the number that it got first.
             let partitions = try await store.lag().count

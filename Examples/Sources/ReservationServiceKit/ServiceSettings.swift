@@ -44,6 +44,8 @@ package struct ServiceSettings: Sendable {
     package var itemStrategies: [String: StrategyName] = [:]
     /// Whether a store without an import gets the demonstration's stock at the start.
     package var stocksCatalogue = true
+    /// Whether it migrates the schema at its start, or only checks it.
+    package var migrates: Bool = true
 
     package struct Limits: Sendable {
         /// Of one caller. An identity costs nothing: who wants more makes another.

@@ -23,9 +23,13 @@ struct ServeCommand: AsyncParsableCommand {
     @Flag(help: "Do not add the demonstration stock to the store. Once added, that stock cannot be deleted.")
     var noDemo = false
 
+    @Flag(help: "Only check the PostgreSQL schema, because your own tool migrates it. See migrate --print.")
+    var noMigrate: Bool = false
+
     func run() async throws {
         var server = try options.server()
         server.settings.stocksCatalogue = !noDemo
+        server.settings.migrates = !noMigrate
         server.signals = [.sigterm, .sigint]
         try await server.run(onReady: { Console.print("Listening on \($0.url)") })
     }
@@ -37,7 +41,18 @@ struct MigrateCommand: AsyncParsableCommand {
 
     @OptionGroup var store: StoreOption
 
+    @Flag(
+        name: .customLong("print"),
+        help: "Print the migration as SQL for your own migration tool, and connect to no database. Only for PostgreSQL."
+    )
+    var printsScript: Bool = false
+
     func run() async throws {
+        if printsScript {
+            let script = try StoreChoice.migrationScript(for: store.isGiven ? store.value : nil, schema: store.schema)
+            guard Console.print(script) == 0 else { throw Failure(.software, "the script could not be written") }
+            return
+        }
         let store = try await StoreChoice.openAndMigrate(store.value, schema: store.schema)
         await store.close()
         Console.print("The schema is up to date.")

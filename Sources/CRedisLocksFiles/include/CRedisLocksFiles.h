@@ -29,6 +29,7 @@ extern redis_locks_file redis_locks_sqlite_schema_5;
 extern redis_locks_file redis_locks_sqlite_schema_6;
 extern redis_locks_file redis_locks_sqlite_schema_7;
 extern redis_locks_file redis_locks_sqlite_schema_8;
+extern redis_locks_file redis_locks_sqlite_schema_9;
 
 extern redis_locks_file redis_locks_postgresql_admit;
 extern redis_locks_file redis_locks_postgresql_answers;
@@ -37,6 +38,7 @@ extern redis_locks_file redis_locks_postgresql_claim;
 extern redis_locks_file redis_locks_postgresql_decide;
 extern redis_locks_file redis_locks_postgresql_erase;
 extern redis_locks_file redis_locks_postgresql_hold;
+extern redis_locks_file redis_locks_postgresql_interface;
 extern redis_locks_file redis_locks_postgresql_inventory;
 extern redis_locks_file redis_locks_postgresql_orders;
 extern redis_locks_file redis_locks_postgresql_queue;
@@ -47,6 +49,7 @@ extern redis_locks_file redis_locks_postgresql_rights;
 extern redis_locks_file redis_locks_postgresql_schema_6;
 extern redis_locks_file redis_locks_postgresql_schema_7;
 extern redis_locks_file redis_locks_postgresql_schema_8;
+extern redis_locks_file redis_locks_postgresql_schema_9;
 extern redis_locks_file redis_locks_postgresql_seats;
 extern redis_locks_file redis_locks_postgresql_triggers;
 

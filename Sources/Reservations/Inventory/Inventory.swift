@@ -276,4 +276,59 @@ public struct Inventory: Sendable {
             }
         }
     }
+
+    /// Reads the capacity, the held and sold units, the window and the closed flag of up to 1,000 items in one call.
+    ///
+    /// - Parameter items: the names of the items.
+    /// - Returns: the totals, sorted by the bytes of the items' names. Items that were never stocked are left out.
+    /// - Throws: ``ReservationError/Code/invalidRequest(_:)`` if a name is invalid, or there are more than 1,000. It
+    ///   can also throw the common errors that ``ReservationService`` lists.
+    public func totals(of items: [String]) async throws(ReservationError) -> [ItemTotals] {
+        guard items.count <= Self.maximumTotals else {
+            throw .invalid("/items", "You can read the totals of at most 1,000 items in one call.")
+        }
+        for (index, item) in items.enumerated() {
+            if let flaw = Bucket.counted(item).flaw { throw .invalid("/items/\(index)", flaw) }
+        }
+        let names = Set(items.map(Bucket.counted)).map(\.item)
+        return try await totals { (store) async throws(StoreError) in try await store.totals(of: names) }
+    }
+
+    /// Reads a page of the totals of the items whose names begin with a prefix.
+    ///
+    /// Names are compared by their bytes. To read the next page, pass the last name of this page as `after`.
+    ///
+    /// - Parameters:
+    ///   - prefix: the text with which the names begin. It is not a pattern, and may be empty.
+    ///   - after: only whole names after this text are read.
+    ///   - before: only whole names before this text are read.
+    ///   - limit: the maximum number of items to return, from 1 to 1,000.
+    /// - Returns: the totals, sorted by name. A page with fewer than `limit` items is the last one.
+    /// - Throws: ``ReservationError/Code/invalidRequest(_:)`` if the limit is invalid, or a text could not be part of a
+    ///   name. It can also throw the common errors that ``ReservationService`` lists.
+    public func totals(prefix: String, after: String? = nil, before: String? = nil, limit: Int = 1000)
+        async throws(ReservationError) -> [ItemTotals]
+    {
+        guard (1...Self.maximumTotals).contains(limit) else {
+            throw .invalid("/limit", "The limit must be from 1 to 1,000.")
+        }
+        for case (let pointer, let text?) in [("/prefix", prefix), ("/after", after), ("/before", before)]
+        where !text.isEmpty {
+            if let flaw = Bucket.counted(text).flaw { throw .invalid(pointer, flaw) }
+        }
+        let range = ItemRange(prefix: prefix, after: after, before: before)
+        return try await totals { (store) async throws(StoreError) in
+            try await store.totals(from: range.first, before: range.end, limit: limit)
+        }
+    }
+
+    private static let maximumTotals: Int = 1000
+
+    private func totals(by read: @escaping @Sendable (any InventoryStore) async throws(StoreError) -> [ItemTotals])
+        async throws(ReservationError) -> [ItemTotals]
+    {
+        let store = try caller.store(as: (any InventoryStore).self)
+        let totals = try await caller.query("totals") { () async throws(StoreError) in try await read(store) }
+        return totals.sorted { $0.item.utf8.lexicographicallyPrecedes($1.item.utf8) }
+    }
 }

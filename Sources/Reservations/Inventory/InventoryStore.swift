@@ -53,9 +53,43 @@ public protocol InventoryStore: ReservationStore {
     /// - Parameter stocktake: the counts, levels and terms, with the idempotency key.
     /// - Returns: the result of the stocktake, or the reason why nothing was changed.
     func count(_ stocktake: Stocktake) async throws(StoreError) -> StocktakeOutcome
+
+    /// Reads the totals of items by their names, in one snapshot.
+    ///
+    /// The default implementation throws ``StoreError/Code/misconfigured``.
+    ///
+    /// - Parameter items: the names of the items. No name appears twice.
+    /// - Returns: the totals of those items that have buckets, in any order.
+    func totals(of items: [String]) async throws(StoreError) -> [ItemTotals]
+
+    /// Reads the totals of the first items in a range of names, in one snapshot. Names are compared by their bytes.
+    ///
+    /// The default implementation throws ``StoreError/Code/misconfigured``.
+    ///
+    /// - Parameters:
+    ///   - first: the first name of the range.
+    ///   - end: the first name after the range, or `nil` for no end.
+    ///   - limit: the maximum number of items to return.
+    /// - Returns: the totals of those items that have buckets, in any order.
+    func totals(from first: String, before end: String?, limit: Int) async throws(StoreError) -> [ItemTotals]
 }
 
 extension InventoryStore {
+    /// Throws ``StoreError/Code/misconfigured``, because a store supports totals only if it implements this method.
+    public func totals(of items: [String]) async throws(StoreError) -> [ItemTotals] { throw noTotals }
+
+    /// Throws ``StoreError/Code/misconfigured``, because a store supports totals only if it implements this method.
+    public func totals(from first: String, before end: String?, limit: Int) async throws(StoreError) -> [ItemTotals] {
+        throw noTotals
+    }
+
+    private var noTotals: StoreError {
+        StoreError(
+            .misconfigured,
+            "The store does not support totals. Implement both `totals` methods in the store and in any wrapper around it."
+        )
+    }
+
     /// Throws ``StoreError/Code/misconfigured``, because a store supports stocktakes only if it implements this method.
     public func count(_ stocktake: Stocktake) async throws(StoreError) -> StocktakeOutcome {
         throw StoreError(

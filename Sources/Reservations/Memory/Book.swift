@@ -56,6 +56,19 @@ package struct Book: Sendable {
         rows.keys.filter(isWanted).sorted().compactMap(state)
     }
 
+    /// - Parameter isWanted: gets each item as a counted bucket, which compares bytes.
+    func totals(where isWanted: (Bucket) -> Bool) -> [ItemTotals] {
+        let byItem = Dictionary(grouping: rows.filter { isWanted(.counted($0.key.item)) }) {
+            Bucket.counted($0.key.item)
+        }
+        return byItem.sorted { $0.key < $1.key }.map { item, rows in
+            let sum = { (counter: KeyPath<Row, Int>) in rows.reduce(0) { $0 + $1.value[keyPath: counter] } }
+            return ItemTotals(
+                item: item.item, capacity: sum(\.capacity), held: sum(\.held), sold: sum(\.sold),
+                window: items[item]?.terms.window ?? SaleWindow(), isClosed: items[item]?.isClosed ?? false)
+        }
+    }
+
     func neighbours(of bucket: Bucket, limit: Int) -> [BucketState] {
         let all = states { $0.item.hasSameBytes(as: bucket.item) && $0.kind == bucket.kind && $0 != bucket }
         let before = all.prefix { $0.bucket < bucket }

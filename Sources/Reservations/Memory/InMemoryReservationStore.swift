@@ -332,4 +332,18 @@ extension InMemoryReservationStore: OrderStore, InventoryStore, SeatingStore {
                 .map { ItemState(terms: $0.value.terms, isClosed: $0.value.isClosed) }
         }
     }
+
+    /// Reads the totals of these items. See ``InventoryStore/totals(of:)``.
+    public func totals(of items: [String]) async throws(StoreError) -> [ItemTotals] {
+        let wanted = Set(items.map(Bucket.counted))
+        return try await transaction(.read) { (book, _) in book.totals(where: wanted.contains) }
+    }
+
+    /// Reads the totals of a range of items. See ``InventoryStore/totals(from:before:limit:)``.
+    public func totals(from first: String, before end: String?, limit: Int) async throws(StoreError) -> [ItemTotals] {
+        try await transaction(.read) { (book, _) in
+            let all = book.totals { item in item >= .counted(first) && end.map { item < .counted($0) } ?? true }
+            return Array(all.prefix(max(limit, 0)))
+        }
+    }
 }

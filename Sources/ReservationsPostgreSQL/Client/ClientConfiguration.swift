@@ -60,7 +60,8 @@ package struct ClientConfiguration: Sendable {
         values += settings.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
         let calls = values.indices.map { "set_config($\($0 * 2 + 2), $\($0 * 2 + 3), pooled)" }
         return Statement(
-            "SELECT NOT pooled, " + (calls + [Self.connectionCheck, Self.durability]).joined(separator: ", ")
+            "SELECT NOT pooled, "
+                + (calls + [Self.connectionCheck, Self.durability, Self.otherTimeouts]).joined(separator: ", ")
                 + " FROM (SELECT pg_backend_pid() <> $1 AS pooled) p",
             ["\(process)"] + values.flatMap { [$0.0, $0.1] }, isPrepared: false)
     }
@@ -71,6 +72,12 @@ package struct ClientConfiguration: Sendable {
     private static let connectionCheck = """
         CASE WHEN current_setting('server_version_num')::int >= 140000 AND version() LIKE '%linux%'
             THEN set_config('client_connection_check_interval', '1s', pooled) END
+        """
+
+    /// A host's limits would end an import, an audit or a pooled connection. The store has limits of its own for all of these.
+    private static let otherTimeouts: String = """
+        CASE WHEN current_setting('server_version_num')::int >= 140000 THEN set_config('idle_session_timeout', '0', pooled) END,
+        CASE WHEN current_setting('server_version_num')::int >= 170000 THEN set_config('transaction_timeout', '0', pooled) END
         """
 
     /// What was answered must survive a crash of the server, also where asynchronous commits are its default. Others than `off` stay:

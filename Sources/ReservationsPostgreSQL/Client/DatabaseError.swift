@@ -60,7 +60,8 @@ package struct DatabaseError: Error, Sendable, Hashable, CustomStringConvertible
     private static let readOnly = "25006"
 
     private static func endsConnection(_ state: String) -> Bool {
-        state.hasPrefix("08") || ["57P01", "57P02", "57P03", "57P05", "25P03", "53300", readOnly].contains(state)
+        state.hasPrefix("08")
+            || ["57P01", "57P02", "57P03", "57P05", "25P03", "25P04", "53300", readOnly].contains(state)
     }
 
     private static func isRefusal(_ state: String) -> Bool {

@@ -5,6 +5,7 @@ package enum SchemaSource {
     /// A new step is added at the end; one that has landed is never changed. The first makes ``firstVersion``.
     package static let steps = [
         redis_locks_postgresql_schema_6, redis_locks_postgresql_schema_7, redis_locks_postgresql_schema_8,
+        redis_locks_postgresql_schema_9,
     ].map(text)
 
     /// The tables that the steps after this version lock against all other use, in the order in which a claim locks them.
@@ -23,7 +24,7 @@ package enum SchemaSource {
 
     /// Raise it with every step, and every change of a function. Older programs go on calling them: one with other parameters or answers gets a new name.
     /// A function that is no longer needed is not dropped at once: a call that is under way during the migration may still use it.
-    package static let revision = 8
+    package static let revision = 9
 
     /// Needed by the steps.
     package static let triggerFunctions = text(redis_locks_postgresql_triggers)
@@ -34,11 +35,30 @@ package enum SchemaSource {
         redis_locks_postgresql_claim, redis_locks_postgresql_resolve, redis_locks_postgresql_resolve_batch,
         redis_locks_postgresql_audit, redis_locks_postgresql_queue, redis_locks_postgresql_decide,
         redis_locks_postgresql_inventory, redis_locks_postgresql_orders, redis_locks_postgresql_erase,
-        redis_locks_postgresql_seats, redis_locks_postgresql_row_locks,
+        redis_locks_postgresql_seats, redis_locks_postgresql_row_locks, redis_locks_postgresql_interface,
     ].map(text)
 
-    /// Runs after an upgrade.
-    static let rights = text(redis_locks_postgresql_rights)
+    /// What a migration runs, in this order. A part with a version is for schemas below that version, and the others are for all.
+    static var parts: [(version: Int?, statements: [Statement])] {
+        // A function, and no column: it needs no step, and no grant.
+        let marker = "CREATE OR REPLACE FUNCTION function_revision() RETURNS int LANGUAGE sql AS 'SELECT \(revision)'"
+        var parts: [(version: Int?, scripts: [String])] = [(nil, [noteExistingObjects, triggerFunctions])]
+        for (version, step) in zip(firstVersion..., steps) {
+            parts.append((version, [step, "INSERT INTO schema_version VALUES (\(version), \(usableFrom))"]))
+        }
+        parts.append((nil, functions + [marker, text(redis_locks_postgresql_rights)]))
+        return parts.map { ($0.version, $0.scripts.flatMap(statements)) }
+    }
+
+    static let versionColumns: String =
+        "(version int PRIMARY KEY, usable_from int NOT NULL, at timestamptz NOT NULL DEFAULT now())"
+
+    /// For `rights.sql`.
+    private static let noteExistingObjects: String = """
+        SELECT set_config('reservations.existing', (
+            ARRAY(SELECT p.oid FROM pg_proc p WHERE p.pronamespace = n.oid) || ARRAY(SELECT c.oid FROM pg_class c WHERE c.relnamespace = n.oid)
+        )::text, true) FROM pg_namespace n WHERE n.nspname = current_schema()
+        """
 
     private static func text(_ file: UnsafePointer<UInt8>) -> String { String(cString: file) }
 

@@ -5,15 +5,17 @@ import Reservations
 ///
 /// They are no step of the schema, because a step would stop sales while they are built. Until they exist, searches are only slower.
 struct SearchIndexes {
-    private struct Index {
+    struct Index {
         let name: String
         let table: String
         let definition: String
+
+        var creation: String { "CREATE INDEX \(name) ON \(table) \(definition)" }
     }
 
     /// Both are partial, so a new hold writes to neither. Only a search says `resolved_at IS NOT NULL`, so no other statement
     /// can take the first in place of a narrower index.
-    private static let all = [
+    static let all = [
         Index(
             name: "reservation_by_state", table: "reservation", definition: "(state, id) WHERE resolved_at IS NOT NULL"),
         Index(
@@ -31,7 +33,7 @@ struct SearchIndexes {
         """
 
     static var forEmptyTables: [Statement] {
-        all.map { Statement("CREATE INDEX \($0.name) ON \($0.table) \($0.definition)", isPrepared: false) }
+        all.map { Statement($0.creation, isPrepared: false) }
     }
 
     static func exist(in store: PostgreSQLReservationStore) async throws(StoreError) -> Bool {
@@ -62,11 +64,22 @@ struct SearchIndexes {
             }
             await builder.close()
         } catch {
-            configuration.logger.warning(
-                "The indexes for searches are not built yet, so searches by state or item are slow: migrate again",
-                metadata: ["reason": "\(error.message)"])
+            // A statement, lock or transaction timeout.
+            let isTimeout = ["57014", "55P03", "25P04"].contains(error.sqlState)
+            warnOfMissing(because: isTimeout ? "\(error.message) \(Self.timeoutAdvice)" : error.message)
         }
     }
+
+    func warnOfMissing(because reason: String) {
+        configuration.logger.warning(
+            "The indexes for searches are not built yet, so searches by state or item are slow: migrate again",
+            metadata: ["reason": "\(reason)"])
+    }
+
+    /// The build is a transaction of its own, for which the store cannot change a pooler's session.
+    private static let timeoutAdvice: String =
+        "On a direct connection, raise `migrationTimeout`. Behind a pooler, the role's statement_timeout, lock_timeout and "
+        + "transaction_timeout apply instead: migrate once over a direct connection, or as a role that has them set to 0."
 
     private func buildMissing(with builder: PostgreSQLClient) async throws(DatabaseError) {
         try await builder.withTransaction { (transaction) async throws(DatabaseError) in

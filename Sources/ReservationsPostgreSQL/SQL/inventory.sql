@@ -19,6 +19,11 @@ BEGIN
 END
 $$;
 
+-- Call this last in a transaction that changes `reservation_item`. The version is random, so a restore cannot repeat one.
+CREATE OR REPLACE FUNCTION note_changed_terms(p_kind text) RETURNS void LANGUAGE sql AS $$
+    INSERT INTO reservation_terms_version VALUES (p_kind, (random() * 1e15)::bigint) ON CONFLICT (kind) DO UPDATE SET version = excluded.version
+$$;
+
 -- In the transaction of `set_stock`, and behind it. Times are in milliseconds.
 CREATE OR REPLACE FUNCTION set_windows(p_items text[], p_opens bigint[], p_closes bigint[]) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
@@ -130,6 +135,9 @@ BEGIN
     SELECT t.*, clock_timestamp() FROM unnest(p_terms, p_limits, p_attributes) t
     ON CONFLICT (item) DO UPDATE SET buyer_limit = excluded.buyer_limit, attributes = excluded.attributes,
         limited_at = CASE WHEN i.buyer_limit IS DISTINCT FROM excluded.buyer_limit THEN excluded.limited_at ELSE i.limited_at END;
+    IF FOUND THEN
+        PERFORM note_changed_terms('set');
+    END IF;
 END
 $$;
 
@@ -195,6 +203,7 @@ BEGIN
         INSERT INTO reservation_item (item, closed) VALUES (p_item, p_closed) ON CONFLICT (item) DO UPDATE SET closed = p_closed;
         INSERT INTO ledger (bucket_id, phase, kind, actor) VALUES (first_bucket, 0, 'stock', p_actor);
         UPDATE bucket SET version = version + 1 WHERE id = first_bucket;
+        PERFORM note_changed_terms('close');
     END IF;
     RETURN first_bucket IS NOT NULL;
 END

@@ -1,6 +1,6 @@
 -- Gives what an upgrade has added the owner and the rights of what was there. Without this, a database that withholds EXECUTE from
 -- PUBLIC would stop selling, and after an administrator's upgrade the owner could not do the next one.
--- The setting `reservations.existing` lists the functions and tables from before the upgrade.
+-- The setting `reservations.existing` lists the functions and tables from before the migration.
 
 DO $$
 DECLARE
@@ -8,18 +8,35 @@ DECLARE
     here CONSTANT oid := (SELECT n.oid FROM pg_namespace n WHERE n.nspname = current_schema());
     me CONSTANT oid := (SELECT r.oid FROM pg_roles r WHERE r.rolname = current_user);
     owner CONSTANT regrole := (SELECT c.relowner FROM pg_class c WHERE c.oid = 'bucket'::regclass);
-    -- Those who may sell or read. The functions run with their caller's rights, so EXECUTE gives nobody more power.
+    -- They run with their owner's rights, so they need an explicit grant.
+    definers CONSTANT regprocedure[] := ARRAY[
+        'confirm_reservations(uuid[], text, text, boolean)', 'cancel_reservations(uuid[], text)', 'return_reservations(uuid[], text)'];
+    -- Those who may sell or read. The other functions run with their caller's rights, so EXECUTE gives nobody more power.
     callers CONSTANT text[] := ARRAY(
         SELECT DISTINCT CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END
         FROM pg_proc p, aclexplode(coalesce(p.proacl, acldefault('f', p.proowner))) a
         WHERE p.pronamespace = here AND p.proname IN ('claim', 'resolve', 'reservation_json') AND p.oid = ANY (existing));
     added text;
+    definer regprocedure;
 BEGIN
+    FOREACH definer IN ARRAY definers LOOP
+        IF definer <> ALL (existing) THEN
+            -- Default privileges may have given it to others, too.
+            EXECUTE format('REVOKE EXECUTE ON FUNCTION %s FROM %s', definer, array_to_string(ARRAY['PUBLIC'] || ARRAY(
+                SELECT a.grantee::regrole::text FROM pg_proc p, aclexplode(p.proacl) a
+                WHERE p.oid = definer AND a.grantee NOT IN (0, p.proowner)), ', '));
+        END IF;
+        -- If this is refused, the migration fails: callers must never act as the administrator who migrated.
+        IF (SELECT p.proowner FROM pg_proc p WHERE p.oid = definer) <> owner THEN
+            EXECUTE format('ALTER FUNCTION %s OWNER TO %s', definer, owner);
+        END IF;
+    END LOOP;
     FOR added IN
-        SELECT 'FUNCTION ' || p.oid::regprocedure FROM pg_proc p WHERE p.pronamespace = here AND p.proowner = me AND p.oid <> ALL (existing)
+        SELECT 'FUNCTION ' || p.oid::regprocedure FROM pg_proc p
+        WHERE p.pronamespace = here AND p.proowner = me AND p.oid <> ALL (existing) AND NOT p.prosecdef
         UNION ALL
         SELECT 'TABLE ' || c.oid::regclass FROM pg_class c
-        WHERE c.relnamespace = here AND c.relkind = 'r' AND c.relowner = me AND c.oid <> ALL (existing)
+        WHERE c.relnamespace = here AND c.relkind IN ('r', 'v') AND c.relowner = me AND c.oid <> ALL (existing)
     LOOP
         IF owner <> me THEN
             BEGIN

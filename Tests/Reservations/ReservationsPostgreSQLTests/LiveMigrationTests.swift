@@ -7,18 +7,24 @@ import Testing
 
 @Suite("Migrations of a database that is in use", .serialized, .timeLimit(.minutes(5)))
 struct LiveMigrationTests {
-    private static let backToSchema6 = [
-        "ALTER TABLE reservation DROP reference, DROP replaces, DROP replaced_by, DROP is_exchange",
-        "DROP TABLE reservation_item, reservation_seat, reservation_layout",
-        "DROP INDEX reservation_resolved_of, reservation_by_state, reservation_line_resolved",
-        "DELETE FROM schema_version WHERE version >= 7", "DROP FUNCTION function_revision",
+    private static let backToSchema8 = [
+        "DROP VIEW reservation_stock, reservation_status, reservation_contents", "DROP TABLE reservation_terms_version",
+        "DELETE FROM schema_version WHERE version = 9",
     ]
-    private static let backToSchema7 = [
-        "ALTER TABLE reservation DROP is_exchange",
-        "ALTER TABLE reservation_item DROP opens_at, DROP closes_at, DROP scheduled_at",
-        "DROP TABLE reservation_seat, reservation_layout", "DELETE FROM schema_version WHERE version = 8",
-        "DROP FUNCTION function_revision",
-    ]
+    private static let backToSchema6 =
+        backToSchema8 + [
+            "ALTER TABLE reservation DROP reference, DROP replaces, DROP replaced_by, DROP is_exchange",
+            "DROP TABLE reservation_item, reservation_seat, reservation_layout",
+            "DROP INDEX reservation_resolved_of, reservation_by_state, reservation_line_resolved",
+            "DELETE FROM schema_version WHERE version >= 7", "DROP FUNCTION function_revision",
+        ]
+    private static let backToSchema7 =
+        backToSchema8 + [
+            "ALTER TABLE reservation DROP is_exchange",
+            "ALTER TABLE reservation_item DROP opens_at, DROP closes_at, DROP scheduled_at",
+            "DROP TABLE reservation_seat, reservation_layout", "DELETE FROM schema_version WHERE version = 8",
+            "DROP FUNCTION function_revision",
+        ]
     private static let validIndexes = """
         SELECT count(*) FROM pg_index
         WHERE indisvalid AND indexrelid IN (to_regclass('reservation_by_state'), to_regclass('reservation_line_resolved'))
@@ -33,8 +39,8 @@ struct LiveMigrationTests {
         try await store.client.query(sql)[0, 0]
     }
 
-    @Test("it gets past an autovacuum")
-    func autovacuum() async throws {
+    @Test("it gets past an autovacuum", arguments: [false, true])
+    func autovacuum(byScript: Bool) async throws {
         var options = PostgreSQLTestCluster.Options()
         options.configuration = [
             "autovacuum = on", "autovacuum_naptime = 1s", "autovacuum_vacuum_cost_delay = 100ms",
@@ -53,8 +59,14 @@ struct LiveMigrationTests {
                     try await value(
                         "SELECT 1 FROM pg_stat_progress_vacuum WHERE relid = 'reservation'::regclass", in: store) != nil
                 }
-                try await store.migrate()
-                #expect(try await value("SELECT max(version) FROM schema_version", in: store) == "8")
+                let schema = try #require(try await value("SELECT current_schema()", in: store))
+                if byScript {
+                    let script = try PostgreSQLReservationStore.migrationScript(schema: schema)
+                    try await run(["SET LOCAL statement_timeout = 0", script], on: store)
+                } else {
+                    try await store.migrate()
+                }
+                #expect(try await value("SELECT max(version) FROM schema_version", in: store) == "9")
                 #expect(try await value(Self.validIndexes, in: store) == "2")
             }
         }
@@ -84,7 +96,7 @@ struct LiveMigrationTests {
                 return migration
             }
             try await migration.value
-            #expect(try await value("SELECT max(version) FROM schema_version", in: store) == "8")
+            #expect(try await value("SELECT max(version) FROM schema_version", in: store) == "9")
         }
     }
 
@@ -126,6 +138,21 @@ struct LiveMigrationTests {
             #expect(try await value(Self.validIndexes, in: store) == "0")
             try await store.migrate()
             #expect(try await value(Self.validIndexes, in: store) == "2")
+        }
+    }
+
+    @Test("it warns of functions that a restore has opened to everybody")
+    func publicFunctions() async throws {
+        let log = InMemoryLogHandler()
+        try await withStore({ $0.logger = Logger(label: "test") { _ in log } }) { store in
+            let advice = { log.entries.compactMap { $0.metadata["statement"]?.description } }
+            try await run(["GRANT EXECUTE ON FUNCTION return_reservations, cancel_reservations TO PUBLIC"], on: store)
+            try await store.migrate()
+            try await store.verifySchema()
+            try #require(advice().count == 2)
+            try await run([advice()[0]], on: store)
+            try await store.verifySchema()
+            #expect(advice().count == 2)
         }
     }
 

@@ -1,4 +1,6 @@
 import Foundation
+import InMemoryLogging
+import Logging
 import ReservationStoreConformance
 import Reservations
 import ReservationsPostgreSQL
@@ -27,12 +29,15 @@ struct ProviderTests {
     }
 
     /// PgBouncer in transaction mode, before a database whose defaults are not those that the store needs.
-    private func withPooler(size: Int, _ body: (String) async throws -> Void) async throws {
+    private func withPooler(
+        size: Int, databaseSetting: String = "default_transaction_isolation = serializable",
+        _ body: (String) async throws -> Void
+    ) async throws {
         let cluster = try await PostgreSQLTestCluster.shared.value
         let (port, database) = (try LoopbackPort.findFree(), freshSchema())
         try await withClient { client in
             _ = try await client.run([Statement("CREATE DATABASE \(database)", isPrepared: false)], mayCommit: true)
-            _ = try await client.query("ALTER DATABASE \(database) SET default_transaction_isolation = serializable")
+            _ = try await client.query("ALTER DATABASE \(database) SET \(databaseSetting)")
         }
         let command = { (folder: String) in
             try write(
@@ -53,6 +58,47 @@ struct ProviderTests {
         }
         try await beside(command, until: "process up") { _ in
             try await body("postgresql://postgres@127.0.0.1:\(port)/shop")
+        }
+    }
+
+    @Test("behind a pooler, an application confirms in its own transaction")
+    func ownTransaction() async throws {
+        try await withPooler(size: 3) { url in
+            try await OwnShop.with(url: url) { own in
+                let hold = try await own.shop.hold(Line(own.shop.stock("shirt", 1)))
+                try await own.order(hold)
+                #expect(try await own.shop.stored(hold)?.state == .confirmed)
+            }
+        }
+    }
+
+    @Test("behind a pooler, a role's timeout that cancels the build of an index is named, with the way out")
+    func indexTimeout() async throws {
+        try await withPooler(size: 5, databaseSetting: "lock_timeout = 1") { url in
+            let log = InMemoryLogHandler()
+            try await withStore(url: url, { $0.logger = Logger(label: "test") { _ in log } }) { store in
+                _ = try await store.client.query("DROP INDEX reservation_by_state")
+                try await Bystander(client: store.client).during(
+                    ["LOCK TABLE reservation IN ROW EXCLUSIVE MODE"], commits: false
+                ) {
+                    try await store.migrate()
+                }
+                let reason = log.entries.last?.metadata["reason"]?.description ?? ""
+                #expect(reason.contains("lock timeout") && reason.contains("direct connection"), "\(reason)")
+            }
+        }
+    }
+
+    @Test("the store replaces every timeout that a role can have")
+    func timeouts() async throws {
+        let url = try await PostgreSQLTestCluster.shared.value.url
+        let names = ["statement", "lock", "idle_in_transaction_session", "idle_session", "transaction"].map {
+            "\($0)_timeout"
+        }
+        try await withStore(url: url) { store in
+            let sql = "SELECT name FROM pg_settings WHERE name = ANY ($1) AND source <> 'session'"
+            let left = try await store.client.query(sql, [Statement.array(names)])
+            #expect(left.values == [])
         }
     }
 

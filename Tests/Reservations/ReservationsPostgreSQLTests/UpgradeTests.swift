@@ -18,11 +18,11 @@ struct UpgradeTests {
             #expect(
                 digests.dropLast() == [
                     "836f061b826695c209637605f615540f", "86a3e8bd1ae140d1234f75cb2652ea02",
-                    "0aa04bd29e2113f5c846380fddd5b7bb",
+                    "0aa04bd29e2113f5c846380fddd5b7bb", "0a7721c942cad0bfa06cf2fc23ceb23e",
                 ],
                 "Add a step, and its digest.")
             #expect(
-                (SchemaSource.revision, digests.last) == (8, "45a3f206855274b2f9d2bbdf971a8b76"),
+                (SchemaSource.revision, digests.last) == (9, "b46b9129a5a616b5c4c5583834046b62"),
                 "Raise the revision, and write both here.")
         }
     }

@@ -67,6 +67,12 @@ struct MixedShop {
         try await service.inventory.set(terms: [ItemTerms("shirt", limitPerBuyer: 2)], actor: "test")
         // As at its next start: it must not bring its own functions back.
         try expect("migrate", "migrated")
+        if let client = (store as? PostgreSQLReservationStore)?.client {
+            let rights = try await client.query(
+                "SELECT has_function_privilege('public', oid, 'EXECUTE') FROM pg_proc WHERE proname LIKE '%\\_reservations' AND prosecdef"
+            )
+            try same(rights.values, ["f", "f", "f"], "Whether everybody may call the SQL functions")
+        }
         try expect("buy ann atomic", "confirmed")
         let strategies = ["atomic", "optimistic", "pessimistic"]
         for strategy in strategies { try expect("buy ann \(strategy)", refusals.limit) }

@@ -1,8 +1,13 @@
 import Reservations
+@_spi(ReservationService) import ReservationsPostgreSQL
+@_spi(ReservationService) import ReservationsSQLite
 import ServiceLifecycle
 
 /// Keeps the offer as the store has it, whichever process imports or closes an item.
 struct CatalogueWatch: Service {
+    /// An import that was under way during the schema's upgrade leaves the version unchanged.
+    private static let maximumAge: Duration = .seconds(300)
+
     private let offer: Offer
     /// Tells how many items there are.
     private let reading: SharedReading<Int>
@@ -15,12 +20,27 @@ struct CatalogueWatch: Service {
                 do {
                     // Not by the service, which would log and count a failure every second.
                     let start = ContinuousClock.now
-                    try offer.adopt(await offer.store.itemStates(after: nil, limit: Int(Int32.max)), readAt: start)
+                    // Read before the terms, so that a change in between is not missed.
+                    let version = try await Self.termsVersion(of: offer.store)
+                    if version == nil || version != offer.termsVersion || start - offer.readAt > Self.maximumAge {
+                        let stored = try await offer.store.itemStates(after: nil, limit: Int(Int32.max))
+                        try offer.adopt(stored, version: version, readAt: start)
+                    }
                 } catch let error as StoreError where error.code == .misconfigured {
                     // A schema that its owner has not migrated yet has no imports.
                 }
                 return offer.catalogue.items.count
             })
+    }
+
+    /// `nil` if the store cannot tell, as before its owner has migrated.
+    private static func termsVersion(of store: any ShopStore) async throws(StoreError) -> String? {
+        do throws(StoreError) {
+            if let store = store as? SQLiteReservationStore { return try await store.termsVersion() }
+            return try await (store as? PostgreSQLReservationStore)?.termsVersion()
+        } catch  where error.code == .misconfigured {
+            return nil
+        }
     }
 
     func refresh() async throws { _ = try await reading.fresh() }

@@ -7,6 +7,7 @@ import Synchronization
 final class Offer: Sendable {
     private struct State {
         var stored: [ItemState] = []
+        var termsVersion: String?
         var readAt: ContinuousClock.Instant = .now
         var catalogue: Catalogue
         var documents: CatalogueDocuments
@@ -40,20 +41,24 @@ final class Offer: Sendable {
 
     var catalogue: Catalogue { state.withLock { $0.catalogue } }
     var documents: CatalogueDocuments { state.withLock { $0.documents } }
+    var termsVersion: String? { state.withLock { $0.termsVersion } }
+    var readAt: ContinuousClock.Instant { state.withLock { $0.readAt } }
     var service: ReservationService { state.withLock { $0.service } }
 
     func strategy(of item: Catalogue.Item?) -> StrategyName { item?.strategy ?? settings.strategy }
 
     /// Requests under way go on with the service that they have. An old list never replaces a newer one.
-    func adopt(_ stored: [ItemState], readAt: ContinuousClock.Instant) throws {
+    func adopt(_ stored: [ItemState], version: String?, readAt: ContinuousClock.Instant) throws {
         let known: [ItemState] = state.withLock { state in
             state.readAt = max(state.readAt, readAt)
             return state.stored
         }
-        guard stored != known else { return }
+        guard stored != known else {
+            return state.withLock { if $0.readAt <= readAt, $0.stored == known { $0.termsVersion = version } }
+        }
         let catalogue = Catalogue(stored: stored, strategies: settings.itemStrategies)
         let next = State(
-            stored: stored, readAt: readAt, catalogue: catalogue,
+            stored: stored, termsVersion: version, readAt: readAt, catalogue: catalogue,
             documents: CatalogueDocuments(catalogue, settings: settings),
             service: try ReservationService(service, strategies: Self.strategies(of: catalogue, among: strategies)))
         state.withLock { if $0.readAt <= readAt { $0 = next } }

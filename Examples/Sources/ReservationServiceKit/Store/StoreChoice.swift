@@ -61,6 +61,28 @@ package enum StoreChoice {
         }
     }
 
+    /// For a schema that another tool migrates.
+    package static func openAndVerify(_ argument: String, schema: String?) async throws -> any ShopStore {
+        let store = argument.hasPrefix("sqlite:") ? nil : try await open(argument, schema: schema)
+        guard let store = store as? PostgreSQLReservationStore else {
+            throw Failure(.usage, "--no-migrate is only for PostgreSQL: pass --store postgres://...")
+        }
+        do {
+            try await store.verifySchema()
+            return store
+        } catch {
+            await store.close()
+            throw error
+        }
+    }
+
+    /// - Parameter argument: the store that was named, if any. Nothing connects to it.
+    package static func migrationScript(for argument: String?, schema: String?) throws -> String {
+        guard argument?.hasPrefix("sqlite:") != true else { throw Failure(.usage, "--print is only for PostgreSQL") }
+        return try PostgreSQLReservationStore.migrationScript(
+            schema: schema ?? PostgreSQLReservationStore.Configuration().schema)
+    }
+
     package static func backup(_ argument: String, to path: String) async throws {
         let store = try await SQLiteReservationStore.open(existingFile(of: argument))
         do {

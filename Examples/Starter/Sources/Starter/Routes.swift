@@ -35,6 +35,11 @@ func makeRouter(_ shop: Shop) -> Router<BasicRequestContext> {
         return try context.responseEncoder.encode(sale, from: request, context: context)
     }
 
+    router.get("stock") { request, context in
+        let totals: [ItemTotals] = try await shop.reservations.inventory.totals(prefix: "")
+        return try context.responseEncoder.encode(totals, from: request, context: context)
+    }
+
     router.post("report") { _, _ in try await shop.updateReport() }
     return router
 }

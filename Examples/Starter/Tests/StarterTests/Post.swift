@@ -16,9 +16,9 @@ struct Reply {
 }
 
 /// Sends a request straight to the router. `HummingbirdTesting` can do the same, but takes minutes to compile.
-func post(_ shop: Shop, _ path: String, _ json: String = "") async throws -> Reply {
+func post(_ shop: Shop, _ path: String, _ json: String = "", method: HTTPRequest.Method = .post) async throws -> Reply {
     let request = Request(
-        head: .init(method: .post, scheme: "http", authority: "localhost", path: path),
+        head: .init(method: method, scheme: "http", authority: "localhost", path: path),
         body: .init(buffer: ByteBuffer(string: json)))
     let context = BasicRequestContext(source: .init(channel: NIOAsyncTestingChannel(), logger: shop.logger))
     let response = try await makeRouter(shop).buildResponder().respond(to: request, context: context)

@@ -25,6 +25,7 @@ struct StarterTests {
             #expect(try await post(shop, confirm, #"{"buyer": "ann", "payment": "p1"}"#).status == .ok)
             #expect(try await post(shop, confirm, #"{"buyer": "ann", "payment": "p2"}"#).status == .conflict)
             #expect(try await post(shop, "/report").body == "Tickets sold: 10")
+            #expect(try await post(shop, "/stock", method: .get).body.contains(#""sold":10"#))
         }
     }
 

@@ -6,7 +6,7 @@ extension StoreConformance {
     package static var shopChecks: [ConformanceCheck] {
         ChangeChecks.all + ReturnChecks.all + OrderRaceChecks.all + SearchChecks.all + BuyerLimitChecks.all
             + InventoryChecks.all + FeedChecks.all + StocktakeChecks.all + ErasureChecks.all + ExchangeChecks.all
-            + BestSeatChecks.all + SaleWindowChecks.all + RepetitionChecks.all
+            + BestSeatChecks.all + SaleWindowChecks.all + RepetitionChecks.all + TotalsChecks.all
     }
 
     /// What must hold for the best seats and for windows of sale under each strategy.

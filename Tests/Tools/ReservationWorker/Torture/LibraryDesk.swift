@@ -1,12 +1,15 @@
 import Reservations
+import ReservationsPostgreSQL
 
 /// Takes a regular's requests to the library.
 struct LibraryDesk: OrderDesk {
     let service: ReservationService
     /// Has no waiting line, which would refuse every exchange.
     private let boxOffice: ReservationService
+    private let database: PostgreSQLClient?
 
     init(store: any ReservationStore, strategy: Strategy) throws {
+        database = (store as? PostgreSQLReservationStore)?.client
         var configuration = ReservationService.Configuration()
         configuration.strategy = strategy
         configuration.limits.minimumHold = .seconds(1)
@@ -19,9 +22,21 @@ struct LibraryDesk: OrderDesk {
         boxOffice = try ReservationService(store: store, configuration: configuration)
     }
 
+    /// Confirms in a transaction of the shop's own, half of which are rolled back. The library's call with the same key then
+    /// tells what has become of it, also after an error.
+    private func confirmBySQL(_ request: OrderRequest) async {
+        _ = try? await database?.withTransaction { (transaction) async throws(DatabaseError) in
+            _ = try await transaction.run(
+                "SELECT * FROM confirm_reservations(ARRAY[$1::uuid], $2, $3)",
+                ["\(request.id)", request.holder, request.key])
+            if Bool.random() { _ = try await transaction.run("ROLLBACK AND CHAIN") }
+        }
+    }
+
     func send(_ request: OrderRequest) async throws -> OrderAnswer {
         let (id, holder, lines, key) = (request.id, request.holder, request.lines, request.key)
         let staff = service.acting(as: "operator", reason: OrderRequest.reason)
+        if request.step == .confirm, Int.random(in: 0..<3) > 0 { await confirmBySQL(request) }
         return try await OrderAnswer {
             switch request.step {
             case .hold: try await service.reserve(lines, for: holder, key: key)

@@ -220,6 +220,19 @@ BEGIN
 END
 $$;
 
+-- Locks the oldest holds whose time is up, except those of the given buckets. Sorting is off, because with statistics from a
+-- time without holds, the planner would read all holds by another index.
+CREATE OR REPLACE FUNCTION lock_due_holds(p_blocked bigint[], p_limit bigint)
+    RETURNS TABLE (id uuid, expires_at timestamptz) LANGUAGE plpgsql SET enable_sort = off AS $$
+BEGIN
+    RETURN QUERY SELECT r.id, r.expires_at FROM reservation r
+    WHERE r.state = 'held' AND r.expires_at <= now()
+        AND (SELECT NOT array_agg(l.bucket_id) && p_blocked FROM reservation_line l WHERE l.reservation_id = r.id)
+    ORDER BY r.expires_at LIMIT p_limit
+    FOR NO KEY UPDATE SKIP LOCKED;
+END
+$$;
+
 -- One transaction by itself: ends holds whose time is up, the oldest first; of these buckets, or of all when the arrays are
 -- NULL. Those that somebody else is ending are passed over, and so are those with a bucket that stays locked, unless it was
 -- asked for.
@@ -248,16 +261,7 @@ BEGIN
     END IF;
     IF buckets IS NULL THEN
         LOOP
-            SELECT array_agg(s.id ORDER BY s.expires_at, s.id) INTO due
-            FROM (
-                -- That their lines are asked for also makes the planner read holds in order of their end, with or without
-                -- statistics, and not all of them by another index.
-                SELECT r.id, r.expires_at FROM reservation r
-                WHERE r.state = 'held' AND r.expires_at <= now()
-                    AND (SELECT NOT array_agg(l.bucket_id) && blocked FROM reservation_line l WHERE l.reservation_id = r.id)
-                ORDER BY r.expires_at LIMIT p_limit
-                FOR NO KEY UPDATE SKIP LOCKED
-            ) s;
+            SELECT array_agg(s.id ORDER BY s.expires_at, s.id) INTO due FROM lock_due_holds(blocked, p_limit) s;
             EXIT WHEN due IS NULL;
             wanted := ARRAY(SELECT l.bucket_id FROM reservation_line l WHERE l.reservation_id = ANY (due));
             -- A popular bucket is nearly always locked, but only for a moment.

@@ -14,21 +14,31 @@ struct PlanTests {
             "session_preload_libraries = 'auto_explain'", "auto_explain.log_nested_statements = on",
             "auto_explain.log_level = notice", "auto_explain.log_min_duration = 0", "auto_explain.log_format = json",
             "auto_explain.log_analyze = on", "auto_explain.log_timing = off",
+            // The tests decide when there are statistics.
+            "autovacuum = off",
         ]
         return options
     }
 
+    /// When the tables are analyzed.
+    enum Statistics: CaseIterable {
+        case never, whenSmall, whenFull
+    }
+
     @Test(
         "nothing but the audit reads a table from end to end, with 100,000 reservations", .serialized,
-        arguments: [true, false])
-    func noSequentialScan(isAnalyzed: Bool) async throws {
+        arguments: Statistics.allCases)
+    func noSequentialScan(statistics: Statistics) async throws {
         try await PostgreSQLTestCluster.with(Self.options) { cluster in
             let notebook = Notebook()
             try await withStore(url: cluster.url, onNotice: { notebook.write($0) }, { $0.maximumConnections = 1 }) {
                 store in
                 // Plans are made now, when the tables are empty, and stay with the connection.
                 for _ in 0..<7 { try await Self.useEverything(store) }
-                try await Self.fill(store, isAnalyzed: isAnalyzed)
+                if statistics == .whenSmall {
+                    _ = try await store.client.run([Statement("ANALYZE", isPrepared: false)], mayCommit: true)
+                }
+                try await Self.fill(store, isAnalyzed: statistics == .whenFull)
                 _ = notebook.take()
                 try await Self.useEverything(store)
                 let plans = notebook.take()

@@ -22,7 +22,7 @@ struct UpgradeTests {
                 ],
                 "Add a step, and its digest.")
             #expect(
-                (SchemaSource.revision, digests.last) == (9, "b46b9129a5a616b5c4c5583834046b62"),
+                (SchemaSource.revision, digests.last) == (9, "2b4695c93bc8ab35b6ff594f24cd4907"),
                 "Raise the revision, and write both here.")
         }
     }

@@ -1043,16 +1043,7 @@ BEGIN
     END IF;
     IF buckets IS NULL THEN
         LOOP
-            SELECT array_agg(s.id ORDER BY s.expires_at, s.id) INTO due
-            FROM (
-                -- That their lines are asked for also makes the planner read holds in order of their end, with or without
-                -- statistics, and not all of them by another index.
-                SELECT r.id, r.expires_at FROM reservation r
-                WHERE r.state = 'held' AND r.expires_at <= now()
-                    AND (SELECT NOT array_agg(l.bucket_id) && blocked FROM reservation_line l WHERE l.reservation_id = r.id)
-                ORDER BY r.expires_at LIMIT p_limit
-                FOR NO KEY UPDATE SKIP LOCKED
-            ) s;
+            SELECT array_agg(s.id ORDER BY s.expires_at, s.id) INTO due FROM lock_due_holds(blocked, p_limit) s;
             EXIT WHEN due IS NULL;
             wanted := ARRAY(SELECT l.bucket_id FROM reservation_line l WHERE l.reservation_id = ANY (due));
             -- A popular bucket is nearly always locked, but only for a moment.
@@ -1437,6 +1428,24 @@ BEGIN
     RETURN true;
 EXCEPTION WHEN lock_not_available THEN
     RETURN false;
+END
+$$;
+
+
+--
+-- Name: lock_due_holds(bigint[], bigint); Type: FUNCTION; Schema: reservations; Owner: -
+--
+
+CREATE FUNCTION reservations.lock_due_holds(p_blocked bigint[], p_limit bigint) RETURNS TABLE(id uuid, expires_at timestamp with time zone)
+    LANGUAGE plpgsql
+    SET enable_sort TO 'off'
+    AS $$
+BEGIN
+    RETURN QUERY SELECT r.id, r.expires_at FROM reservation r
+    WHERE r.state = 'held' AND r.expires_at <= now()
+        AND (SELECT NOT array_agg(l.bucket_id) && p_blocked FROM reservation_line l WHERE l.reservation_id = r.id)
+    ORDER BY r.expires_at LIMIT p_limit
+    FOR NO KEY UPDATE SKIP LOCKED;
 END
 $$;
 
@@ -3025,65 +3034,65 @@ COPY reservations.ledger (sequence, bucket_id, reservation_id, phase, kind, capa
 12	11	\N	0	stock	1	0	0	0	창고	2026-05-28 20:26:40.125+00
 13	12	\N	0	stock	4	0	0	0	창고	2026-05-28 20:26:40.125+00
 14	13	\N	0	stock	4	0	0	0	창고	2026-05-28 20:26:40.125+00
-15	8	01a2c94a-11ad-7560-a25d-80c773840ff9	1	hold	0	1	0	0	swept	2026-05-28 20:26:40.125+00
-16	3	01a2c94a-11ad-7560-a25d-80c773840ff9	1	hold	0	1	0	0	swept	2026-05-28 20:26:40.125+00
-17	3	01a2c94a-11c9-7bf1-aa20-dd841e1df8cf	1	hold	0	1	0	0	late	2026-05-28 20:26:40.125+00
-18	3	01a2c94a-11c9-7bf1-aa20-dd841e1df8cf	2	expire	0	-1	0	0	sweeper	2026-05-28 20:27:40.125+00
-19	3	01a2c94a-11c9-740e-95df-227be1e20730	1	hold	0	1	0	0	late	2026-05-28 20:27:40.125+00
-20	3	01a2c94a-11c9-740e-95df-227be1e20730	2	confirm	0	-1	1	0	late	2026-05-28 20:27:40.125+00
-21	8	01a2c94a-11ad-7560-a25d-80c773840ff9	2	expire	0	-1	0	0	sweeper	2026-05-28 20:27:40.125+00
-22	3	01a2c94a-11ad-7560-a25d-80c773840ff9	2	expire	0	-1	0	0	sweeper	2026-05-28 20:27:40.125+00
-23	3	01a2c94a-11ef-744d-a979-856cf42ec574	1	hold	0	1	0	0	overdue	2026-05-28 20:27:40.125+00
-24	12	01a2c94a-11f3-7d29-a921-3405c8869cbf	1	hold	0	1	0	0	Zoë "O'Neil" \\ 김	2026-05-28 20:27:40.125+00
-25	13	01a2c94a-11f3-7d29-a921-3405c8869cbf	1	hold	0	1	0	0	Zoë "O'Neil" \\ 김	2026-05-28 20:27:40.125+00
-26	7	01a2c94a-11f3-7d29-a921-3405c8869cbf	1	hold	0	1	0	0	Zoë "O'Neil" \\ 김	2026-05-28 20:27:40.125+00
-27	3	01a2c94a-11f3-7d29-a921-3405c8869cbf	1	hold	0	2	0	0	Zoë "O'Neil" \\ 김	2026-05-28 20:27:40.125+00
-28	3	01a2c94a-11f9-7417-87af-d093102b135d	1	hold	0	1	0	0	extended	2026-05-28 20:27:40.125+00
-29	12	01a2c94a-11fe-7e09-a375-b2e09721ab07	1	hold	0	1	0	0	confirmed	2026-05-28 20:27:40.125+00
-30	13	01a2c94a-11fe-7e09-a375-b2e09721ab07	1	hold	0	1	0	0	confirmed	2026-05-28 20:27:40.125+00
-31	8	01a2c94a-11fe-7e09-a375-b2e09721ab07	1	hold	0	1	0	0	confirmed	2026-05-28 20:27:40.125+00
-32	9	01a2c94a-1203-7c08-8222-5718c288099b	1	hold	0	1	0	0	cancelled	2026-05-28 20:27:40.125+00
-33	3	01a2c94a-1203-7c08-8222-5718c288099b	1	hold	0	1	0	0	cancelled	2026-05-28 20:27:40.125+00
-34	10	01a2c94a-1209-7329-a8d1-fabaedc3ff41	1	hold	0	1	0	0	returned	2026-05-28 20:27:40.125+00
-35	3	01a2c94a-1209-7329-a8d1-fabaedc3ff41	1	hold	0	1	0	0	returned	2026-05-28 20:27:40.125+00
-36	12	01a2c94a-11fe-7e09-a375-b2e09721ab07	2	confirm	0	-1	1	0	confirmed	2026-05-28 20:27:50.125+00
-37	13	01a2c94a-11fe-7e09-a375-b2e09721ab07	2	confirm	0	-1	1	0	confirmed	2026-05-28 20:27:50.125+00
-38	8	01a2c94a-11fe-7e09-a375-b2e09721ab07	2	confirm	0	-1	1	0	confirmed	2026-05-28 20:27:50.125+00
-39	9	01a2c94a-1203-7c08-8222-5718c288099b	2	cancel	0	-1	0	0	cancelled	2026-05-28 20:27:50.125+00
-40	3	01a2c94a-1203-7c08-8222-5718c288099b	2	cancel	0	-1	0	0	cancelled	2026-05-28 20:27:50.125+00
-41	10	01a2c94a-1209-7329-a8d1-fabaedc3ff41	2	confirm	0	-1	1	0	returned	2026-05-28 20:27:50.125+00
-42	3	01a2c94a-1209-7329-a8d1-fabaedc3ff41	2	confirm	0	-1	1	0	returned	2026-05-28 20:27:50.125+00
-43	10	01a2c94a-1209-7329-a8d1-fabaedc3ff41	3	return	0	0	-1	0	returned	2026-05-28 20:28:00.125+00
-44	3	01a2c94a-1209-7329-a8d1-fabaedc3ff41	3	return	0	0	-1	0	returned	2026-05-28 20:28:00.125+00
-45	2	01a2c94a-123e-77f2-8450-0442fedd629d	1	hold	0	1	0	9007199254740993	fenced	2026-05-28 20:28:00.125+00
+15	8	01a2c95f-128e-703a-bad6-36878da7797a	1	hold	0	1	0	0	swept	2026-05-28 20:26:40.125+00
+16	3	01a2c95f-128e-703a-bad6-36878da7797a	1	hold	0	1	0	0	swept	2026-05-28 20:26:40.125+00
+17	3	01a2c95f-129e-7d16-81e0-68186d2a23c1	1	hold	0	1	0	0	late	2026-05-28 20:26:40.125+00
+18	3	01a2c95f-129e-7d16-81e0-68186d2a23c1	2	expire	0	-1	0	0	sweeper	2026-05-28 20:27:40.125+00
+19	3	01a2c95f-129e-72e9-be1f-97e792d5dc3e	1	hold	0	1	0	0	late	2026-05-28 20:27:40.125+00
+20	3	01a2c95f-129e-72e9-be1f-97e792d5dc3e	2	confirm	0	-1	1	0	late	2026-05-28 20:27:40.125+00
+21	8	01a2c95f-128e-703a-bad6-36878da7797a	2	expire	0	-1	0	0	sweeper	2026-05-28 20:27:40.125+00
+22	3	01a2c95f-128e-703a-bad6-36878da7797a	2	expire	0	-1	0	0	sweeper	2026-05-28 20:27:40.125+00
+23	3	01a2c95f-12bc-73ae-bc8c-9690e24d12fd	1	hold	0	1	0	0	overdue	2026-05-28 20:27:40.125+00
+24	12	01a2c95f-12bf-7272-b44b-711a6403de67	1	hold	0	1	0	0	Zoë "O'Neil" \\ 김	2026-05-28 20:27:40.125+00
+25	13	01a2c95f-12bf-7272-b44b-711a6403de67	1	hold	0	1	0	0	Zoë "O'Neil" \\ 김	2026-05-28 20:27:40.125+00
+26	7	01a2c95f-12bf-7272-b44b-711a6403de67	1	hold	0	1	0	0	Zoë "O'Neil" \\ 김	2026-05-28 20:27:40.125+00
+27	3	01a2c95f-12bf-7272-b44b-711a6403de67	1	hold	0	2	0	0	Zoë "O'Neil" \\ 김	2026-05-28 20:27:40.125+00
+28	3	01a2c95f-12c2-76ba-a051-eae52aab5593	1	hold	0	1	0	0	extended	2026-05-28 20:27:40.125+00
+29	12	01a2c95f-12c5-7cd7-beb5-a60a2e9fdb55	1	hold	0	1	0	0	confirmed	2026-05-28 20:27:40.125+00
+30	13	01a2c95f-12c5-7cd7-beb5-a60a2e9fdb55	1	hold	0	1	0	0	confirmed	2026-05-28 20:27:40.125+00
+31	8	01a2c95f-12c5-7cd7-beb5-a60a2e9fdb55	1	hold	0	1	0	0	confirmed	2026-05-28 20:27:40.125+00
+32	9	01a2c95f-12c7-7ff3-9162-0f79988833e3	1	hold	0	1	0	0	cancelled	2026-05-28 20:27:40.125+00
+33	3	01a2c95f-12c7-7ff3-9162-0f79988833e3	1	hold	0	1	0	0	cancelled	2026-05-28 20:27:40.125+00
+34	10	01a2c95f-12ca-7645-a071-5625ef8e9ef4	1	hold	0	1	0	0	returned	2026-05-28 20:27:40.125+00
+35	3	01a2c95f-12ca-7645-a071-5625ef8e9ef4	1	hold	0	1	0	0	returned	2026-05-28 20:27:40.125+00
+36	12	01a2c95f-12c5-7cd7-beb5-a60a2e9fdb55	2	confirm	0	-1	1	0	confirmed	2026-05-28 20:27:50.125+00
+37	13	01a2c95f-12c5-7cd7-beb5-a60a2e9fdb55	2	confirm	0	-1	1	0	confirmed	2026-05-28 20:27:50.125+00
+38	8	01a2c95f-12c5-7cd7-beb5-a60a2e9fdb55	2	confirm	0	-1	1	0	confirmed	2026-05-28 20:27:50.125+00
+39	9	01a2c95f-12c7-7ff3-9162-0f79988833e3	2	cancel	0	-1	0	0	cancelled	2026-05-28 20:27:50.125+00
+40	3	01a2c95f-12c7-7ff3-9162-0f79988833e3	2	cancel	0	-1	0	0	cancelled	2026-05-28 20:27:50.125+00
+41	10	01a2c95f-12ca-7645-a071-5625ef8e9ef4	2	confirm	0	-1	1	0	returned	2026-05-28 20:27:50.125+00
+42	3	01a2c95f-12ca-7645-a071-5625ef8e9ef4	2	confirm	0	-1	1	0	returned	2026-05-28 20:27:50.125+00
+43	10	01a2c95f-12ca-7645-a071-5625ef8e9ef4	3	return	0	0	-1	0	returned	2026-05-28 20:28:00.125+00
+44	3	01a2c95f-12ca-7645-a071-5625ef8e9ef4	3	return	0	0	-1	0	returned	2026-05-28 20:28:00.125+00
+45	2	01a2c95f-12f0-7d09-9259-002e9ccff227	1	hold	0	1	0	9007199254740993	fenced	2026-05-28 20:28:00.125+00
 46	14	\N	0	stock	9	0	0	0	창고	2026-05-28 20:28:00.125+00
 47	15	\N	0	stock	1	0	0	0	창고	2026-05-28 20:28:00.125+00
-48	15	01a2c94a-124f-72b2-b943-4f75e154626a	1	hold	0	1	0	0	unwanted	2026-05-28 20:28:00.125+00
+48	15	01a2c95f-12fc-752c-8078-539ff6a06806	1	hold	0	1	0	0	unwanted	2026-05-28 20:28:00.125+00
 49	15	\N	0	stock	0	0	0	0	창고	2026-05-28 20:28:00.125+00
-50	15	01a2c94a-124f-72b2-b943-4f75e154626a	2	cancel	0	-1	0	0	창고: 공연 취소	2026-05-28 20:28:00.125+00
-51	14	01a2c94a-125b-7619-8099-0e1fba609252	1	hold	0	1	0	0	collector	2026-05-28 20:28:00.125+00
-52	14	01a2c94a-125b-7619-8099-0e1fba609252	2	cancel	0	-1	0	0	collector	2026-05-28 20:28:00.125+00
-53	14	01a2c94a-1261-72c0-a845-2cc64d51b8b5	1	hold	0	3	0	0	collector	2026-05-28 20:28:00.125+00
-54	14	01a2c94a-1261-72c0-a845-2cc64d51b8b5	2	confirm	0	-3	3	0	collector	2026-05-28 20:28:00.125+00
-55	14	01a2c94a-1261-72c0-a845-2cc64d51b8b5	3	return	0	0	-3	0	collector	2026-05-28 20:28:00.125+00
-56	14	01a2c94a-1276-7975-9d15-f7ef96487eb7	1	hold	0	2	0	0	collector	2026-05-28 20:28:00.125+00
-57	14	01a2c94a-1276-7975-9d15-f7ef96487eb7	2	confirm	0	-2	2	0	collector	2026-05-28 20:28:00.125+00
+50	15	01a2c95f-12fc-752c-8078-539ff6a06806	2	cancel	0	-1	0	0	창고: 공연 취소	2026-05-28 20:28:00.125+00
+51	14	01a2c95f-1304-737f-aae1-0b4fa50812cc	1	hold	0	1	0	0	collector	2026-05-28 20:28:00.125+00
+52	14	01a2c95f-1304-737f-aae1-0b4fa50812cc	2	cancel	0	-1	0	0	collector	2026-05-28 20:28:00.125+00
+53	14	01a2c95f-1308-750b-89f7-ba3939c88c41	1	hold	0	3	0	0	collector	2026-05-28 20:28:00.125+00
+54	14	01a2c95f-1308-750b-89f7-ba3939c88c41	2	confirm	0	-3	3	0	collector	2026-05-28 20:28:00.125+00
+55	14	01a2c95f-1308-750b-89f7-ba3939c88c41	3	return	0	0	-3	0	collector	2026-05-28 20:28:00.125+00
+56	14	01a2c95f-1317-77f8-b434-7c042acf4c25	1	hold	0	2	0	0	collector	2026-05-28 20:28:00.125+00
+57	14	01a2c95f-1317-77f8-b434-7c042acf4c25	2	confirm	0	-2	2	0	collector	2026-05-28 20:28:00.125+00
 58	16	\N	0	stock	1	0	0	0	창고	2026-05-28 20:28:00.125+00
 59	17	\N	0	stock	1	0	0	0	창고	2026-05-28 20:28:00.125+00
 60	18	\N	0	stock	1	0	0	0	창고	2026-05-28 20:28:00.125+00
 61	19	\N	0	stock	1	0	0	0	창고	2026-05-28 20:28:00.125+00
 62	20	\N	0	stock	1	0	0	0	창고	2026-05-28 20:28:00.125+00
-63	17	01a2c94a-128b-73d8-95bf-423283beecc2	1	hold	0	1	0	0	party	2026-05-28 20:28:00.125+00
-64	18	01a2c94a-128b-73d8-95bf-423283beecc2	1	hold	0	1	0	0	party	2026-05-28 20:28:00.125+00
-65	17	01a2c94a-128b-73d8-95bf-423283beecc2	2	confirm	0	-1	1	0	party	2026-05-28 20:28:00.125+00
-66	18	01a2c94a-128b-73d8-95bf-423283beecc2	2	confirm	0	-1	1	0	party	2026-05-28 20:28:00.125+00
-67	17	01a2c94a-128b-73d8-95bf-423283beecc2	3	return	0	0	-1	0	party	2026-05-28 20:28:00.125+00
-68	18	01a2c94a-128b-73d8-95bf-423283beecc2	3	return	0	0	-1	0	party	2026-05-28 20:28:00.125+00
-69	18	01a2c94a-12af-7ef7-932a-b11120604eeb	1	hold	0	1	0	0	party	2026-05-28 20:28:00.125+00
-70	19	01a2c94a-12af-7ef7-932a-b11120604eeb	1	hold	0	1	0	0	party	2026-05-28 20:28:00.125+00
-71	18	01a2c94a-12af-7ef7-932a-b11120604eeb	2	confirm	0	-1	1	0	party	2026-05-28 20:28:00.125+00
-72	19	01a2c94a-12af-7ef7-932a-b11120604eeb	2	confirm	0	-1	1	0	party	2026-05-28 20:28:00.125+00
-73	4	01a2c94a-12b8-77d2-8d7c-efee0503c8d4	1	hold	0	2	0	0	served	2026-05-28 20:28:00.125+00
+63	17	01a2c95f-1323-776d-a911-93da17a97dff	1	hold	0	1	0	0	party	2026-05-28 20:28:00.125+00
+64	18	01a2c95f-1323-776d-a911-93da17a97dff	1	hold	0	1	0	0	party	2026-05-28 20:28:00.125+00
+65	17	01a2c95f-1323-776d-a911-93da17a97dff	2	confirm	0	-1	1	0	party	2026-05-28 20:28:00.125+00
+66	18	01a2c95f-1323-776d-a911-93da17a97dff	2	confirm	0	-1	1	0	party	2026-05-28 20:28:00.125+00
+67	17	01a2c95f-1323-776d-a911-93da17a97dff	3	return	0	0	-1	0	party	2026-05-28 20:28:00.125+00
+68	18	01a2c95f-1323-776d-a911-93da17a97dff	3	return	0	0	-1	0	party	2026-05-28 20:28:00.125+00
+69	18	01a2c95f-1339-7284-b32d-be132844dceb	1	hold	0	1	0	0	party	2026-05-28 20:28:00.125+00
+70	19	01a2c95f-1339-7284-b32d-be132844dceb	1	hold	0	1	0	0	party	2026-05-28 20:28:00.125+00
+71	18	01a2c95f-1339-7284-b32d-be132844dceb	2	confirm	0	-1	1	0	party	2026-05-28 20:28:00.125+00
+72	19	01a2c95f-1339-7284-b32d-be132844dceb	2	confirm	0	-1	1	0	party	2026-05-28 20:28:00.125+00
+73	4	01a2c95f-133f-7f1f-b1ec-6cb80064e419	1	hold	0	2	0	0	served	2026-05-28 20:28:00.125+00
 \.
 
 
@@ -3115,7 +3124,7 @@ COPY reservations.queue_partition (partition, token, "position", served) FROM st
 5	0	0-0	0
 6	0	0-0	0
 7	0	0-0	0
-4	7	1798673404647-0	8
+4	7	1798674781023-0	8
 \.
 
 
@@ -3136,40 +3145,40 @@ COPY reservations.request (caller, key, operation, fingerprint, state, reservati
 창고	restockseatThéâtre가-5입고 1	restock	6e7fe146c0ae871195798f07a4434dfe	done	\N	11	\N	\N	\N	\N	\N	\N	2026-05-28 20:26:40.125+00
 창고	restocknightDoppelzimmer Süd2026-12-31입고 4	restock	f505f686aa51a2821f4cf621e079b323	done	\N	12	\N	\N	\N	\N	\N	\N	2026-05-28 20:26:40.125+00
 창고	restocknightDoppelzimmer Süd2027-01-01입고 4	restock	1a026bbd0e48b6ad186facdcad896b7f	done	\N	13	\N	\N	\N	\N	\N	\N	2026-05-28 20:26:40.125+00
-swept	cart	reserve	3a2e3cfb005700eecdc042d91579567d	done	01a2c94a-11ad-7560-a25d-80c773840ff9	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:26:40.125+00
-late	cart	reserve	d6fcf4ef91fbae05989b001b92c796b4	done	01a2c94a-11c9-7bf1-aa20-dd841e1df8cf	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:26:40.125+00
-late	confirm01a2c94a-11c9-740e-95df-227be1e20730결제	confirm	a8d14bdfdeff6b8357e541dad6a566ea	done	01a2c94a-11c9-740e-95df-227be1e20730	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:27:40.125+00
-overdue	cart	reserve	d6fcf4ef91fbae05989b001b92c796b4	done	01a2c94a-11ef-744d-a979-856cf42ec574	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:27:40.125+00
-Zoë "O'Neil" \\ 김	cart	reserve	99632c03124ae089ea2b8642722a2a6e	done	01a2c94a-11f3-7d29-a921-3405c8869cbf	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:27:40.125+00
-extended	cart	reserve	04baaa528fd6ced3d0e7f26c1e757c9f	done	01a2c94a-11f9-7417-87af-d093102b135d	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:27:40.125+00
-confirmed	cart	reserve	8f4274283ee173c3d973646ae829fa3e	done	01a2c94a-11fe-7e09-a375-b2e09721ab07	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:27:40.125+00
-cancelled	cart	reserve	61a9d206c82005b9599aa432dddbe0c3	done	01a2c94a-1203-7c08-8222-5718c288099b	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:27:40.125+00
-returned	cart	reserve	fce3d71297fc6de17ce746d2b45de4b4	done	01a2c94a-1209-7329-a8d1-fabaedc3ff41	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:27:40.125+00
-extended	extend01a2c94a-11f9-7417-87af-d093102b135d연장	extend	927cfc3b5737fb4d88ea8edd85a90a35	done	01a2c94a-11f9-7417-87af-d093102b135d	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:27:50.125+00
-extended	extend01a2c94a-11f9-7417-87af-d093102b135d또 연장	extend	53378b9a471215ae5804716a4e252fe3	done	01a2c94a-11f9-7417-87af-d093102b135d	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:27:50.125+00
-confirmed	confirm01a2c94a-11fe-71f6-9c8a-4d1f68de54f8결제	confirm	832ad47f7325595cadd70d457a75613f	done	01a2c94a-11fe-7e09-a375-b2e09721ab07	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:27:50.125+00
-cancelled	cancel01a2c94a-1203-73f7-bddd-a8e73d77f664취소	cancel	e072d2e22a234c9c5da8e28b6e7e5748	done	01a2c94a-1203-7c08-8222-5718c288099b	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:27:50.125+00
-returned	confirm01a2c94a-1209-7329-a8d1-fabaedc3ff41결제	confirm	7e7e4325299bcdb2bc914176d10c081b	done	01a2c94a-1209-7329-a8d1-fabaedc3ff41	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:27:50.125+00
-returned	return01a2c94a-1209-7329-a8d1-fabaedc3ff41반품	return	d8cabe136b933a3752a2bd07e044125e	done	01a2c94a-1209-7329-a8d1-fabaedc3ff41	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:28:00.125+00
-fenced	줄	reserve	none	done	01a2c94a-123e-77f2-8450-0442fedd629d	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:28:00.125+00
-unwanted	cart	reserve	4083cb69f78d56f90dafcd7595afce31	done	01a2c94a-124f-72b2-b943-4f75e154626a	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:28:00.125+00
-collector	cart	reserve	5515537756cac88f4589d02650083118	done	01a2c94a-125b-7619-8099-0e1fba609252	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:28:00.125+00
-collector	change01a2c94a-125b-7619-8099-0e1fba609252변경	change	968f26182eea68fcb372b19086d27f5c	done	01a2c94a-1261-72c0-a845-2cc64d51b8b5	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:28:00.125+00
-collector	confirm01a2c94a-1261-72c0-a845-2cc64d51b8b5주문	confirm	db7c297430326e3b1ec1fd8c438c5f83	done	01a2c94a-1261-72c0-a845-2cc64d51b8b5	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:28:00.125+00
-collector	partial-return01a2c94a-1261-72c0-a845-2cc64d51b8b5반품	partial-return	89b41afc90e133affca6eef4bd900720	done	01a2c94a-1276-7975-9d15-f7ef96487eb7	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:28:00.125+00
-party	명당	reserve	ea68a30988d6708a6f9719de19da25fa	done	01a2c94a-128b-73d8-95bf-423283beecc2	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:28:00.125+00
-party	confirm01a2c94a-128b-73d8-95bf-423283beecc2표	confirm	aad3967f6cd2833f7488890b211b3a2f	done	01a2c94a-128b-73d8-95bf-423283beecc2	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:28:00.125+00
-party	exchange01a2c94a-128b-73d8-95bf-423283beecc2교환	exchange	d8f52d0d5080ed18dfa552ca2da51999	done	01a2c94a-12af-7ef7-932a-b11120604eeb	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:28:00.125+00
-served	줄	reserve	01671aca32ed80c37b02795074ad12b5	done	01a2c94a-12b8-77d2-8d7c-efee0503c8d4	\N	4	1	\N	2026-05-28 20:28:00.125+00	\N	0	2026-05-28 20:28:00.125+00
-not now	줄	reserve	6a249e1f8efaaf6fed9dd49b79d98853	refused	\N	\N	4	2	{"id":"01a2c94a-12ca-73b8-b461-ece031260da4","ttl":300000000,"total":7200000000,"limit":10,"lines":[{"kind":"counted","item":"콘서트 🎫","label":"","night":"","quantity":4}]}	2026-05-28 20:28:00.125+00	{"outcome" : "short", "answer" : "[{\\"bucket\\" : {\\"kind\\" : \\"counted\\", \\"item\\" : \\"콘서트 🎫\\", \\"label\\" : \\"\\", \\"night\\" : \\"\\"}, \\"requested\\" : 4, \\"counts\\" : [5, 2, 0, 2, 0], \\"own\\" : 0, \\"others\\" : 2, \\"next\\" : 1780000380125000, \\"asOf\\" : 1780000080125000}]"}	0	2026-05-28 20:28:00.125+00
+swept	cart	reserve	3a2e3cfb005700eecdc042d91579567d	done	01a2c95f-128e-703a-bad6-36878da7797a	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:26:40.125+00
+late	cart	reserve	d6fcf4ef91fbae05989b001b92c796b4	done	01a2c95f-129e-7d16-81e0-68186d2a23c1	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:26:40.125+00
+late	confirm01a2c95f-129e-72e9-be1f-97e792d5dc3e결제	confirm	ef66ad089797c7afe7af22de6fd73d8d	done	01a2c95f-129e-72e9-be1f-97e792d5dc3e	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:27:40.125+00
+overdue	cart	reserve	d6fcf4ef91fbae05989b001b92c796b4	done	01a2c95f-12bc-73ae-bc8c-9690e24d12fd	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:27:40.125+00
+Zoë "O'Neil" \\ 김	cart	reserve	99632c03124ae089ea2b8642722a2a6e	done	01a2c95f-12bf-7272-b44b-711a6403de67	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:27:40.125+00
+extended	cart	reserve	04baaa528fd6ced3d0e7f26c1e757c9f	done	01a2c95f-12c2-76ba-a051-eae52aab5593	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:27:40.125+00
+confirmed	cart	reserve	8f4274283ee173c3d973646ae829fa3e	done	01a2c95f-12c5-7cd7-beb5-a60a2e9fdb55	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:27:40.125+00
+cancelled	cart	reserve	61a9d206c82005b9599aa432dddbe0c3	done	01a2c95f-12c7-7ff3-9162-0f79988833e3	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:27:40.125+00
+returned	cart	reserve	fce3d71297fc6de17ce746d2b45de4b4	done	01a2c95f-12ca-7645-a071-5625ef8e9ef4	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:27:40.125+00
+extended	extend01a2c95f-12c2-76ba-a051-eae52aab5593연장	extend	57fbbab04e71894805d5e69f6b889a1c	done	01a2c95f-12c2-76ba-a051-eae52aab5593	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:27:50.125+00
+extended	extend01a2c95f-12c2-76ba-a051-eae52aab5593또 연장	extend	d57d1965380b945ed2b5b31230dd90a4	done	01a2c95f-12c2-76ba-a051-eae52aab5593	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:27:50.125+00
+confirmed	confirm01a2c95f-12c5-7328-814a-59f5d16024aa결제	confirm	164cb655417592299c3f39e363b58f75	done	01a2c95f-12c5-7cd7-beb5-a60a2e9fdb55	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:27:50.125+00
+cancelled	cancel01a2c95f-12c7-700c-ae9d-f0866777cc1c취소	cancel	b2ad739ce48ddf6d3f24e99809349214	done	01a2c95f-12c7-7ff3-9162-0f79988833e3	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:27:50.125+00
+returned	confirm01a2c95f-12ca-7645-a071-5625ef8e9ef4결제	confirm	d5b86c8c76fc74ca77aca1a6bdef8844	done	01a2c95f-12ca-7645-a071-5625ef8e9ef4	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:27:50.125+00
+returned	return01a2c95f-12ca-7645-a071-5625ef8e9ef4반품	return	e5d43458e65b68201653240195f5b651	done	01a2c95f-12ca-7645-a071-5625ef8e9ef4	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:28:00.125+00
+fenced	줄	reserve	none	done	01a2c95f-12f0-7d09-9259-002e9ccff227	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:28:00.125+00
+unwanted	cart	reserve	4083cb69f78d56f90dafcd7595afce31	done	01a2c95f-12fc-752c-8078-539ff6a06806	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:28:00.125+00
+collector	cart	reserve	5515537756cac88f4589d02650083118	done	01a2c95f-1304-737f-aae1-0b4fa50812cc	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:28:00.125+00
+collector	change01a2c95f-1304-737f-aae1-0b4fa50812cc변경	change	97ac2cbaf5005ccf2287a1a45974f6d6	done	01a2c95f-1308-750b-89f7-ba3939c88c41	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:28:00.125+00
+collector	confirm01a2c95f-1308-750b-89f7-ba3939c88c41주문	confirm	a3cfa968c805459da1a542e49f7b21c8	done	01a2c95f-1308-750b-89f7-ba3939c88c41	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:28:00.125+00
+collector	partial-return01a2c95f-1308-750b-89f7-ba3939c88c41반품	partial-return	3b0c7af21eead4f85b6d5b0ce4192ad1	done	01a2c95f-1317-77f8-b434-7c042acf4c25	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:28:00.125+00
+party	명당	reserve	ea68a30988d6708a6f9719de19da25fa	done	01a2c95f-1323-776d-a911-93da17a97dff	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:28:00.125+00
+party	confirm01a2c95f-1323-776d-a911-93da17a97dff표	confirm	a3401f6668a8404e87348f089df64a21	done	01a2c95f-1323-776d-a911-93da17a97dff	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:28:00.125+00
+party	exchange01a2c95f-1323-776d-a911-93da17a97dff교환	exchange	2ffd738c13d2ccfa3c8f59aa32a7ba4b	done	01a2c95f-1339-7284-b32d-be132844dceb	\N	\N	\N	\N	\N	\N	\N	2026-05-28 20:28:00.125+00
+served	줄	reserve	01671aca32ed80c37b02795074ad12b5	done	01a2c95f-133f-7f1f-b1ec-6cb80064e419	\N	4	1	\N	2026-05-28 20:28:00.125+00	\N	0	2026-05-28 20:28:00.125+00
+not now	줄	reserve	6a249e1f8efaaf6fed9dd49b79d98853	refused	\N	\N	4	2	{"id":"01a2c95f-134b-74b7-867b-3749758c515e","ttl":300000000,"total":7200000000,"limit":10,"lines":[{"kind":"counted","item":"콘서트 🎫","label":"","night":"","quantity":4}]}	2026-05-28 20:28:00.125+00	{"outcome" : "short", "answer" : "[{\\"bucket\\" : {\\"kind\\" : \\"counted\\", \\"item\\" : \\"콘서트 🎫\\", \\"label\\" : \\"\\", \\"night\\" : \\"\\"}, \\"requested\\" : 4, \\"counts\\" : [5, 2, 0, 2, 0], \\"own\\" : 0, \\"others\\" : 2, \\"next\\" : 1780000380125000, \\"asOf\\" : 1780000080125000}]"}	0	2026-05-28 20:28:00.125+00
 skipped	줄	reserve	9071537e10d4e02c3174832fa041354e	skipped	\N	\N	4	3	\N	2026-05-28 20:28:00.125+00	\N	0	2026-05-28 20:28:00.125+00
 withdrawn	줄	reserve	9071537e10d4e02c3174832fa041354e	withdrawn	\N	\N	4	5	\N	2026-05-28 20:28:00.125+00	\N	0	2026-05-28 20:28:00.125+00
 failed	줄	reserve	9071537e10d4e02c3174832fa041354e	failed	\N	\N	4	4	\N	2026-05-28 20:28:00.125+00	\N	0	2026-05-28 20:28:00.125+00
-Zoë "O'Neil" \\ 김	줄	reserve	none	refused	\N	\N	4	6	{"id":"01a2c94a-12ed-78ec-aef9-78cd21a7760e","ttl":600000000,"total":1200000000,"limit":1,"lines":[{"kind":"counted","item":"콘서트 🎫","label":"","night":"","quantity":1}]}	2026-05-28 20:28:00.125+00	{"outcome" : "holdLimit", "answer" : "1"}	9223372036854775807	2026-05-28 20:28:00.125+00
-collector	줄	reserve	none	refused	\N	\N	4	7	{"id":"01a2c94a-12ed-7e48-96dc-31fb82d4817d","ttl":600000000,"total":1200000000,"limit":1,"lines":[{"kind":"counted","item":"한정판","label":"","night":"","quantity":2}]}	2026-05-28 20:28:00.125+00	{"outcome" : "short", "answer" : "[{\\"bucket\\" : {\\"kind\\" : \\"counted\\", \\"item\\" : \\"한정판\\", \\"label\\" : \\"\\", \\"night\\" : \\"\\"}, \\"requested\\" : 2, \\"own\\" : 0, \\"others\\" : 0, \\"asOf\\" : 1780000080125000, \\"opensAt\\" : null, \\"counts\\" : [1, 0, 0, 0, 0], \\"restriction\\" : {\\"buyerLimit\\" : {\\"limit\\" : 3, \\"current\\" : 2}}}]"}	9223372036854775807	2026-05-28 20:28:00.125+00
-unwanted	줄	reserve	none	refused	\N	\N	4	8	{"id":"01a2c94a-12ed-7f7f-af24-152a062112aa","ttl":600000000,"total":1200000000,"limit":1,"lines":[{"kind":"seat","item":"Closed hall","label":"Row 10","night":"","quantity":1}]}	2026-05-28 20:28:00.125+00	{"outcome" : "short", "answer" : "[{\\"bucket\\" : {\\"kind\\" : \\"seat\\", \\"item\\" : \\"Closed hall\\", \\"label\\" : \\"Row 10\\", \\"night\\" : \\"\\"}, \\"requested\\" : 1, \\"own\\" : 0, \\"others\\" : 0, \\"asOf\\" : 1780000080125000, \\"opensAt\\" : null, \\"counts\\" : [0, 0, 0, 0, 0], \\"restriction\\" : {\\"closed\\" : {}}}]"}	9223372036854775807	2026-05-28 20:28:00.125+00
-누락	줄	reserve	none	queued	\N	\N	4	9	{"id":"01a2c94a-1313-7dee-88eb-1509252e9124","ttl":600000000,"total":1200000000,"limit":1,"lines":[{"kind":"night","item":"Doppelzimmer Süd","label":"","night":"2026-12-31","quantity":1},{"kind":"seat","item":"Théâtre","label":"가-5","night":"","quantity":1}]}	2026-05-28 20:28:00.125+00	\N	9223372036854775807	2026-05-28 20:28:00.125+00
-대기	줄	reserve	b54854366e49dc8741d575a88d6c63f7	queued	\N	\N	4	10	{"id":"01a2c94a-1318-76bf-8763-1feeb7d3cd07","ttl":90500000,"total":7200000000,"limit":10,"lines":[{"kind":"counted","item":"콘서트 🎫","label":"","night":"","quantity":2}]}	2026-05-28 20:28:00.125+00	\N	0	2026-05-28 20:28:00.125+00
+Zoë "O'Neil" \\ 김	줄	reserve	none	refused	\N	\N	4	6	{"id":"01a2c95f-1363-73a3-a11f-9e0f52ca2be9","ttl":600000000,"total":1200000000,"limit":1,"lines":[{"kind":"counted","item":"콘서트 🎫","label":"","night":"","quantity":1}]}	2026-05-28 20:28:00.125+00	{"outcome" : "holdLimit", "answer" : "1"}	9223372036854775807	2026-05-28 20:28:00.125+00
+collector	줄	reserve	none	refused	\N	\N	4	7	{"id":"01a2c95f-1363-720c-9f91-03ee59d94b65","ttl":600000000,"total":1200000000,"limit":1,"lines":[{"kind":"counted","item":"한정판","label":"","night":"","quantity":2}]}	2026-05-28 20:28:00.125+00	{"outcome" : "short", "answer" : "[{\\"bucket\\" : {\\"kind\\" : \\"counted\\", \\"item\\" : \\"한정판\\", \\"label\\" : \\"\\", \\"night\\" : \\"\\"}, \\"requested\\" : 2, \\"own\\" : 0, \\"others\\" : 0, \\"asOf\\" : 1780000080125000, \\"opensAt\\" : null, \\"counts\\" : [1, 0, 0, 0, 0], \\"restriction\\" : {\\"buyerLimit\\" : {\\"limit\\" : 3, \\"current\\" : 2}}}]"}	9223372036854775807	2026-05-28 20:28:00.125+00
+unwanted	줄	reserve	none	refused	\N	\N	4	8	{"id":"01a2c95f-1363-745c-b85b-b6dfd1fce8d9","ttl":600000000,"total":1200000000,"limit":1,"lines":[{"kind":"seat","item":"Closed hall","label":"Row 10","night":"","quantity":1}]}	2026-05-28 20:28:00.125+00	{"outcome" : "short", "answer" : "[{\\"bucket\\" : {\\"kind\\" : \\"seat\\", \\"item\\" : \\"Closed hall\\", \\"label\\" : \\"Row 10\\", \\"night\\" : \\"\\"}, \\"requested\\" : 1, \\"own\\" : 0, \\"others\\" : 0, \\"asOf\\" : 1780000080125000, \\"opensAt\\" : null, \\"counts\\" : [0, 0, 0, 0, 0], \\"restriction\\" : {\\"closed\\" : {}}}]"}	9223372036854775807	2026-05-28 20:28:00.125+00
+누락	줄	reserve	none	queued	\N	\N	4	9	{"id":"01a2c95f-137c-798a-add3-7de5416a73dc","ttl":600000000,"total":1200000000,"limit":1,"lines":[{"kind":"night","item":"Doppelzimmer Süd","label":"","night":"2026-12-31","quantity":1},{"kind":"seat","item":"Théâtre","label":"가-5","night":"","quantity":1}]}	2026-05-28 20:28:00.125+00	\N	9223372036854775807	2026-05-28 20:28:00.125+00
+대기	줄	reserve	b54854366e49dc8741d575a88d6c63f7	queued	\N	\N	4	10	{"id":"01a2c95f-137f-7a9d-b01a-ce87af741792","ttl":90500000,"total":7200000000,"limit":10,"lines":[{"kind":"counted","item":"콘서트 🎫","label":"","night":"","quantity":2}]}	2026-05-28 20:28:00.125+00	\N	0	2026-05-28 20:28:00.125+00
 \.
 
 
@@ -3178,23 +3187,23 @@ unwanted	줄	reserve	none	refused	\N	\N	4	8	{"id":"01a2c94a-12ed-7f7f-af24-152a0
 --
 
 COPY reservations.reservation (id, holder, state, expires_at, hard_deadline, created_at, resolved_at, reference, replaces, replaced_by, is_exchange) FROM stdin;
-01a2c94a-11c9-7bf1-aa20-dd841e1df8cf	late	expired	2026-05-28 20:26:50.125+00	2026-05-28 22:26:40.125+00	2026-05-28 20:26:40.125+00	2026-05-28 20:26:50.125+00	\N	\N	01a2c94a-11c9-740e-95df-227be1e20730	f
-01a2c94a-11c9-740e-95df-227be1e20730	late	confirmed	2026-05-28 20:27:40.125+00	2026-05-28 20:27:40.125+00	2026-05-28 20:27:40.125+00	2026-05-28 20:27:40.125+00	결제	01a2c94a-11c9-7bf1-aa20-dd841e1df8cf	\N	f
-01a2c94a-11ad-7560-a25d-80c773840ff9	swept	expired	2026-05-28 20:26:50.125+00	2026-05-28 22:26:40.125+00	2026-05-28 20:26:40.125+00	2026-05-28 20:26:50.125+00	\N	\N	\N	f
-01a2c94a-11ef-744d-a979-856cf42ec574	overdue	held	2026-05-28 20:27:50.125+00	2026-05-28 22:27:40.125+00	2026-05-28 20:27:40.125+00	\N	\N	\N	\N	f
-01a2c94a-11f3-7d29-a921-3405c8869cbf	Zoë "O'Neil" \\ 김	held	2026-05-28 20:32:40.125+00	2026-05-28 22:27:40.125+00	2026-05-28 20:27:40.125+00	\N	\N	\N	\N	f
-01a2c94a-11f9-7417-87af-d093102b135d	extended	held	2026-05-28 20:42:50.125+00	2026-05-28 22:27:40.125+00	2026-05-28 20:27:40.125+00	\N	\N	\N	\N	f
-01a2c94a-11fe-7e09-a375-b2e09721ab07	confirmed	confirmed	2026-05-28 20:32:40.125+00	2026-05-28 22:27:40.125+00	2026-05-28 20:27:40.125+00	2026-05-28 20:27:50.125+00	결제	\N	\N	f
-01a2c94a-1203-7c08-8222-5718c288099b	cancelled	cancelled	2026-05-28 20:32:40.125+00	2026-05-28 22:27:40.125+00	2026-05-28 20:27:40.125+00	2026-05-28 20:27:50.125+00	\N	\N	\N	f
-01a2c94a-1209-7329-a8d1-fabaedc3ff41	returned	returned	2026-05-28 20:32:40.125+00	2026-05-28 22:27:40.125+00	2026-05-28 20:27:40.125+00	2026-05-28 20:28:00.125+00	결제	\N	\N	f
-01a2c94a-123e-77f2-8450-0442fedd629d	fenced	held	2026-05-28 20:38:00.125+00	2026-05-28 20:48:00.125+00	2026-05-28 20:28:00.125+00	\N	\N	\N	\N	f
-01a2c94a-124f-72b2-b943-4f75e154626a	unwanted	cancelled	2026-05-28 20:33:00.125+00	2026-05-28 22:28:00.125+00	2026-05-28 20:28:00.125+00	2026-05-28 20:28:00.125+00	\N	\N	\N	f
-01a2c94a-125b-7619-8099-0e1fba609252	collector	cancelled	2026-05-28 20:33:00.125+00	2026-05-28 22:28:00.125+00	2026-05-28 20:28:00.125+00	2026-05-28 20:28:00.125+00	\N	\N	01a2c94a-1261-72c0-a845-2cc64d51b8b5	f
-01a2c94a-1261-72c0-a845-2cc64d51b8b5	collector	returned	2026-05-28 20:33:00.125+00	2026-05-28 22:28:00.125+00	2026-05-28 20:28:00.125+00	2026-05-28 20:28:00.125+00	주문	01a2c94a-125b-7619-8099-0e1fba609252	01a2c94a-1276-7975-9d15-f7ef96487eb7	f
-01a2c94a-1276-7975-9d15-f7ef96487eb7	collector	confirmed	2026-05-28 20:28:00.125+00	2026-05-28 20:28:00.125+00	2026-05-28 20:28:00.125+00	2026-05-28 20:28:00.125+00	주문	01a2c94a-1261-72c0-a845-2cc64d51b8b5	\N	f
-01a2c94a-128b-73d8-95bf-423283beecc2	party	returned	2026-05-28 20:33:00.125+00	2026-05-28 22:28:00.125+00	2026-05-28 20:28:00.125+00	2026-05-28 20:28:00.125+00	표	\N	01a2c94a-12af-7ef7-932a-b11120604eeb	f
-01a2c94a-12af-7ef7-932a-b11120604eeb	party	confirmed	2026-05-28 20:28:00.125+00	2026-05-28 20:28:00.125+00	2026-05-28 20:28:00.125+00	2026-05-28 20:28:00.125+00	표	01a2c94a-128b-73d8-95bf-423283beecc2	\N	t
-01a2c94a-12b8-77d2-8d7c-efee0503c8d4	served	held	2026-05-28 20:33:00.125+00	2026-05-28 22:28:00.125+00	2026-05-28 20:28:00.125+00	\N	\N	\N	\N	f
+01a2c95f-129e-7d16-81e0-68186d2a23c1	late	expired	2026-05-28 20:26:50.125+00	2026-05-28 22:26:40.125+00	2026-05-28 20:26:40.125+00	2026-05-28 20:26:50.125+00	\N	\N	01a2c95f-129e-72e9-be1f-97e792d5dc3e	f
+01a2c95f-129e-72e9-be1f-97e792d5dc3e	late	confirmed	2026-05-28 20:27:40.125+00	2026-05-28 20:27:40.125+00	2026-05-28 20:27:40.125+00	2026-05-28 20:27:40.125+00	결제	01a2c95f-129e-7d16-81e0-68186d2a23c1	\N	f
+01a2c95f-128e-703a-bad6-36878da7797a	swept	expired	2026-05-28 20:26:50.125+00	2026-05-28 22:26:40.125+00	2026-05-28 20:26:40.125+00	2026-05-28 20:26:50.125+00	\N	\N	\N	f
+01a2c95f-12bc-73ae-bc8c-9690e24d12fd	overdue	held	2026-05-28 20:27:50.125+00	2026-05-28 22:27:40.125+00	2026-05-28 20:27:40.125+00	\N	\N	\N	\N	f
+01a2c95f-12bf-7272-b44b-711a6403de67	Zoë "O'Neil" \\ 김	held	2026-05-28 20:32:40.125+00	2026-05-28 22:27:40.125+00	2026-05-28 20:27:40.125+00	\N	\N	\N	\N	f
+01a2c95f-12c2-76ba-a051-eae52aab5593	extended	held	2026-05-28 20:42:50.125+00	2026-05-28 22:27:40.125+00	2026-05-28 20:27:40.125+00	\N	\N	\N	\N	f
+01a2c95f-12c5-7cd7-beb5-a60a2e9fdb55	confirmed	confirmed	2026-05-28 20:32:40.125+00	2026-05-28 22:27:40.125+00	2026-05-28 20:27:40.125+00	2026-05-28 20:27:50.125+00	결제	\N	\N	f
+01a2c95f-12c7-7ff3-9162-0f79988833e3	cancelled	cancelled	2026-05-28 20:32:40.125+00	2026-05-28 22:27:40.125+00	2026-05-28 20:27:40.125+00	2026-05-28 20:27:50.125+00	\N	\N	\N	f
+01a2c95f-12ca-7645-a071-5625ef8e9ef4	returned	returned	2026-05-28 20:32:40.125+00	2026-05-28 22:27:40.125+00	2026-05-28 20:27:40.125+00	2026-05-28 20:28:00.125+00	결제	\N	\N	f
+01a2c95f-12f0-7d09-9259-002e9ccff227	fenced	held	2026-05-28 20:38:00.125+00	2026-05-28 20:48:00.125+00	2026-05-28 20:28:00.125+00	\N	\N	\N	\N	f
+01a2c95f-12fc-752c-8078-539ff6a06806	unwanted	cancelled	2026-05-28 20:33:00.125+00	2026-05-28 22:28:00.125+00	2026-05-28 20:28:00.125+00	2026-05-28 20:28:00.125+00	\N	\N	\N	f
+01a2c95f-1304-737f-aae1-0b4fa50812cc	collector	cancelled	2026-05-28 20:33:00.125+00	2026-05-28 22:28:00.125+00	2026-05-28 20:28:00.125+00	2026-05-28 20:28:00.125+00	\N	\N	01a2c95f-1308-750b-89f7-ba3939c88c41	f
+01a2c95f-1308-750b-89f7-ba3939c88c41	collector	returned	2026-05-28 20:33:00.125+00	2026-05-28 22:28:00.125+00	2026-05-28 20:28:00.125+00	2026-05-28 20:28:00.125+00	주문	01a2c95f-1304-737f-aae1-0b4fa50812cc	01a2c95f-1317-77f8-b434-7c042acf4c25	f
+01a2c95f-1317-77f8-b434-7c042acf4c25	collector	confirmed	2026-05-28 20:28:00.125+00	2026-05-28 20:28:00.125+00	2026-05-28 20:28:00.125+00	2026-05-28 20:28:00.125+00	주문	01a2c95f-1308-750b-89f7-ba3939c88c41	\N	f
+01a2c95f-1323-776d-a911-93da17a97dff	party	returned	2026-05-28 20:33:00.125+00	2026-05-28 22:28:00.125+00	2026-05-28 20:28:00.125+00	2026-05-28 20:28:00.125+00	표	\N	01a2c95f-1339-7284-b32d-be132844dceb	f
+01a2c95f-1339-7284-b32d-be132844dceb	party	confirmed	2026-05-28 20:28:00.125+00	2026-05-28 20:28:00.125+00	2026-05-28 20:28:00.125+00	2026-05-28 20:28:00.125+00	표	01a2c95f-1323-776d-a911-93da17a97dff	\N	t
+01a2c95f-133f-7f1f-b1ec-6cb80064e419	served	held	2026-05-28 20:33:00.125+00	2026-05-28 22:28:00.125+00	2026-05-28 20:28:00.125+00	\N	\N	\N	\N	f
 \.
 
 
@@ -3224,33 +3233,33 @@ opera	1
 --
 
 COPY reservations.reservation_line (reservation_id, bucket_id, quantity, exclusive, state, expires_at) FROM stdin;
-01a2c94a-11c9-7bf1-aa20-dd841e1df8cf	3	1	f	ended	2026-05-28 20:26:50.125+00
-01a2c94a-11c9-740e-95df-227be1e20730	3	1	f	sold	2026-05-28 20:27:40.125+00
-01a2c94a-11ad-7560-a25d-80c773840ff9	8	1	t	ended	2026-05-28 20:26:50.125+00
-01a2c94a-11ad-7560-a25d-80c773840ff9	3	1	f	ended	2026-05-28 20:26:50.125+00
-01a2c94a-11ef-744d-a979-856cf42ec574	3	1	f	held	2026-05-28 20:27:50.125+00
-01a2c94a-11f3-7d29-a921-3405c8869cbf	12	1	f	held	2026-05-28 20:32:40.125+00
-01a2c94a-11f3-7d29-a921-3405c8869cbf	13	1	f	held	2026-05-28 20:32:40.125+00
-01a2c94a-11f3-7d29-a921-3405c8869cbf	7	1	t	held	2026-05-28 20:32:40.125+00
-01a2c94a-11f3-7d29-a921-3405c8869cbf	3	2	f	held	2026-05-28 20:32:40.125+00
-01a2c94a-11f9-7417-87af-d093102b135d	3	1	f	held	2026-05-28 20:42:50.125+00
-01a2c94a-11fe-7e09-a375-b2e09721ab07	12	1	f	sold	2026-05-28 20:32:40.125+00
-01a2c94a-11fe-7e09-a375-b2e09721ab07	13	1	f	sold	2026-05-28 20:32:40.125+00
-01a2c94a-11fe-7e09-a375-b2e09721ab07	8	1	t	sold	2026-05-28 20:32:40.125+00
-01a2c94a-1203-7c08-8222-5718c288099b	9	1	t	ended	2026-05-28 20:32:40.125+00
-01a2c94a-1203-7c08-8222-5718c288099b	3	1	f	ended	2026-05-28 20:32:40.125+00
-01a2c94a-1209-7329-a8d1-fabaedc3ff41	10	1	t	ended	2026-05-28 20:32:40.125+00
-01a2c94a-1209-7329-a8d1-fabaedc3ff41	3	1	f	ended	2026-05-28 20:32:40.125+00
-01a2c94a-123e-77f2-8450-0442fedd629d	2	1	f	held	2026-05-28 20:38:00.125+00
-01a2c94a-124f-72b2-b943-4f75e154626a	15	1	t	ended	2026-05-28 20:33:00.125+00
-01a2c94a-125b-7619-8099-0e1fba609252	14	1	f	ended	2026-05-28 20:33:00.125+00
-01a2c94a-1261-72c0-a845-2cc64d51b8b5	14	3	f	ended	2026-05-28 20:33:00.125+00
-01a2c94a-1276-7975-9d15-f7ef96487eb7	14	2	f	sold	2026-05-28 20:28:00.125+00
-01a2c94a-128b-73d8-95bf-423283beecc2	17	1	t	ended	2026-05-28 20:33:00.125+00
-01a2c94a-128b-73d8-95bf-423283beecc2	18	1	t	ended	2026-05-28 20:33:00.125+00
-01a2c94a-12af-7ef7-932a-b11120604eeb	18	1	t	sold	2026-05-28 20:28:00.125+00
-01a2c94a-12af-7ef7-932a-b11120604eeb	19	1	t	sold	2026-05-28 20:28:00.125+00
-01a2c94a-12b8-77d2-8d7c-efee0503c8d4	4	2	f	held	2026-05-28 20:33:00.125+00
+01a2c95f-129e-7d16-81e0-68186d2a23c1	3	1	f	ended	2026-05-28 20:26:50.125+00
+01a2c95f-129e-72e9-be1f-97e792d5dc3e	3	1	f	sold	2026-05-28 20:27:40.125+00
+01a2c95f-128e-703a-bad6-36878da7797a	8	1	t	ended	2026-05-28 20:26:50.125+00
+01a2c95f-128e-703a-bad6-36878da7797a	3	1	f	ended	2026-05-28 20:26:50.125+00
+01a2c95f-12bc-73ae-bc8c-9690e24d12fd	3	1	f	held	2026-05-28 20:27:50.125+00
+01a2c95f-12bf-7272-b44b-711a6403de67	12	1	f	held	2026-05-28 20:32:40.125+00
+01a2c95f-12bf-7272-b44b-711a6403de67	13	1	f	held	2026-05-28 20:32:40.125+00
+01a2c95f-12bf-7272-b44b-711a6403de67	7	1	t	held	2026-05-28 20:32:40.125+00
+01a2c95f-12bf-7272-b44b-711a6403de67	3	2	f	held	2026-05-28 20:32:40.125+00
+01a2c95f-12c2-76ba-a051-eae52aab5593	3	1	f	held	2026-05-28 20:42:50.125+00
+01a2c95f-12c5-7cd7-beb5-a60a2e9fdb55	12	1	f	sold	2026-05-28 20:32:40.125+00
+01a2c95f-12c5-7cd7-beb5-a60a2e9fdb55	13	1	f	sold	2026-05-28 20:32:40.125+00
+01a2c95f-12c5-7cd7-beb5-a60a2e9fdb55	8	1	t	sold	2026-05-28 20:32:40.125+00
+01a2c95f-12c7-7ff3-9162-0f79988833e3	9	1	t	ended	2026-05-28 20:32:40.125+00
+01a2c95f-12c7-7ff3-9162-0f79988833e3	3	1	f	ended	2026-05-28 20:32:40.125+00
+01a2c95f-12ca-7645-a071-5625ef8e9ef4	10	1	t	ended	2026-05-28 20:32:40.125+00
+01a2c95f-12ca-7645-a071-5625ef8e9ef4	3	1	f	ended	2026-05-28 20:32:40.125+00
+01a2c95f-12f0-7d09-9259-002e9ccff227	2	1	f	held	2026-05-28 20:38:00.125+00
+01a2c95f-12fc-752c-8078-539ff6a06806	15	1	t	ended	2026-05-28 20:33:00.125+00
+01a2c95f-1304-737f-aae1-0b4fa50812cc	14	1	f	ended	2026-05-28 20:33:00.125+00
+01a2c95f-1308-750b-89f7-ba3939c88c41	14	3	f	ended	2026-05-28 20:33:00.125+00
+01a2c95f-1317-77f8-b434-7c042acf4c25	14	2	f	sold	2026-05-28 20:28:00.125+00
+01a2c95f-1323-776d-a911-93da17a97dff	17	1	t	ended	2026-05-28 20:33:00.125+00
+01a2c95f-1323-776d-a911-93da17a97dff	18	1	t	ended	2026-05-28 20:33:00.125+00
+01a2c95f-1339-7284-b32d-be132844dceb	18	1	t	sold	2026-05-28 20:28:00.125+00
+01a2c95f-1339-7284-b32d-be132844dceb	19	1	t	sold	2026-05-28 20:28:00.125+00
+01a2c95f-133f-7f1f-b1ec-6cb80064e419	4	2	f	held	2026-05-28 20:33:00.125+00
 \.
 
 
@@ -3271,8 +3280,8 @@ opera	가4	1층	가	4번	4	0	\N
 --
 
 COPY reservations.reservation_terms_version (kind, version) FROM stdin;
-close	894126495123833
-set	708387766795839
+close	682777365011012
+set	223542275791624
 \.
 
 

@@ -43,8 +43,9 @@ package struct DemoTheatre: Sendable {
             for party in 0..<parties {
                 group.addTask {
                     let holder = "demo-party-\(party)"
-                    let hold = try await service.reserve(
-                        best: BestSeats(Self.id, count: 2 + party % 4), for: holder, key: "best")
+                    var best = BestSeats(Self.id, count: 2 + party % 4)
+                    best.avoidsSingles = true
+                    let hold = try await service.reserve(best: best, for: holder, key: "best")
                     return try await service.confirm(hold.id, for: holder).lines.map(\.bucket.label)
                 }
             }

@@ -32,8 +32,9 @@ struct ImportCommand: AsyncParsableCommand {
             describes a seat, a row with a night describes one night of a room, and any other row describes counted \
             stock.
 
-            The columns section, row, position and rank describe the layout of a hall, and seat_id holds the label \
-            of a seat that is already stored. The columns opens and closes say when the sale opens and closes.
+            The columns section, row, position, rank and row_order describe the layout of a hall, and seat_id holds \
+            the label of a seat that is already stored. The columns opens and closes say when the sale opens and \
+            closes.
 
             The column capacity includes the units that are sold, and on_hand does not. The import sets these \
             numbers, and never adds to them. Stock that the file does not list stays unchanged. A file may have at \
@@ -42,6 +43,7 @@ struct ImportCommand: AsyncParsableCommand {
             EXAMPLES
               reservation-service import stock.csv --dry-run
               reservation-service import shop.csv --column item=SKU --column on_hand=Stock
+              reservation-service import hall.csv --item gala-friday
 
             EXIT STATUS
               0   success
@@ -69,7 +71,7 @@ struct ImportCommand: AsyncParsableCommand {
             "The time zone, such as Europe/Berlin, for times in opens and closes that have no offset.",
             valueName: "zone"),
         transform: Self.zone)
-    var timeZone: TimeZone?
+    var timeZone: (any TimeZoneRules)?
 
     @Option(help: "The file's encoding, by its iconv name. UTF-8, UTF-16, CP949 and CP1252 are detected automatically.")
     var encoding: String?
@@ -92,27 +94,42 @@ struct ImportCommand: AsyncParsableCommand {
     @Flag(help: "Apply on_hand even if the same counts were imported before. Use this only if they are correct today.")
     var countAgain = false
 
+    @Option(help: ArgumentHelp("The item of all rows, for a file without the column item.", valueName: "id"))
+    var item: String?
+
+    @Flag(
+        help:
+            "Skip and list the rows that have no item or no count, such as \"not stocked\". Read a negative on_hand as 0."
+    )
+    var skipUntracked = false
+
     private var titles: [StockColumn: String] {
         Dictionary(columns.map { ($0.column, $0.title) }) { first, _ in first }
     }
 
-    @Sendable private static func zone(_ argument: String) throws -> TimeZone {
-        guard let zone = TimeZone(argument: argument) else {
+    @Sendable private static func zone(_ argument: String) throws -> any TimeZoneRules {
+        let builtIn = TimeZone(argument: argument)
+        if let zone = SystemTimeZone(builtIn?.identifier ?? argument) { return zone }
+        guard let zone = builtIn else {
             throw ValidationError("Write a zone such as Europe/Berlin or UTC, or an offset such as +09:00.")
         }
         return zone
     }
 
     func validate() throws {
+        if item?.allSatisfy(\.isWhitespace) == true { throw ValidationError("--item is empty: pass the item's id.") }
         if let twice = columns.first(where: { titles[$0.column] != $0.title }) {
             throw ValidationError("--column gives two different titles for \(twice.column): remove one.")
         }
     }
 
     func run() async throws {
+        (timeZone as? SystemTimeZone)?.activate()
         do {
             let stock = try StockFile(
-                bytes(), encoding: encoding, dateOrder: dateOrder, timeZone: timeZone, columns: titles, progress: tell)
+                bytes(), encoding: encoding, dateOrder: dateOrder, timeZone: timeZone, columns: titles,
+                item: item?.trimmingCharacters(in: .whitespaces).precomposedStringWithCanonicalMapping,
+                skipsUntracked: skipUntracked, progress: tell)
             for note in stock.notes { tell(note) }
             Console.print(try await apply(stock).joined(separator: "\n"))
         } catch let refusal as ImportRefusal {

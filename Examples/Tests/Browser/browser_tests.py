@@ -19,12 +19,12 @@ from order_tests import OperatorOrders
 from service import ADMIN
 from stock_tests import ConfirmedByTheShop, OwnStock
 from tab_tests import SeveralTabs
-from theatre_tests import Theatre, TimedSale
+from theatre_tests import SecondSearch, Theatre, TimedSale
 from wait_tests import WaitingForARelease
 
 __all__ = [
     "ActsOfOthers", "BadNetwork", "ConfirmedByTheShop", "Hotel", "LargeHall", "LateConfirmation", "ManyItems", "OneCart",
-    "Operating", "OperatorDesk", "OperatorOrders", "OwnStock", "SeveralTabs", "Theatre", "TimedSale", "WaitingForARelease",
+    "Operating", "OperatorDesk", "OperatorOrders", "OwnStock", "SecondSearch", "SeveralTabs", "Theatre", "TimedSale", "WaitingForARelease",
     "WaitingInLine",
 ]
 

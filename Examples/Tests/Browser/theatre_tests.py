@@ -7,6 +7,7 @@ from urllib.parse import parse_qs, urlsplit
 from playwright.sync_api import expect
 
 from browser_case import PHONE, BrowserCase
+from service import ADMIN
 
 SECTIONS = (("Stalls", 24, 42), ("Dress Circle", 12, 42), ("Balcony", 14, 35))
 
@@ -62,6 +63,40 @@ class Theatre(BrowserCase):
         self.assertGreaterEqual(self.seat(phone, "Stalls B21").bounding_box()["width"], 24)
         self.assertLessEqual(phone.evaluate("document.documentElement.scrollWidth"), 360)
         self.shot(phone, "phone")
+        expect(self.seat(phone, "Stalls A10")).not_to_be_in_viewport()
+        phone.get_by_role("button", name="← More seats").tap()
+        expect(self.seat(phone, "Stalls A10")).to_be_in_viewport()
+
+
+class SecondSearch(BrowserCase):
+    stock = "item,limit,section,row,seat,seat_id\n" + "".join(
+        f"show,9,Stalls,{row},{seat},{1000 + 10 * number + seat}\n" for number, row in enumerate("AB") for seat in range(1, 8))
+
+    def test_new_seats_replace_the_earlier_ones(self):
+        page = self.open(viewport={"width": 1280, "height": 720})
+
+        def search(count):
+            page.get_by_label("Seats together").select_option(str(count))
+            page.get_by_role("button", name="Find the best seats").click()
+
+        def expect_row(row, seats):
+            self.expect_cart(page, *(f"Stalls, Row {row}, Seat {seat}" for seat in seats))
+
+        search(3)
+        expect_row("A", range(3, 6))
+        search(5)
+        expect_row("B", range(1, 6))
+        # Together with the earlier seats, these pass the buyer's limit.
+        search(7)
+        expect_row("A", range(1, 8))
+        expect(page.get_by_role("button", name="Confirm")).to_be_in_viewport(ratio=1)
+        self.shot(page, "seven", full_page=False)
+        page.reload()
+        search(8)
+        expect(page.locator(".notice")).to_contain_text("The largest block has 7")
+        expect_row("A", range(1, 8))
+        search(3)
+        expect(page.locator("#cart .entry")).to_have_count(3)
 
 
 class TimedSale(BrowserCase):
@@ -89,10 +124,18 @@ class TimedSale(BrowserCase):
         expect(best).to_be_disabled()
         expect(self.seat(page, "Front A1")).to_be_disabled()
         expect(self.card(page, "mug")).to_contain_text("The sale has ended.")
+        expect(self.card(page, "mug").get_by_text("of 5 left")).to_be_hidden()
         expect(self.add_button(page, "mug")).to_be_disabled()
         expect(page.get_by_label("Check-in")).to_have_attribute("min", str(self.today + datetime.timedelta(days=3)))
         self.shot(page, "waiting")
         self.check_accessibility(page, "before the opening")
+
+        desk = self.open(f"/operator#{ADMIN}")
+        expect(desk.locator("#items .badge:visible")).to_have_text(["Sale ended", "Not open yet"])
+        self.service.ask("POST", "/v1/admin/items/mug/close", ADMIN, {"reason": "test"})
+        desk.get_by_role("button", name="Reopen: Mug").click()
+        expect(desk.locator("#dialog-help")).to_contain_text("buyers will still be refused")
+        self.shot(desk, "operator", full_page=False)
 
         open_in(5)
         expect(best).to_be_enabled()

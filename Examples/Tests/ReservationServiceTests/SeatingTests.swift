@@ -22,6 +22,10 @@ struct SeatingTests {
             let again = try await ask(#""item":"concert","count":4"#, key: "k")
             #expect(again.id == held.id && again.header("Idempotent-Replayed") == "true")
             let refused = try await ask(#""item":"concert","count":13"#)
+            let party = try await ask(#""item":"concert","count":3,"avoidSingles":true"#)
+            #expect(
+                party.each("seat", of: "lines").allSatisfy { $0.hasPrefix("B") } && party.status == 201, "\(party.text)"
+            )
             #expect(refused.code == "no-seats-together" && refused.json["largestBlock"] as? Int == 12)
             #expect(try await ask(#""item":"concert","count":13,"allowApart":true"#).status == 201)
             for (members, pointer) in [

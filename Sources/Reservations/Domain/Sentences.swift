@@ -150,6 +150,7 @@ enum EnglishSentences {
 
     static func text(_ duration: Duration) -> String {
         let seconds = max(1, duration.wholeSeconds)
+        if seconds >= 3 * 86_400 { return "\(seconds / 86_400) days" }
         let parts = [(seconds / 3_600, "h"), (seconds % 3_600 / 60, "min"), (seconds % 60, "s")]
         return parts.filter { $0.0 > 0 }.map { "\($0.0) \($0.1)" }.joined(separator: " ")
     }
@@ -248,6 +249,7 @@ enum KoreanSentences {
 
     static func text(_ duration: Duration) -> String {
         let seconds = max(1, duration.wholeSeconds)
+        if seconds >= 3 * 86_400 { return "\(seconds / 86_400)일" }
         let parts = [(seconds / 3_600, "시간"), (seconds % 3_600 / 60, "분"), (seconds % 60, "초")]
         return parts.filter { $0.0 > 0 }.map { "\($0.0)\($0.1)" }.joined(separator: " ")
     }

@@ -107,6 +107,11 @@ public struct BestSeats: Sendable, Hashable {
     ///
     /// A party that is split gets as few blocks as possible.
     public var allowsApart: Bool
+    /// Whether a block that leaves no single free seat beside it is preferred to a better one. The default is `false`.
+    ///
+    /// A party is never refused for this reason. If every block leaves a single seat, the party gets the best of those
+    /// that leave the fewest.
+    public var avoidsSingles: Bool = false
 
     /// Creates a request for the best seats.
     ///

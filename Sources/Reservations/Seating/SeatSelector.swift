@@ -41,7 +41,8 @@ struct SeatSelector: Sendable {
     }
 
     /// Compares blocks: the sum of their scores, how many single seats they leave, their row, and their distance from its middle.
-    private typealias Merit = (score: Int, singles: Int, row: Int, offCentre: Int)
+    /// For a request that avoids single seats, their number also comes first, as `avoided`.
+    private typealias Merit = (avoided: Int, score: Int, singles: Int, row: Int, offCentre: Int)
 
     /// Sorted by their best seats.
     private var rows: [Row]
@@ -104,8 +105,8 @@ struct SeatSelector: Sendable {
     ///   - maySplit: whether the party may be split. Pass `true` only if all free seats are known.
     mutating func choose(_ request: BestSeats, detour: Int = 0, maySplit: Bool) -> Choice {
         let block =
-            best(request.count, in: request.section, detour: detour)
-            ?? (detour > 0 ? best(request.count, in: request.section, detour: 0) : nil)
+            best(request.count, for: request, detour: detour)
+            ?? (detour > 0 ? best(request.count, for: request, detour: 0) : nil)
         if let block { return .seats(claim(block)) }
         let runs = runLengths(in: request.section, withClaimed: true)
         let free = runs.reduce(0, +)
@@ -122,7 +123,7 @@ struct SeatSelector: Sendable {
         guard runs.reduce(0, +) >= request.count else { return nil }
         var seats: [Index] = []
         for length in runs where seats.count < request.count {
-            seats += claim(best(min(length, request.count - seats.count), in: request.section, detour: 0) ?? [])
+            seats += claim(best(min(length, request.count - seats.count), for: request, detour: 0) ?? [])
         }
         return seats
     }
@@ -137,18 +138,20 @@ struct SeatSelector: Sendable {
             .flatMap { $0.runs(withClaimed: withClaimed).map(\.count) }
     }
 
-    private func best(_ count: Int, in section: String?, detour: Int) -> [Index]? {
+    private func best(_ count: Int, for request: BestSeats, detour: Int) -> [Index]? {
         var best: (merit: Merit, row: Int, start: Int)?
         var passed = 0
         for index in rows.indices where rows[index].freeCount >= count {
             let row = rows[index]
             // No later row can do better, so the size of the hall does not matter.
             if let merit = best?.merit,
-                (merit.score, merit.singles, merit.row) < (row.bestScore * count, 0, row.ordinal)
+                (merit.avoided, merit.score, merit.singles, merit.row) < (0, row.bestScore * count, 0, row.ordinal)
             {
                 break
             }
-            guard section == nil || row.section == section, let block = Self.best(count, in: row) else { continue }
+            guard request.section == nil || row.section == request.section,
+                let block = Self.best(count, in: row, avoidsSingles: request.avoidsSingles)
+            else { continue }
             passed += 1
             if passed > detour, best.map({ block.merit < $0.merit }) ?? true {
                 best = (block.merit, index, block.start)
@@ -157,7 +160,7 @@ struct SeatSelector: Sendable {
         return best.map { best in (best.start..<best.start + count).map { Index(row: best.row, seat: $0) } }
     }
 
-    private static func best(_ count: Int, in row: Row) -> (merit: Merit, start: Int)? {
+    private static func best(_ count: Int, in row: Row, avoidsSingles: Bool) -> (merit: Merit, start: Int)? {
         let ends = (row.positions.first ?? 0) + (row.positions.last ?? 0)
         var best: (merit: Merit, start: Int)?
         for run in row.runs(withClaimed: false) where run.count >= count {
@@ -165,7 +168,9 @@ struct SeatSelector: Sendable {
                 let block = start..<start + count
                 let singles = [start - run.lowerBound, run.upperBound - block.upperBound].count { $0 == 1 }
                 let offCentre = abs(row.positions[start] + row.positions[block.upperBound - 1] - ends)
-                let merit: Merit = (row.scores[block].reduce(0, +), singles, row.ordinal, offCentre)
+                let merit: Merit = (
+                    avoidsSingles ? singles : 0, row.scores[block].reduce(0, +), singles, row.ordinal, offCentre
+                )
                 if best.map({ merit < $0.merit }) ?? true { best = (merit, start) }
             }
         }

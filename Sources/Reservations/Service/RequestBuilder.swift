@@ -52,7 +52,9 @@ struct RequestBuilder: Sendable {
         }
         try limits.check(holder: holder, key: key)
         let wish = [best.item, "\(best.count)", best.section.map { "in \($0)" } ?? "", "\(best.allowsApart)"]
-        let fingerprint = Fingerprint.of("reserve-best", wish + [Fingerprint.text(of: ttl)])
+        // Stores keep fingerprints, so a request without the option adds nothing.
+        let options = best.avoidsSingles ? ["avoid singles"] : []
+        let fingerprint = Fingerprint.of("reserve-best", wish + [Fingerprint.text(of: ttl)] + options)
         return (try claim(cart, for: holder, ttl: ttl, key: key, fingerprint: fingerprint), strategy)
     }
 

@@ -17,11 +17,15 @@ final class SeatAlternatives: Sendable {
     }
 
     init(store: any ReservationStore, stallTime: Duration) {
+        let nearby = (store as? any SeatingStore).map { NearbySeats(store: $0) }
         batcher = Batcher { _ in
             BatchLimits(stallTime: stallTime)
         } work: { [largeItems] _, members, _ in
             await members.read { (seats) async throws(StoreError) in
-                try await Self.freeNeighbours(of: seats, in: store, largeItems)
+                let located = try await nearby?.free(near: Set(seats), of: seats[0].item) ?? [:]
+                let others = try await Self.freeNeighbours(
+                    of: seats.filter { located[$0] == nil }, in: store, largeItems)
+                return seats.map { located[$0] ?? others[$0] ?? [] }
             }
         }
     }
@@ -38,15 +42,12 @@ final class SeatAlternatives: Sendable {
         let answer = await batcher.submit(wanted, key: key)
         guard let free = try? answer?.get(), !free.isEmpty else { return [] }
         let asked = Set(asked + shortages.map(\.bucket))
-        let place = SeatPlace(wanted.label)
-        let byDistance = free.filter { !asked.contains($0) }.map { ($0, SeatPlace($0.label).distance(to: place)) }
-            .sorted { ($0.1, $0.0) < ($1.1, $1.0) }
-        return byDistance.prefix(Self.maximum).map(\.0)
+        return Array(free.filter { !asked.contains($0) }.prefix(Self.maximum))
     }
 
-    /// Reads the whole item if it has no more buckets than the neighbourhoods of these seats have together.
+    /// Goes by the labels, the nearest first. Reads the whole item if it has no more buckets than the neighbourhoods of these seats have together.
     private static func freeNeighbours(of seats: [Bucket], in store: any ReservationStore, _ largeItems: LargeItems)
-        async throws(StoreError) -> [[Bucket]]
+        async throws(StoreError) -> [Bucket: [Bucket]]
     {
         let distinct = Set(seats)
         let limit = min(distinct.count * 2 * Self.reach, Self.largeItem)
@@ -63,7 +64,11 @@ final class SeatAlternatives: Sendable {
             free[seat] = try await store.neighbours(of: seat, limit: Self.reach).filter { $0.available > 0 }.map(
                 \.bucket)
         }
-        return seats.map { free[$0] ?? [] }
+        for (seat, neighbours) in free {
+            let place = SeatPlace(seat.label)
+            free[seat] = neighbours.map { (SeatPlace($0.label).distance(to: place), $0) }.sorted(by: <).map(\.1)
+        }
+        return free
     }
 }
 

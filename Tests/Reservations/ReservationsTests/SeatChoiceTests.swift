@@ -1,3 +1,4 @@
+import Foundation
 import Reservations
 import TestSupport
 import Testing
@@ -32,6 +33,31 @@ struct SeatChoiceTests {
         let hold = try await service(levels).reserve(
             best: BestSeats("hall", count: count, allowsApart: apart), for: "ann", key: "k")
         #expect(hold.lines.map(\.bucket.label) == expected)
+    }
+
+    @Test("Seats with a high rank, such as wheelchair places, are offered last")
+    func keptForLast() async throws {
+        let levels = (0..<4).map {
+            StockLevel(
+                .seat("hall", "\($0)"), at: SeatLocation(row: "\($0 / 2)", position: $0, rank: $0 < 2 ? 1_000 : 1))
+        }
+        let service = try await service(levels)
+        for expected in [["2", "3"], ["0", "1"]] {
+            let hold = try await service.reserve(best: BestSeats("hall", count: 2), for: "ann", key: expected[0])
+            #expect(hold.lines.map(\.bucket.label) == expected)
+        }
+    }
+
+    @Test("A buyer who comes years too early is told the wait in days")
+    func longWait() async throws {
+        let service = try await service([StockLevel(.seat("hall", "A1"), capacity: 1)])
+        try await service.inventory.set(
+            terms: [ItemTerms("hall", window: SaleWindow(opensAt: .now + 1_500.5 * 86_400))], actor: "test")
+        let error = await #expect(throws: ReservationError.self) {
+            try await service.reserve([Line(.seat("hall", "A1"))], for: "ann", key: "k")
+        }
+        #expect(error?.sentence(in: .english).hasSuffix("in 1500 days.") == true)
+        #expect(error?.sentence(in: .korean).contains("1500일 뒤에") == true)
     }
 
     @Test(

@@ -18,7 +18,8 @@ export class BestSeats {
     this.section = make('select');
     this.sectionField = field(t.section, this.section);
     this.button = button(
-      t.findBest, () => holdBest({ item: item.id, count: Number(this.count.value), section: this.section.value || undefined }),
+      t.findBest,
+      () => holdBest({ item: item.id, count: Number(this.count.value), section: this.section.value || undefined, avoidSingles: true }),
       { class: 'primary' });
     this.element = make('div', { class: 'row best', hidden: '' }, field(t.partySize, this.count), this.sectionField, this.button);
   }

@@ -11,6 +11,8 @@ export let shop = { demo: false, buyersConfirm: false, cartLines: 0, items: [] }
 export const strategies = new Map();
 /** @type {Map<string, string>} Of closed items too: what was bought keeps its name. */
 const titles = new Map();
+/** @type {Map<string, Map<string, string>>} By item and label: the seats whose labels do not say where they are. */
+const places = new Map();
 const dates = new Intl.DateTimeFormat(language, { dateStyle: 'medium', timeZone: 'UTC' });
 
 /** Asks the service, and tells whether anything has changed. */
@@ -25,13 +27,47 @@ export async function readShop() {
 }
 
 /**
- * Asks for the titles of items that were closed before the page was loaded. One that stays unknown is shown by its id.
+ * Asks for the titles and layouts of items that the page has not shown. What stays unknown is shown by its id.
  * @param {Line[]} lines
  */
 export async function learnTitles(lines) {
   const unknown = [...new Set(lines.map(line => line.item))].filter(item => !titles.has(item));
-  await Promise.allSettled(unknown.map(async item => titles.set(item, (await ask('GET', `/v1/items/${encodeURIComponent(item)}`)).label)));
+  const halls = [...new Set(lines.filter(line => line.seat).map(line => line.item))].filter(item => !places.has(item));
+  const path = (/** @type {string} */ item) => `/v1/items/${encodeURIComponent(item)}`;
+  await Promise.allSettled([
+    ...unknown.map(async item => titles.set(item, (await ask('GET', path(item))).label)),
+    ...halls.map(async item => learnLayout(item, await ask('GET', `${path(item)}/layout`))),
+  ]);
 }
+
+/** @type {(text: string) => string} Without what differs between the spellings of a seat's place. */
+const wordsOf = text => (text.toLowerCase().match(/\d+|\p{L}+/gu) ?? [])
+  .filter(word => !['section', 'row', 'seat'].includes(word)).map(word => word.replace(/^0+(?=\d)/, '')).join(' ');
+
+/**
+ * @param {string} item
+ * @param {import('./layout.js').Layout} layout
+ */
+export function learnLayout(item, { sections }) {
+  /** @type {Map<string, string>} */
+  const names = new Map();
+  for (const section of sections) {
+    for (const row of section.rows) {
+      for (const { seat, number } of row.seats) {
+        if (wordsOf(seat) !== wordsOf(`${section.name} ${row.name} ${number}`)) names.set(seat, t.place(section.name, row.name, number));
+      }
+    }
+  }
+  places.set(item, names);
+}
+
+/**
+ * A seat keeps its label for ever, which may be a serial number or the name of a former section.
+ * @param {string} item
+ * @param {string} label
+ * @returns {string}
+ */
+export function seatName(item, label) { return places.get(item)?.get(label) ?? t.seat(label); }
 
 /** @param {Line} line */
 export function isQueued(line) { return shop.items.some(item => item.id === line.item && item.queued); }
@@ -49,7 +85,7 @@ export function day(date) { return dates.format(new Date(date)); }
  */
 export function describe(entry) {
   const [{ item, seat, night, quantity }] = entry;
-  if (seat) return [t.seat(seat), titleOf(item)];
+  if (seat) return [seatName(item, seat), titleOf(item)];
   return [`${titleOf(item)} × ${quantity}`, night ? t.stay(day(night), day(later(night, entry.length)), entry.length) : ''];
 }
 

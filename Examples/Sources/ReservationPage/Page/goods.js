@@ -2,7 +2,7 @@
 import { naturally } from './labels.js';
 
 /** @typedef {{id: string, kind: 'seat' | 'night' | 'counted', label: string, queued: boolean, limit?: number, opensAt?: string, closesAt?: string}} Item */
-/** @typedef {{item: string, count: number, section?: string, allowApart?: boolean}} Best A request for the best seats. */
+/** @typedef {{item: string, count: number, section?: string, allowApart?: boolean, avoidSingles?: boolean}} Best A request for the best seats. */
 /** @typedef {{item: string, seat?: string, night?: string}} Bucket */
 /** @typedef {Bucket & {quantity: number}} Line */
 /** @typedef {{seat?: string, night?: string, capacity: number, held: number, sold: number}} Level */

@@ -1,12 +1,13 @@
 // An item with seats: what state each is in, and what a click on it means.
 import { askIfChanged } from './api.js';
 import { BestSeats } from './best.js';
+import { learnLayout, seatName } from './catalogue.js';
 import { button, enable, make } from './dom.js';
 import { freeOf } from './goods.js';
-import { owned } from './holds.js';
+import { news, owned } from './holds.js';
 import { partsOf } from './layout.js';
 import { SeatMap } from './map.js';
-import { isOnSale } from './opening.js';
+import { hasEnded, isOnSale } from './opening.js';
 import { asked, hold, remove } from './reserve.js';
 import { t } from './words.js';
 
@@ -80,9 +81,11 @@ export class Hall {
       });
       if (!layout && !hasOtherSeats) return;
       this.layout = layout ?? this.layout;
+      if (layout) learnLayout(this.item.id, layout);
       this.best.setLayout(this.layout);
       this.map.setParts(partsOf(this.layout, this.levels.keys()));
       this.countFree();
+      news.dispatchEvent(new Event('change'));
     });
   }
 
@@ -116,11 +119,12 @@ export class Hall {
       const classes = state === 'booked' ? 'seat yours booked' : `seat ${state}${state === 'free' && !isOpen ? ' waiting' : ''}`;
       if (seat.className === classes) continue;
       seat.className = classes;
-      seat.title = `${label}: ${t.seatStates[state]}`;
-      seat.setAttribute('aria-label', `${t.seat(label)}, ${t.seatStates[state]}`);
+      seat.title = `${seatName(id, label)}: ${t.seatStates[state]}`;
+      seat.setAttribute('aria-label', `${seatName(id, label)}, ${t.seatStates[state]}`);
       enable(seat, ['picked', 'yours'].includes(state) || state === 'free' && isOpen);
     }
-    this.left.textContent = t.seatsLeft(this.stock.available, this.stock.capacity, Math.max(0, this.stock.held - yours.length));
+    const { available, capacity, held } = this.stock;
+    this.left.textContent = hasEnded(this.item) ? '' : t.seatsLeft(available, capacity, Math.max(0, held - yours.length));
     this.lineUp.textContent = t.lineUpFor(this.picked.size);
     enable(this.lineUp, this.picked.size > 0 && isOpen);
     this.best.paint();

@@ -1,5 +1,5 @@
 // The drawing of a hall, one section at a time, and the way through it by the overview, by keys and by search.
-import { button, field, make, setText } from './dom.js';
+import { button, enable, field, make, setText } from './dom.js';
 import { widthOf } from './layout.js';
 import { t } from './words.js';
 
@@ -37,14 +37,25 @@ export class SeatMap {
     const frame = make('div', { class: 'map-frame' }, this.map);
     // A phone shows no scroll bar.
     const hint = make('p', { class: 'muted', hidden: '' }, t.scrollSeats);
+    // The edge of the frame may fall on an aisle, where nothing else shows that the rows go on.
+    const [left, right] = [-1, 1].map(side => button(
+      side < 0 ? t.seatsToLeft : t.seatsToRight, () => frame.scrollBy({ left: side * frame.clientWidth * 0.7 })));
+    const sides = make('div', { class: 'map-sides', hidden: '' }, left, right);
+    const showSides = () => {
+      sides.hidden = frame.scrollWidth <= frame.clientWidth + 1;
+      enable(left, frame.scrollLeft > 1);
+      enable(right, frame.scrollLeft + frame.clientWidth < frame.scrollWidth - 1);
+    };
+    frame.addEventListener('scroll', showSides);
     new ResizeObserver(() => {
       hint.hidden = this.map.offsetWidth <= frame.clientWidth && this.map.offsetHeight <= frame.clientHeight;
       // The best seats are in the middle.
       if (this.parts[this.drawn]?.hasStage && !this.map.contains(document.activeElement)) {
         frame.scrollLeft = (frame.scrollWidth - frame.clientWidth) / 2;
       }
+      showSides();
     }).observe(this.map);
-    this.element = make('div', {}, this.overview, frame, hint, this.tools);
+    this.element = make('div', {}, this.overview, sides, frame, hint, this.tools);
     this.search.addEventListener('input', () => this.search.setCustomValidity(''));
     this.tools.addEventListener('submit', event => { event.preventDefault(); this.find(); });
     this.map.addEventListener('keydown', event => this.move(event));

@@ -14,8 +14,14 @@ export function setClock(serverTime) { if (serverTime) lead = Date.parse(serverT
 /** @param {string} time */
 function until(time) { return Date.parse(time) - Date.now() - lead; }
 
+/** @param {{opensAt?: string}} item */
+export function isUpcoming({ opensAt }) { return Boolean(opensAt && until(opensAt) > 0); }
+
+/** @param {{closesAt?: string}} item */
+export function hasEnded({ closesAt }) { return Boolean(closesAt && until(closesAt) <= 0); }
+
 /** @param {Item} item */
-export function isOnSale({ opensAt, closesAt }) { return !(opensAt && until(opensAt) > 0) && !(closesAt && until(closesAt) <= 0); }
+export function isOnSale(item) { return !isUpcoming(item) && !hasEnded(item); }
 
 /**
  * What a buyer should know about the time of a sale; empty if there is nothing.

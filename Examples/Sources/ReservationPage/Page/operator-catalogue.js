@@ -3,7 +3,7 @@ import { askIfChanged } from './api.js';
 import { naturally } from './labels.js';
 import { session } from './operator-common.js';
 
-/** @typedef {{id: string, kind: 'seat' | 'night' | 'counted', label: string, closed: boolean}} Item */
+/** @typedef {{id: string, kind: 'seat' | 'night' | 'counted', label: string, closed: boolean, opensAt?: string, closesAt?: string}} Item */
 
 /** @type {{demo: boolean, items: Item[], tag?: string}} */
 export let catalogue = { demo: false, items: [] };

@@ -1,5 +1,6 @@
 // The stock, page by page: what is sold, held and available of each item, and where its sale is closed and reopened.
 import { arrange, button, byId, enable, keepingFocus, make, setText } from './dom.js';
+import { hasEnded, isUpcoming } from './opening.js';
 import { itemsMatching } from './operator-catalogue.js';
 import { admin, lookSoon } from './operator-common.js';
 import { withReason } from './operator-dialog.js';
@@ -19,8 +20,10 @@ let page = 0;
 export let shownItems = [];
 
 /** @param {Item} item */
-async function toggleSale({ id, label: subject, closed }) {
-  const [verb, title, help] = closed ? ['reopen', t.reopenItem, t.reopenHelp] : ['close', t.closeItem, t.closeHelp];
+async function toggleSale(item) {
+  const { id, label: subject, closed } = item;
+  const effect = hasEnded(item) ? t.reopenEnded : isUpcoming(item) ? t.reopenUpcoming : t.reopenHelp;
+  const [verb, title, help] = closed ? ['reopen', t.reopenItem, effect] : ['close', t.closeItem, t.closeHelp];
   await withReason({ title, subject, help }, reason => admin('POST', `items/${encodeURIComponent(id)}/${verb}`, { body: { reason } }));
   lookSoon();
 }
@@ -35,11 +38,23 @@ function itemRow({ id, kind, label }) {
     'p', { class: 'muted' }, t.allNights, ' ',
     button(t.byNight, () => showNights(id), { class: 'linked', 'aria-label': `${t.byNight}: ${label}` }));
   return make(
-    'tr', {}, make('th', { scope: 'row' }, label, ' ', make('span', { class: 'badge' }, t.closed), nights),
+    'tr', {}, make('th', { scope: 'row' }, label, ' ', make('span', { class: 'badge' }), nights),
     ...[0, 1, 2].map(() => make('td', { class: 'number' })), make('td', { class: 'action' }, toggle));
 }
 
 const rows = () => [.../** @type {HTMLTableSectionElement} */ (byId('items')).rows];
+
+/**
+ * A sale that is running has no badge.
+ * @param {HTMLTableRowElement} row
+ * @param {Item} item
+ */
+function paintSale(row, item) {
+  const badge = /** @type {HTMLElement} */ (row.querySelector('.badge'));
+  const states = [item.closed && t.closed, hasEnded(item) && t.ended, isUpcoming(item) && t.upcoming].filter(Boolean);
+  setText(badge, states.join(' · '));
+  badge.hidden = !states.length;
+}
 
 export function showItems(wanted = page) {
   const found = itemsMatching(filter.value);
@@ -50,7 +65,7 @@ export function showItems(wanted = page) {
   for (const [place, row] of rows().entries()) {
     const { closed, label } = shownItems[place];
     const [toggle, text] = [row.cells[4].children[0], closed ? t.reopen : t.close];
-    row.querySelector('.badge')?.toggleAttribute('hidden', !closed);
+    paintSale(row, shownItems[place]);
     setText(toggle, text);
     toggle.setAttribute('aria-label', `${text}: ${label}`);
   }
@@ -63,6 +78,7 @@ export function showItems(wanted = page) {
 /** @param {Map<string, Stock>} stocks */
 export function paintStock(stocks) {
   for (const [place, row] of rows().entries()) {
+    paintSale(row, shownItems[place]);
     const stock = stocks.get(shownItems[place].id);
     if (!stock) continue;
     [stock.sold, stock.held, stock.available].forEach((count, index) => setText(row.cells[index + 1], phrase.count(count)));

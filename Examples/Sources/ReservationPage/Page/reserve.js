@@ -1,10 +1,10 @@
 // Turns the buyer's wishes into requests, one after the other: each change gives the cart the id that the next one needs.
-import { pending, Refusal, waitingLines } from './api.js';
+import { pending, read, Refusal, waitingLines, write } from './api.js';
 import { isQueued, name, shop } from './catalogue.js';
 import { byId } from './dom.js';
 import { explain, explainBest } from './explain.js';
 import { total, units } from './goods.js';
-import { holds, isIn, lookAgain, news, settle } from './holds.js';
+import { holds, isIn, lookAgain, news, owned, settle } from './holds.js';
 import { wait } from './line.js';
 import { announce, notice, unsay } from './say.js';
 import { newKey, send } from './send.js';
@@ -18,6 +18,7 @@ import { clock, t } from './words.js';
  * @property {'add' | 'remove' | 'return'} kind
  * @property {Line[]} lines
  * @property {import('./goods.js').Best} [best] instead of lines to add
+ * @property {Line[]} [released] the earlier best seats, if they were given up to stay within a limit
  * @property {string} [order] the reservation of which something is returned
  * @property {Request} [request] what was sent for it, and not answered
  */
@@ -54,8 +55,36 @@ export function inTurn(work) {
 /** @param {Line[]} lines */
 export function hold(lines) { begin({ kind: 'add', lines }); }
 
-/** @param {import('./goods.js').Best} best */
+/**
+ * The new seats replace those that the last search has found, as soon as they are held.
+ * @param {import('./goods.js').Best} best
+ */
 export function holdBest(best) { begin({ kind: 'add', lines: [], best }); }
+
+/**
+ * The seats of the last search that are still in the cart.
+ * @param {string} item
+ */
+function foundBefore(item) {
+  const seats = read('sessionStorage', `best ${item}`) ?? [];
+  return owned(item, 'held').filter(line => seats.includes(line.seat));
+}
+
+/**
+ * @param {Wish} wish
+ * @param {import('./goods.js').Best} best
+ * @param {import('./explain.js').Refused} refusal
+ */
+function refuseBest(wish, best, refusal) {
+  const earlier = foundBefore(best.item);
+  // A block is free, but the earlier seats count towards the limit, so they go first. After another refusal they are held again.
+  if (refusal.problem.code === 'buyer-limit' && earlier.length && !wish.released) {
+    remove(earlier);
+    return begin({ kind: 'add', lines: [], best, released: earlier });
+  }
+  if (wish.released) hold(wish.released);
+  explainBest(refusal, best, holdBest);
+}
 
 /**
  * Whether a request for the best seats of an item is not answered yet.
@@ -103,7 +132,7 @@ function begin(wish, id = newKey()) {
     } catch (/** @type {any} */ error) {
       if (!(error instanceof Refusal)) throw error;
       // Only the buyer may send it again, who may have chosen something else by then.
-      if (wish.best) explainBest(error, wish.best, holdBest);
+      if (wish.best) refuseBest(wish, wish.best, error);
       else explain(error, wish.lines, lines => begin({ ...wish, lines, request: undefined }));
     } finally {
       wishes.delete(wish);
@@ -176,6 +205,9 @@ async function granted({ kind, lines, best }, answer) {
   await settle(answer);
   if (best) {
     lines = answer.lines;
+    const earlier = total(foundBefore(best.item), lines);
+    write('sessionStorage', `best ${best.item}`, JSON.stringify(lines.map(line => line.seat)));
+    if (answer.state === 'held') remove(earlier);
     unsay('best');
     news.dispatchEvent(new CustomEvent('seated', { detail: lines[0] }));
   }

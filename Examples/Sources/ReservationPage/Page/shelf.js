@@ -6,7 +6,7 @@ import { Hall } from './hall.js';
 import { compareWith, news } from './holds.js';
 import { naturally } from './labels.js';
 import { Room } from './nights.js';
-import { isOnSale, saleNote, setClock } from './opening.js';
+import { hasEnded, isOnSale, saleNote, setClock } from './opening.js';
 import { Counter } from './poster.js';
 import { t } from './words.js';
 
@@ -43,6 +43,7 @@ export class Shelf {
   tick() {
     for (const { item, card, note, view } of this.cards.values()) {
       setText(note, saleNote(item));
+      card.classList.toggle('ended', hasEnded(item));
       if (card.classList.contains('off-sale') !== isOnSale(item)) continue;
       card.classList.toggle('off-sale');
       view.paint();

@@ -10,6 +10,10 @@ struct IDMatcher {
         var byRelative: [Value: [(id: String, form: String)]] = [:]
     }
 
+    // `Regex` is not `Sendable` because it may hold closures, and this one holds none.
+    nonisolated(unsafe) private static let converted: Regex<Substring> =
+        #/\d(?:[.,]\d+)?[Ee]\+\d\d\d?|\d[.,]\d+[Ee]\d\d|\d\d?-(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)|\d\d월 \d\d일/#
+
     private let column: StockColumn
     private let stored: Set<String>
     /// For ids that a program has stored with characters that a cell loses.
@@ -101,9 +105,6 @@ struct IDMatcher {
         else {
             return false
         }
-        return id.wholeMatch(
-            of:
-                #/\d([.,]\d+)?[Ee]\+\d\d\d?|\d[.,]\d+[Ee]\d\d|\d\d?-(Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)|\d\d월 \d\d일/#
-        ) != nil
+        return id.wholeMatch(of: converted) != nil
     }
 }

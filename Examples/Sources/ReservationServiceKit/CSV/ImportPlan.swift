@@ -58,8 +58,10 @@ struct ImportPlan {
         let outcome = isDryRun ? "Dry run, nothing written" : isIdle ? "Nothing to change" : "Imported"
         let added = changes.count { $0.before == nil }
         let unchanged = counts.count + levels.count - changes.count
+        let moved = updates.map(\.layout.changed).reduce(0, +)
         return lines + [
             "\(outcome). Capacities: \(added) new, \(changes.count - added) changed, \(unchanged) unchanged."
+                + (moved > 0 ? " Seat locations: \(moved) changed." : "")
         ]
     }
 

@@ -88,6 +88,24 @@ struct ItemUpdate {
             "the count is below the \(held) held in carts for \(item.id): \(Self.holdsAdvice)")
     }
 
+    /// The file's count and the store's, if the file's is lower.
+    var reduction: (count: Int, onHand: Int)? {
+        guard case .onHand(let count) = item.rows.first?.units, let state = stored[.counted(item.id)] else {
+            return nil
+        }
+        return count < state.capacity - state.sold ? (count, state.capacity - state.sold) : nil
+    }
+
+    /// To skip a repeated count that is lower than the stock could sell units that do not exist.
+    func checkRepeatedCount(refusal: inout ImportRefusal) {
+        guard let reduction else { return }
+        refusal.add(
+            row: item.firstRow, .onHand,
+            "the same counts were imported before, but \(item.id) now has \(reduction.onHand) on hand, and not "
+                + "\(reduction.count): if these counts are correct today, pass --count-again, and otherwise import today's counts"
+        )
+    }
+
     func check(refusal: inout ImportRefusal) {
         if oldTerms.kind != item.kind, let other = stored.keys.first(where: { $0.kind != item.kind }) {
             return refusal.add(
@@ -103,6 +121,7 @@ struct ItemUpdate {
                     + "closes must be later than opens"
             )
         }
+        layout.check(refusal: &refusal)
         for row in item.rows {
             if let sentence = shortfall(of: row) { refusal.add(row: row.number, .capacity, sentence) }
         }

@@ -6,6 +6,13 @@ struct LayoutUpdate {
 
     /// Only those that are new or different.
     private(set) var locations: [Bucket: SeatLocation] = [:]
+    private var numbered: [SeatNumbering.Entry] = []
+    /// A row of the file whose `row_order` differs from that of the other seats in its row of the hall.
+    private var contradiction: Int?
+    /// How many stored locations change.
+    private(set) var changed: Int = 0
+    /// What differs in those, in the words of the report.
+    private var changes: [String] = []
     /// How many seats have a row, but nothing that tells their place in it.
     private var unplaced: Int = 0
     /// Whether the file has only a part of a hall that has no locations yet.
@@ -13,7 +20,10 @@ struct LayoutUpdate {
 
     /// - Parameter listsAllSeats: of those that are on sale.
     init(_ rows: [StockRow], header: StockHeader, stored seats: [Seat], listsAllSeats: Bool) {
-        guard rows.contains(where: { $0.seating != nil }) else { return }
+        guard rows.contains(where: { $0.seating != nil }) else {
+            if seats.isEmpty, rows.first?.bucket.kind == .seat { numbered = SeatNumbering.entries(ofLabels: rows) }
+            return
+        }
         let stored = Dictionary(seats.compactMap { seat in seat.location.map { (seat.label, $0) } }) { first, _ in first
         }
         // Once one seat has a location, the labels of the others no longer count as a layout.
@@ -29,7 +39,18 @@ struct LayoutUpdate {
             sections[identity[0]] = location.section
             known[identity.dropLast()] = (location.row, location.rowOrder)
         }
-        var nextOrder = known.values.map { $0.order + 1 }.max() ?? 0
+        // An export has the order of its rows in a column, so that sorting it changes nothing.
+        var given: [[Words]: (order: Int, isChanged: Bool)] = [:]
+        for row in rows {
+            guard let seating = row.seating, let order = seating.rowOrder else { continue }
+            let line = Array(seating.address.identity.prefix(2))
+            let isChanged = order != stored[row.bucket.label]?.rowOrder
+            let first = given[line] ?? (order: order, isChanged: isChanged)
+            given[line] = first
+            // A program may have stored different values in one row, and their export must still import.
+            if first.order != order, isChanged || first.isChanged { contradiction = contradiction ?? row.number }
+        }
+        var nextOrder = (known.values.map(\.order) + given.values.map(\.order)).max().map { $0 + 1 } ?? 0
         for row in rows {
             guard let seating = row.seating else { continue }
             let old = stored[row.bucket.label]
@@ -40,15 +61,49 @@ struct LayoutUpdate {
                 continue
             }
             let written = header.has(.section) ? address.section : old?.section ?? ""
-            let names = [written, address.row].map(SeatAddress.words)
+            let names = [
+                header.has(.section) ? address.identity[0] : SeatAddress.words(of: written), address.identity[1],
+            ]
             let section = sections[names[0]] ?? written
-            let line = known[names] ?? (name: address.row, order: nextOrder)
+            let line =
+                known[names] ?? (name: address.row, order: given[address.identity.dropLast()]?.order ?? nextOrder)
             sections[names[0]] = section
-            if known.updateValue(line, forKey: names) == nil { nextOrder += 1 }
+            if known.updateValue(line, forKey: names) == nil, line.order == nextOrder { nextOrder += 1 }
             let location = SeatLocation(
-                section: section, row: line.name, position: position, number: address.number, rowOrder: line.order,
+                section: section, row: line.name, position: position, number: address.number,
+                rowOrder: seating.rowOrder ?? line.order,
                 rank: header.has(.rank) ? seating.rank : old?.rank)
-            if location != old { locations[row.bucket] = location }
+            if seating.position == nil {
+                numbered.append(SeatNumbering.Entry(row: row.number, address: address, isNew: old == nil))
+            }
+            guard location != old else { continue }
+            locations[row.bucket] = location
+            guard let old else { continue }
+            changed += 1
+            changes += Self.changes(of: row.bucket.label, from: old, to: location)
+        }
+        var seen: Set<String> = []
+        changes = changes.filter { seen.insert($0).inserted }
+    }
+
+    func check(refusal: inout ImportRefusal) {
+        SeatNumbering.check(numbered, refusal: &refusal)
+        guard let contradiction else { return }
+        refusal.add(
+            row: contradiction, .rowOrder, "the seats of one row have different values: give all of them the same")
+    }
+
+    private static func changes(of label: String, from old: SeatLocation, to new: SeatLocation) -> [String] {
+        let row = [new.section, new.row].filter { !$0.isEmpty }.joined(separator: " ")
+        let values: [(subject: String, old: String?, new: String?)] = [
+            ("order of row \(row)", "\(old.rowOrder)", "\(new.rowOrder)"),
+            ("section of \(label)", old.section, new.section), ("row of \(label)", old.row, new.row),
+            ("number of \(label)", old.number, new.number),
+            ("position of \(label)", "\(old.position)", "\(new.position)"),
+            ("rank of \(label)", old.rank?.description, new.rank?.description),
+        ]
+        return values.filter { $0.old != $0.new }.map {
+            "layout: \($0.subject): \($0.old ?? "(none)") -> \($0.new ?? "(none)")"
         }
     }
 
@@ -59,6 +114,7 @@ struct LayoutUpdate {
         if rows > 0 {
             lines.append("layout: places \(Self.count(locations.count, "seat")) in \(Self.count(rows, "row"))")
         }
+        lines += changes
         if unplaced > 0 {
             lines.append(
                 "layout: cannot place \(Self.count(unplaced, "seat")) without a seat number: add the column position")

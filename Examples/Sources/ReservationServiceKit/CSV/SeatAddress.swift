@@ -7,9 +7,15 @@ struct SeatAddress {
 
     private static let fillers: Set<String> = ["section", "row", "seat", "구역", "열", "번", "석", "좌석"]
 
+    // `Regex` is not `Sendable` because it may hold closures, and this one holds none.
+    nonisolated(unsafe) private static let formattedNumber: Regex<Substring> =
+        #/[0-9]+[.,]0+|[0-9](?:[.,][0-9]+)?[Ee]\+[0-9]+/#
+
     let section: String
     let row: String
     let number: String
+    /// Equal for all spellings of one address.
+    let identity: [Words]
     /// Whether the cell of the seat repeats its row, as `A12` does.
     private(set) var isWrittenInFull: Bool = false
 
@@ -17,6 +23,7 @@ struct SeatAddress {
         section = location.section
         row = location.row
         number = location.number
+        identity = [section, row, number].map(Self.words)
     }
 
     init(section: String, row: String, seat: String) {
@@ -29,11 +36,10 @@ struct SeatAddress {
         self.row = hasOwnRow ? words[0].uppercased() : row
         let last = words.popLast()
         let rowWords = Self.words(of: self.row)
-        isWrittenInFull = !words.isEmpty && (words == rowWords || words == Self.words(of: section) + rowWords)
-        number =
-            last.flatMap {
-                words.isEmpty || [rowWords, Self.words(of: section) + rowWords].contains(words) ? $0.uppercased() : nil
-            } ?? seat
+        let sectionWords = Self.words(of: section)
+        isWrittenInFull = !words.isEmpty && (words == rowWords || words == sectionWords + rowWords)
+        number = (words.isEmpty || isWrittenInFull ? last?.uppercased() : nil) ?? seat
+        identity = [sectionWords, rowWords, Self.words(of: number)]
     }
 
     /// `Stalls A12`, `12A` or `Box 3-1`.
@@ -49,20 +55,23 @@ struct SeatAddress {
         return Int(letter) - 64
     }
 
-    /// Equal for all spellings of one address.
-    var identity: [Words] { [section, row, number].map(Self.words) }
     /// What a label of this seat may consist of, from the most telling to the least.
     var spellings: [Words] { (0...2).map { Array(identity.dropFirst($0).joined()) } }
 
     /// `7` for the `7.0` or `7E+00` that a program has made of it.
     private static func plain(_ cell: String) -> String {
-        guard cell.hasSuffix("0") || cell.contains("+"),
-            cell.wholeMatch(of: #/[0-9]+[.,]0+|[0-9]([.,][0-9]+)?[Ee]\+[0-9]+/#) != nil
-        else { return cell }
+        guard !CellText.isDigits(cell), cell.first?.isNumber == true, cell.wholeMatch(of: formattedNumber) != nil else {
+            return cell
+        }
         return Double(cell.replacing(",", with: ".")).flatMap { Int(exactly: $0) }.map { String($0) } ?? cell
     }
 
     static func words(of text: String) -> Words {
+        // Most rows and seats are one number, and most sections one word.
+        if CellText.isDigits(text), text.utf8.first != UInt8(ascii: "0") { return [text] }
+        if !text.isEmpty, text.utf8.allSatisfy({ $0 | 0x20 >= UInt8(ascii: "a") && $0 | 0x20 <= UInt8(ascii: "z") }) {
+            return [text.lowercased()].filter { !fillers.contains($0) }
+        }
         var words: Words = []
         var previous: Character = " "
         for character in CellText.folded(text) {

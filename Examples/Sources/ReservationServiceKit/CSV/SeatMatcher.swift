@@ -32,11 +32,14 @@ struct SeatMatcher {
     /// Returns the rows with the labels of their seats.
     func label(_ rows: [StockRow], refusal: inout ImportRefusal) -> [StockRow] {
         guard !byAddress.isEmpty || rows.contains(where: { $0.seating != nil }) else { return rows }
-        var labelled = label(rows, isWholeHall: true)
-        if !unlisted(by: labelled).isEmpty { labelled = label(rows, isWholeHall: false) }
+        let words = rows.map { SeatAddress.words(of: Self.label(of: $0)) }
+        let counts = Dictionary(words.map { ($0, 1) }, uniquingKeysWith: +)
+        let isUnique = words.map { counts[$0] == 1 }
+        var labelled = label(rows, isUnique: isUnique, isWholeHall: true)
+        if !unlisted(by: labelled).isEmpty { labelled = label(rows, isUnique: isUnique, isWholeHall: false) }
         if !allowsSimilar {
             checkNewSeats(
-                in: labelled, areCellsUnique: Set(rows.map(Self.label).map(SeatAddress.words)).count == rows.count,
+                in: labelled, areCellsUnique: counts.count == rows.count,
                 refusal: &refusal)
         }
         return labelled
@@ -48,38 +51,38 @@ struct SeatMatcher {
         onSale.subtracting(rows.map(Self.label)).sorted().compactMap { stored[$0] }
     }
 
-    /// - Parameter isWholeHall: whether a stored seat may be recognized without its section. In a part of a hall, `Balcony A1` may
-    ///   as well be a new seat as the stored `A1`.
-    private func label(_ rows: [StockRow], isWholeHall: Bool) -> [StockRow] {
-        let spellings = rows.compactMap(\.seating).flatMap { Set($0.address.spellings.prefix(isWholeHall ? 3 : 1)) }
+    /// - Parameters:
+    ///   - isUnique: for each row, whether no other row has the same seat cell.
+    ///   - isWholeHall: whether a stored seat may be recognized without its section. In a part of a hall, `Balcony A1` may
+    ///     as well be a new seat as the stored `A1`.
+    private func label(_ rows: [StockRow], isUnique: [Bool], isWholeHall: Bool) -> [StockRow] {
+        let seatings = stored.isEmpty ? [] : rows.compactMap(\.seating)
+        let spellings = seatings.flatMap { Set($0.address.spellings.prefix(isWholeHall ? 3 : 1)) }
         let uses = Dictionary(spellings.map { ($0, 1) }, uniquingKeysWith: +)
-        let cells = Dictionary(rows.map { (SeatAddress.words(of: Self.label(of: $0)), 1) }, uniquingKeysWith: +)
-        let known = rows.map { row in
-            let cell = Self.label(of: row)
-            return row.seating.flatMap {
-                $0.id
-                    ?? storedLabel(
-                        of: $0.address, cell: cells[SeatAddress.words(of: cell)] == 1 ? cell : nil, uses: uses)
-            }
+        let known: [String?] = zip(rows, isUnique).map { row, isUnique in
+            guard let seating = row.seating else { return nil }
+            return seating.id
+                ?? storedLabel(of: seating.address, cell: isUnique ? Self.label(of: row) : nil, uses: uses)
         }
         // A hall that needs no rows to tell its seats apart has its cells as labels.
         let areCellsLabels =
-            cells.count == rows.count && stored.values.allSatisfy { $0.label == $0.location?.number ?? $0.label }
+            !isUnique.contains(false) && stored.values.allSatisfy { $0.label == $0.location?.number ?? $0.label }
             && zip(rows, known).allSatisfy { $1 != nil || stored[Self.label(of: $0)] == nil }
-        return zip(rows, known).map { row, known in
+        return zip(rows, rows.indices).map { row, index in
             guard let address = row.seating?.address else { return row }
             let cell = Self.label(of: row)
             let isLabel =
                 areCellsLabels
-                || (cells[SeatAddress.words(of: cell)] == 1 && address.isWrittenInFull && stored[cell] == nil)
+                || (isUnique[index] && address.isWrittenInFull && stored[cell] == nil)
             var row = row
-            row.bucket = .seat(row.bucket.item, known ?? (isLabel ? cell : address.label))
+            row.bucket = .seat(row.bucket.item, known[index] ?? (isLabel ? cell : address.label))
             return row
         }
     }
 
     /// - Parameter uses: how many seats of the file each spelling may mean.
     private func storedLabel(of address: SeatAddress, cell: String?, uses: [Words: Int]) -> String? {
+        guard !stored.isEmpty else { return nil }
         if let label = byAddress[address.identity]?.first { return label }
         if let cell, let seat = stored[cell], seat.location == nil { return cell }
         // The hall gets its sections only now.
@@ -96,6 +99,7 @@ struct SeatMatcher {
     private func checkNewSeats(in rows: [StockRow], areCellsUnique: Bool, refusal: inout ImportRefusal) {
         let new = rows.filter { $0.bucket.kind == .seat && stored[Self.label(of: $0)] == nil }
         let unlisted = unlisted(by: rows)
+        guard !unlisted.isEmpty else { return }
         let listsStoredSeats = new.count < rows.count
         // The new seats could be the missing ones, with another name for their section or their row.
         let mayRename = listsStoredSeats ? new.count * 2 >= unlisted.count : new.count == unlisted.count

@@ -5,9 +5,10 @@ package enum StockColumn: String, CaseIterable, Sendable, CustomStringConvertibl
     case limit, strategy, opens, closes
     case section, row, position, rank
     case seatID = "seat_id"
+    case rowOrder = "row_order"
 
     /// They count only in a file that has seats, and rows or sections. Other programs use these titles for other things.
-    static let layoutColumns: [StockColumn] = [.section, .row, .position, .rank, .seatID]
+    static let layoutColumns: [StockColumn] = [.section, .row, .position, .rank, .seatID, .rowOrder]
 
     package var description: String { rawValue }
 
@@ -29,6 +30,7 @@ package enum StockColumn: String, CaseIterable, Sendable, CustomStringConvertibl
         case .position: "says where a seat is in its row"
         case .rank: "says how good a seat is"
         case .seatID: "holds the label under which a seat is stored"
+        case .rowOrder: "says how good a row is"
         }
     }
 
@@ -39,7 +41,7 @@ package enum StockColumn: String, CaseIterable, Sendable, CustomStringConvertibl
     }
 
     /// A title with one of these words is about something else: `Download limit`, `Date sale price starts`.
-    private static let otherSubjects: Set<Substring> = ["download", "price", "created", "modified", "updated", "low"]
+    static let otherSubjects: Set<Substring> = ["download", "price", "created", "modified", "updated", "low"]
 
     /// Whether the whole title was probably meant for this column: `limt`, `Seat no.`, `Variant SKU`.
     func resembles(_ title: String) -> Bool {
@@ -84,7 +86,7 @@ package enum StockColumn: String, CaseIterable, Sendable, CustomStringConvertibl
         switch self {
         case .item, .seat: ["id", "no", "nr", "number", "code", "label", "variant"]
         case .name: ["product", "item", "article"]
-        case .capacity, .onHand: ["variant", "total", "on", "level", "current", "number", "of"]
+        case .capacity, .onHand: ["variant", "total", "on", "level", "current", "number", "of", "not", "editable"]
         case .limit: ["per", "buyer", "customer", "person", "user", "order", "purchase", "qty", "quantity"]
         default: []
         }

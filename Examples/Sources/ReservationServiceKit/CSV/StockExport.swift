@@ -64,7 +64,7 @@ package struct StockExport {
         return terms
     }
 
-    /// The terms stand in the first row only, so that there is one cell to edit. Seats are in the order of their rows, which counts.
+    /// The terms stand in the first row only, so that there is one cell to edit. Seats are in the order of their rows.
     private func rows(of buckets: [BucketState], terms: ItemTerms, layout: SeatLayout?, columns: [StockColumn])
         -> String
     {
@@ -86,6 +86,7 @@ package struct StockExport {
                 case .row: writer.cell(location?.row ?? "")
                 case .position: location.map { String($0.position) } ?? ""
                 case .rank: location?.rank.map { String($0) } ?? ""
+                case .rowOrder: location.map { String($0.rowOrder) } ?? ""
                 case .seatID: location == nil ? "" : writer.cell(bucket.label)
                 default: index == 0 ? writer.cell(terms[column] ?? "") : ""
                 }

@@ -11,21 +11,24 @@ package struct StockFile {
     /// What is wrong with it so far. ``StockImport`` adds what the comparison with the store shows, and refuses all at once.
     package private(set) var refusal: ImportRefusal
     /// What was ignored or concluded in reading it.
-    package let notes: [String]
+    package private(set) var notes: [String]
 
     /// Throws only if its rows cannot be judged.
     ///
-    /// - Parameter columns: for each column, the title under which the file has it; an empty title if it has no such column.
+    /// - Parameters:
+    ///   - columns: for each column, the title under which the file has it; an empty title if it has no such column.
+    ///   - item: the item of all rows, for a file without that column.
+    ///   - skipsUntracked: whether rows without an item or a count are skipped, and negative counts are read as 0.
     package init(
-        _ bytes: [UInt8], encoding: String? = nil, dateOrder: DateOrder? = nil, timeZone: TimeZone? = nil,
-        columns: [StockColumn: String] = [:],
+        _ bytes: [UInt8], encoding: String? = nil, dateOrder: DateOrder? = nil, timeZone: (any TimeZoneRules)? = nil,
+        columns: [StockColumn: String] = [:], item: String? = nil, skipsUntracked: Bool = false,
         progress: (String) -> Void = { _ in }
     ) throws(ImportRefusal) {
         guard bytes.count <= Self.maximumBytes else {
             throw ImportRefusal("the file is larger than \(Self.maximumBytes >> 20) MiB: split it into several files")
         }
         let saved = try SavedText(bytes, encoding: encoding)
-        let table = try StockTable(saved.text, mapping: columns, progress: progress)
+        let table = try StockTable(saved.text, mapping: columns, item: item, progress: progress)
         let reader = StockRowReader(table, dateOrder: dateOrder, timeZone: timeZone)
         header = table.header
         refusal = table.refusal
@@ -34,11 +37,18 @@ package struct StockFile {
             ignored.isEmpty
             ? nil : "Ignored the column\(ignored.count == 1 ? "" : "s") \(ignored.joined(separator: ", "))."
         notes = [saved.note, ignoredNote].compactMap(\.self) + reader.notes
+        MergedCells.check(table, refusal: &refusal)
         for (done, cells) in table.rows.enumerated() {
             if done > 0, done.isMultiple(of: Self.progressStep) {
                 progress("Checked \(done) of \(table.rows.count) rows")
             }
-            if let row = reader.read(cells, refusal: &refusal) { rows.append(row) }
+            var kept: StockTable.Row? = cells
+            if skipsUntracked, let untracked = UntrackedRow(cells, in: table) {
+                notes.append(untracked.note(about: cells, in: table))
+                kept = untracked.replacement(for: cells, in: table)
+            }
+            if let kept, let row = reader.read(kept, refusal: &refusal) { rows.append(row) }
         }
+        if rows.isEmpty, refusal.isEmpty { refusal = ImportRefusal("no row has both an item and a count") }
     }
 }

@@ -6,12 +6,15 @@ struct StockHeader {
     static let advice = "the columns are \(StockColumn.allCases.map(\.rawValue).joined(separator: ", "))"
 
     let titles: [String]
+    /// The item of all rows, if the caller has named it.
+    let item: String?
     private let mapping: Mapping
     private(set) var positions: [StockColumn: Int] = [:]
     private var repeated: [StockColumn] = []
 
-    init(_ titles: [String], mapping: Mapping = [:]) {
+    init(_ titles: [String], mapping: Mapping = [:], item: String? = nil) {
         self.titles = titles
+        self.item = item
         self.mapping = mapping.mapValues(CellText.tidy)
         let folded = titles.map(CellText.folded)
         let chosen = self.mapping.mapValues(CellText.folded)
@@ -28,6 +31,11 @@ struct StockHeader {
 
     func has(_ column: StockColumn) -> Bool { positions[column] != nil }
 
+    var namesItem: Bool { has(.item) || item != nil }
+
+    /// Whether the file lacks the column, and the caller has not said anything about it.
+    func lacks(_ column: StockColumn) -> Bool { !has(column) && mapping[column] == nil }
+
     var ignored: [String] {
         titles.indices.filter { !titles[$0].isEmpty && !positions.values.contains($0) }.map { titles[$0] }
     }
@@ -38,7 +46,7 @@ struct StockHeader {
     }
 
     /// Whether the rows can be judged.
-    var isUsable: Bool { has(.item) && (hasUnits || has(.seat)) && repeated.isEmpty && unmatched.isEmpty }
+    var isUsable: Bool { namesItem && (hasUnits || has(.seat)) && repeated.isEmpty && unmatched.isEmpty }
 
     private var hasUnits: Bool { has(.capacity) || has(.onHand) }
 
@@ -55,7 +63,12 @@ struct StockHeader {
                 ? "--column \(column) works only in a file that has the column seat, and also row or section"
                 : "no column has the title \(CellText.quoted(title)), which you passed for --column \(column)"
         }
-        if !has(.item), !unmatched.contains(.item) { causes.append(missing(.item, or: nil)) }
+        if has(.item), item != nil {
+            causes.append(
+                "--item is for a file without the column item: omit it, or pass --column item= to ignore that column")
+        } else if !namesItem, !unmatched.contains(.item) {
+            causes.append(missing(.item, or: nil) + ", or --item ID if all rows belong to one item")
+        }
         if !hasUnits, !has(.seat), !unmatched.contains(.capacity), !unmatched.contains(.onHand) {
             causes.append(missing(.capacity, or: .onHand))
         }
@@ -71,7 +84,9 @@ struct StockHeader {
 
     /// A title such as `qty` may mean either column, so it is never guessed.
     private func missing(_ column: StockColumn, or alternative: StockColumn?) -> String {
-        let title = ignored.first(where: column.resembles) ?? "TITLE"
+        let candidates = ignored.filter(column.resembles)
+        // Beside "Available", a column "On hand" includes the units that are sold and not yet shipped.
+        let title = candidates.first { CellText.folded($0).contains("available") } ?? candidates.first ?? "TITLE"
         let options = [alternative, column].compactMap(\.self).map {
             "\(Self.option($0, title)) if that column \($0.meaning)"
         }
@@ -79,12 +94,12 @@ struct StockHeader {
             "the column \"\(column)\"\(alternative.map { " or \"\($0)\"" } ?? "") is missing: pass \(options.joined(separator: ", or "))"
     }
 
-    /// To ignore `limt` would sell without a limit.
-    private func overlooked(_ column: StockColumn) -> String? {
-        guard !has(column), mapping[column] == nil else { return nil }
-        let isForeign = mapping.values.contains { !$0.isEmpty } || !isUsable
+    /// To ignore `limt` would sell without a limit. ``NearMiss`` finds the titles for which the cells matter.
+    func overlooked(_ column: StockColumn) -> String? {
+        guard lacks(column) else { return nil }
+        let isForeign = mapping.values.contains { !$0.isEmpty } || item != nil || !isUsable
         switch column {
-        case .item, .onHand, .section, .row, .position, .rank, .seatID: return nil
+        case .item, .onHand, .section, .row, .position, .rank, .seatID, .rowOrder: return nil
         // A seat whose quantity is 0 must not go on sale.
         case .capacity: guard has(.seat), !hasUnits else { return nil }
         // A date beside seats is that of the show.
@@ -95,8 +110,11 @@ struct StockHeader {
         // Among the dozens of columns of another program's export, some mention ours by chance.
         let isWide = isForeign && ignored.count > 20
         guard let title = ignored.first(where: isWide ? column.resembles : column.isMentioned) else { return nil }
-        return
-            "the column \(CellText.quoted(title)) is unknown: pass \(Self.option(column, title)) if it \(column.meaning), "
+        return Self.unknown(title, resembling: column)
+    }
+
+    static func unknown(_ title: String, resembling column: StockColumn) -> String {
+        "the column \(CellText.quoted(title)) is unknown: pass \(Self.option(column, title)) if it \(column.meaning), "
             + "or \(Self.option(column, "")) to ignore it"
     }
 

@@ -92,8 +92,9 @@ package struct StockImport {
         if !hasSwept, updates.contains(where: \.isBelowHolds), try await service.sweep() > 0 {
             return try await compare(hasSwept: true)
         }
-        // Counts that were applied before are skipped, however much is held now.
-        if updates.contains(where: \.isCountBelowHolds), try await !skipsCounts(of: ImportPlan(updates)) {
+        if updates.contains(where: { $0.reduction != nil }), try await skipsCounts(of: ImportPlan(updates)) {
+            for update in updates { update.checkRepeatedCount(refusal: &refusal) }
+        } else {
             for update in updates { update.checkCount(refusal: &refusal) }
         }
         try refusal.throwIfAny()

@@ -13,6 +13,7 @@ struct StockRow {
         let address: SeatAddress
         let position: Int?
         let rank: Int?
+        let rowOrder: Int?
         /// Its label, if the file names that.
         let id: String?
     }
@@ -57,7 +58,7 @@ struct StockRowReader {
     private static let largest = Bucket.counted("any").maximumCapacity
 
     private let table: StockTable
-    /// Those that the file has, and the one that says that units are missing.
+    /// Those that the file has, the item, and the one that says that units are missing.
     private let columns: [StockColumn]
     /// With words such as `window` or `VIP`, these columns mean something else.
     private let wordyColumns: [StockColumn]
@@ -66,23 +67,27 @@ struct StockRowReader {
     private let limits: NumberReader
     private let positions: NumberReader
     private let ranks: NumberReader
+    private let rowOrders: NumberReader
     private let nights: DateReader
     private let times: TimeReader
 
-    init(_ table: StockTable, dateOrder: DateOrder?, timeZone: TimeZone?) {
+    init(_ table: StockTable, dateOrder: DateOrder?, timeZone: (any TimeZoneRules)?) {
         self.table = table
-        let wordy = [StockColumn.position, .rank].filter { column in
+        let wordy = [StockColumn.position, .rank, .rowOrder].filter { column in
             let cells = table.values(of: column).subtracting([""])
             return !cells.isEmpty && cells.allSatisfy { $0.first?.isLetter == true }
         }
         wordyColumns = wordy
-        columns = StockColumn.allCases.filter { (table.header.has($0) || $0 == .capacity) && !wordy.contains($0) }
+        columns = StockColumn.allCases.filter {
+            (table.header.has($0) || $0 == .item || $0 == .capacity) && !wordy.contains($0)
+        }
         capacities = NumberReader(column: table.values(of: .capacity), separator: table.separator)
         counts = NumberReader(column: table.values(of: .onHand), separator: table.separator)
         limits = NumberReader(column: table.values(of: .limit), separator: table.separator)
         nights = DateReader(column: table.values(of: .night), order: dateOrder)
         positions = NumberReader(column: table.values(of: .position), separator: table.separator)
         ranks = NumberReader(column: table.values(of: .rank), separator: table.separator)
+        rowOrders = NumberReader(column: table.values(of: .rowOrder), separator: table.separator)
         times = TimeReader(
             cells: table.values(of: .opens).union(table.values(of: .closes)), order: dateOrder, zone: timeZone)
     }
@@ -108,7 +113,8 @@ struct StockRowReader {
             do {
                 values[column] = try value(of: column, in: row)
             } catch {
-                refusal.add(row: row.number, column, error.sentence)
+                let untracked = [.item, .capacity, .onHand].contains(column) ? UntrackedRow(row, in: table) : nil
+                refusal.add(row: row.number, column, error.sentence + (untracked.map { ". \($0.advice)" } ?? ""))
                 flawed.insert(column)
             }
         }
@@ -134,7 +140,7 @@ struct StockRowReader {
             address: SeatAddress(
                 section: values[.section] ?? "", row: values[.row] ?? "", seat: SpreadsheetText.unprotecting(seat)),
             position: values[.position].flatMap { Int($0) }, rank: values[.rank].flatMap { Int($0) },
-            id: values[.seatID])
+            rowOrder: values[.rowOrder].flatMap { Int($0) }, id: values[.seatID])
     }
 
     private func doubts(about row: StockTable.Row) -> [StockColumn: String] {
@@ -203,6 +209,7 @@ struct StockRowReader {
         case .seatID: return try identifier(cell) { .seat("any", $0) }
         case .position: return String(try positions.read(cell, in: 0...100_000))
         case .rank: return String(try ranks.read(cell, in: 0...1_000_000_000))
+        case .rowOrder: return String(try rowOrders.read(cell, in: 0...1_000_000))
         case .name:
             let name = SpreadsheetText.unprotecting(cell)
             if name.utf8.count > Self.nameLength {

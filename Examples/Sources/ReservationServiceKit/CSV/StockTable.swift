@@ -18,14 +18,15 @@ struct StockTable {
     private(set) var refusal = ImportRefusal()
 
     /// Throws only if the rows cannot be judged.
-    init(_ text: String, mapping: StockHeader.Mapping, progress: (String) -> Void) throws(ImportRefusal) {
+    init(_ text: String, mapping: StockHeader.Mapping, item: String?, progress: (String) -> Void) throws(ImportRefusal)
+    {
         let bytes = Array(text.utf8)
         let lines = Self.filledLines(in: bytes)
         guard lines > 0 else { throw ImportRefusal("the file is empty") }
         let tooLong = ImportRefusal(
             "the file has more than \(Inventory.maximumLevels) rows: split it into several files")
         guard lines <= Inventory.maximumLevels + Self.headerRows else { throw tooLong }
-        let start = try Self.findHeader(in: bytes, mapping: mapping)
+        let start = try Self.findHeader(in: bytes, mapping: mapping, item: item)
         separator = Character(Unicode.Scalar(start.separator))
         header = start.header
         var above = CSVReader(bytes[..<start.offset], separator: start.separator)
@@ -46,11 +47,13 @@ struct StockTable {
             guard rows.count <= Inventory.maximumLevels else { throw tooLong }
         }
         if rows.isEmpty, refusal.isEmpty { throw ImportRefusal(row: headerRow, "there are no rows below this header") }
+        for cause in NearMiss.causes(in: self) { refusal.add(row: headerRow, cause) }
     }
 
     /// Empty also where the file has no such column.
     subscript(row: Row, column: StockColumn) -> String {
-        header.positions[column].flatMap { $0 < row.cells.count ? row.cells[$0] : nil } ?? ""
+        guard let position = header.positions[column] else { return column == .item ? header.item ?? "" : "" }
+        return position < row.cells.count ? row.cells[position] : ""
     }
 
     func values(of column: StockColumn) -> Set<String> {
@@ -77,7 +80,7 @@ struct StockTable {
 
     /// The line and separator that give the most known columns. So a title and Excel's `sep=;` need not be valid CSV.
     private static func findHeader(
-        in bytes: [UInt8], mapping: StockHeader.Mapping
+        in bytes: [UInt8], mapping: StockHeader.Mapping, item: String?
     ) throws(ImportRefusal) -> (offset: Int, separator: UInt8, header: StockHeader) {
         let top = bytes.prefix(65_536)
         var best: (offset: Int, separator: UInt8, header: StockHeader)?
@@ -85,8 +88,8 @@ struct StockTable {
             for separator in ",;\t|".utf8 {
                 var reader = CSVReader(top[line.startIndex...], separator: separator)
                 guard let record = reader.next(), record.flaw == nil else { continue }
-                let header = StockHeader(record.cells, mapping: mapping)
-                if header.positions.count > 1, header.has(.item) { return (line.startIndex, separator, header) }
+                let header = StockHeader(record.cells, mapping: mapping, item: item)
+                if header.positions.count > 1, header.namesItem { return (line.startIndex, separator, header) }
                 // Without any known title, the first of the widest rows is shown.
                 if (header.score, header.titles.count) > (best?.header.score ?? 0, best?.header.titles.count ?? 0) {
                     best = (line.startIndex, separator, header)

@@ -3,10 +3,10 @@ import Foundation
 /// Reads the times at which sales open and close, and answers them as `2031-03-04T09:00:00Z`.
 struct TimeReader {
     private let dates: DateReader
-    private let zone: TimeZone?
+    private let zone: (any TimeZoneRules)?
 
     /// - Parameter zone: for times that have none of their own.
-    init(cells: Set<String>, order: DateOrder?, zone: TimeZone?) {
+    init(cells: Set<String>, order: DateOrder?, zone: (any TimeZoneRules)?) {
         dates = DateReader(column: Set(cells.map { WrittenTime($0).date }), order: order)
         self.zone = zone
     }
@@ -40,6 +40,12 @@ struct TimeReader {
             throw CellFlaw(cell, "occurs twice in \(zone.identifier), because the clocks go back: add \(choices)")
         }
         return Self.text(local.addingTimeInterval(-TimeInterval(offset)))
+    }
+
+    /// Whether the cell has a date, in any order of day and month.
+    static func isTime(_ cell: String) -> Bool {
+        let date = WrittenTime(cell).date
+        return DateOrder.allCases.contains { (try? DateReader(column: [date], order: $0).read(date)) != nil }
     }
 
     /// With milliseconds only if it has any.

@@ -24,10 +24,10 @@ struct ReservationRequest: Decodable {
     }
 
     struct Best: Decodable {
-        let seats: BestSeats
+        private(set) var seats: BestSeats
 
         private enum Member: String, CodingKey, CaseIterable {
-            case item, count, section, allowApart
+            case item, count, section, allowApart, avoidSingles
         }
 
         init(from decoder: any Decoder) throws {
@@ -36,6 +36,7 @@ struct ReservationRequest: Decodable {
                 members.decode(String.self, forKey: .item), count: members.wholeNumber(.count),
                 section: members.decodeIfPresent(String.self, forKey: .section),
                 allowsApart: members.decodeIfPresent(Bool.self, forKey: .allowApart) ?? false)
+            seats.avoidsSingles = try members.decodeIfPresent(Bool.self, forKey: .avoidSingles) ?? false
         }
     }
 

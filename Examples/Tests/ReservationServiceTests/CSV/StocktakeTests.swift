@@ -31,12 +31,24 @@ struct StocktakeTests {
         #expect(try await shop.service.allBuckets(of: "shirt").map(\.available) == [5])
     }
 
-    @Test("A repetition is skipped even if more is held by now")
+    @Test("A repetition below the present stock is refused as a whole, until it is confirmed")
+    func repeatedBelowStock() async throws {
+        let night = { (caps: Int) in "item,on_hand,name\nmug,3,Mug \(caps)\ncap,\(caps)," }
+        let shop = try await TestShop(night(0))
+        try await shop.load(night(7))
+        let causes = try await shop.causes(night(0))
+        #expect(causes.count == 1 && causes[0].hasPrefix("row 3") && causes[0].contains("--count-again"), "\(causes)")
+        #expect(try await shop.service.inventory.items().last?.terms.attributes["name"] == "Mug 7")
+        try await shop.load(night(0), options: .init(countsAgain: true))
+        #expect(try await shop.service.allBuckets(of: "cap").map(\.available) == [0])
+    }
+
+    @Test("A count below what is held is refused")
     func heldSince() async throws {
         let shop = try await TestShop("item,on_hand\nshirt,1")
         try await shop.load("item,capacity\nshirt,9")
         try await shop.buy(5, of: "shirt", confirms: false)
-        #expect(try await shop.load("item,on_hand\nshirt,1").last?.hasPrefix("Nothing to change") == true)
+        #expect(try await shop.causes("item,on_hand\nshirt,1")[0].contains("--count-again"))
         #expect(
             try await shop.causes("item,on_hand\nshirt,2")[0].hasPrefix(
                 "row 2, column on_hand: the count is below the 5 held"))
@@ -74,6 +86,10 @@ struct StocktakeTests {
             ("sku,seat,qty\ng,1A,0", "capacity=qty"), ("sku,capacity,Max tickets\ng,5,2", "limit=Max tickets"),
             ("sku,capacity,Check-in date\ng,5,2031-03-04", "night=Check-in date"),
             ("sku,capacity,Seat number (row)\ng,1,4", "seat=Seat number"),
+            (
+                "sku,On hand (current),Committed (not editable),Available (not editable)\ng,8,3,5",
+                "on_hand=Available (not"
+            ),
             ("sku,Committed,Available,On hand\ng,3,5,8", "on_hand=Available"),
         ])
     func overlooked(text: String, option: String) async throws {

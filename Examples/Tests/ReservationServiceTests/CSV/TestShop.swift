@@ -17,10 +17,10 @@ struct TestShop {
     @discardableResult
     func load(
         _ text: String, columns: [StockColumn: String] = [:], options: StockImport.Options = .init(),
-        dryRun: Bool = false
+        item: String? = nil, dryRun: Bool = false
     ) async throws -> [String] {
         try await StockImport(
-            StockFile(Array(text.utf8), timeZone: timeZone, columns: columns), into: store, options: options
+            StockFile(Array(text.utf8), timeZone: timeZone, columns: columns, item: item), into: store, options: options
         ).run(
             dryRun: dryRun)
     }

@@ -8,6 +8,8 @@ enum BestSeatChecks {
         shopCheck("The best seats keep to a section, a limit and a closing", terms),
         shopCheck("Another process' new seats and locations count at once", relocation),
         shopCheck("Locations are stored with their levels, or not at all", locations),
+        shopCheck("Couples that avoid single seats fill the hall, and are never refused for it", singles),
+        shopCheck("The alternatives to a taken seat follow the layout", nearby),
     ]
     static let forEachStrategy: [ConformanceCheck] = [
         shopCheck("Parties of two processes sit together, and none is refused while a block fits", crowd)
@@ -46,6 +48,47 @@ enum BestSeatChecks {
         try await refused(as: "unknown-bucket") {
             try await shop.service.reserve(best: BestSeats("none", count: 1), for: "ann", key: "none")
         }
+    }
+
+    private static func singles(_ shop: ShopChecker) async throws {
+        try await stock(shop, rows: 3, of: 4)
+        func avoiding(_ count: Int, _ buyer: String) async throws -> String {
+            var best = BestSeats("hall", count: count)
+            best.avoidsSingles = true
+            return try await shop.service.reserve(best: best, for: buyer, key: "k").lines.map(\.bucket.label).joined()
+        }
+        try same(try await avoiding(2, "ann"), "A1A2", "The first couple")
+        try await refused(.idempotencyKeyReused) { try await ask(shop, 2, key: "k") }
+        try same(try await avoiding(3, "bob"), "B1B2B3", "A party that must leave a single seat")
+        try same(try await avoiding(1, "cid"), "B4", "One person")
+        var couples: [String] = []
+        for buyer in ["dan", "eve", "fay"] { couples.append(try await avoiding(2, buyer)) }
+        try same(couples, ["A3A4", "C1C2", "C3C4"], "The other couples")
+    }
+
+    private static func nearby(_ shop: ShopChecker) async throws {
+        func place(_ rows: [[String]]) async throws {
+            let levels = rows.enumerated().flatMap { order, labels in
+                labels.enumerated().map {
+                    StockLevel(.seat("hall", $1), at: SeatLocation(row: "\(order)", position: $0, rowOrder: order))
+                }
+            }
+            try await shop.service.inventory.set(levels, actor: "stock")
+        }
+        func alternatives() async -> [String] {
+            do throws(ReservationError) {
+                _ = try await shop.service.reserve([seat("A7")], for: "ann", key: "\(ReservationID.make())")
+            } catch {
+                if case .seatUnavailable(_, _, let others) = error.code { return others.map(\.label) }
+            }
+            return []
+        }
+        let front = [7, 5, 3, 1, 2, 4, 6, 8].map { "A\($0)" }
+        try await place([front, ["Z7", "Z5"], ["B1"], ["B2"], ["B3"]])
+        _ = try await shop.hold(seat("A7"), by: "bob")
+        try same(await alternatives(), ["A5", "A3", "Z7", "Z5", "A1"], "Alternatives")
+        try await place([front.dropFirst() + ["A7"]])
+        try same(Array(await alternatives().prefix(2)), ["A8", "A6"], "After the seat has moved")
     }
 
     private static func refusals(_ shop: ShopChecker) async throws {

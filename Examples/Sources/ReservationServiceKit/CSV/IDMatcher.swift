@@ -10,7 +10,7 @@ struct IDMatcher {
         var byRelative: [Value: [(id: String, form: String)]] = [:]
     }
 
-    // `Regex` is not `Sendable` because it may hold closures, and this one holds none.
+    // It needs no guard: it is immutable, and holds none of the closures that keep `Regex` from being `Sendable`.
     nonisolated(unsafe) private static let converted: Regex<Substring> =
         #/\d(?:[.,]\d+)?[Ee]\+\d\d\d?|\d[.,]\d+[Ee]\d\d|\d\d?-(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)|\d\d월 \d\d일/#
 

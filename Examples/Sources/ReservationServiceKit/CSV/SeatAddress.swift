@@ -7,7 +7,7 @@ struct SeatAddress {
 
     private static let fillers: Set<String> = ["section", "row", "seat", "구역", "열", "번", "석", "좌석"]
 
-    // `Regex` is not `Sendable` because it may hold closures, and this one holds none.
+    // It needs no guard: it is immutable, and holds none of the closures that keep `Regex` from being `Sendable`.
     nonisolated(unsafe) private static let formattedNumber: Regex<Substring> =
         #/[0-9]+[.,]0+|[0-9](?:[.,][0-9]+)?[Ee]\+[0-9]+/#
 

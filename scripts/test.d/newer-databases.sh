@@ -19,8 +19,9 @@ with_newer_databases() {
     chmod 755 "$links"
     # Only these programs and this library, because the folder's other tools and libraries would replace the system's.
     if [[ -n ${postgres-} ]]; then ln -s "$postgres"/{postgres,initdb,psql,createdb} "$postgres"/pg_* "$links"; fi
-    if [[ -n ${sqlite-} ]]; then ln -s "$sqlite" "$links"; fi
-    PATH=$links:$PATH LD_LIBRARY_PATH=$links${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH} "$@" || status=$?
+    # Preloaded from its own folder, where it finds the libraries that it needs. Those may need a newer C++ library, too.
+    if [[ -n ${sqlite-} && -e ${sqlite%/*}/libstdc++.so.6 ]]; then sqlite+=:${sqlite%/*}/libstdc++.so.6; fi
+    PATH=$links:$PATH LD_PRELOAD=${sqlite-} "$@" || status=$?
     rm -rf "$links"
     return "$status"
 }

@@ -13,7 +13,7 @@ explain() { cat "$work/out" >&2; }
 mkdir -p "$work"/{bin,scripts/{tests,test.d},Examples,Benchmarks}
 mkdir -p "$work"/Tests/{Compatibility/Released,Manual,Locks/{ATests,Interop,Model},Support/BTests,Reservations/CTests}
 cp "$ROOT"/scripts/{test,lib.sh} "$work/scripts"
-cp "$ROOT"/scripts/test.d/{phases,builds,commands,sanitizers,tiers}.sh "$work/scripts/test.d"
+cp "$ROOT"/scripts/test.d/{phases,builds,commands,sanitizers,tiers,newer-databases}.sh "$work/scripts/test.d"
 printf '%s\n' '0.1.0 a' '0.2.0 b' >"$work/Tests/Compatibility/Released/releases.txt"
 cat >>"$work/scripts/test.d/sanitizers.sh" <<'FAKE'
 build_thread_sanitizer() { swift build --sanitize=thread; }

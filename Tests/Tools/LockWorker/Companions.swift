@@ -2,7 +2,8 @@ import RedisLocks
 
 /// Further tasks of a worker, which take other names at the same moment as the worker, so that requests travel in batches.
 ///
-/// One of them detaches and resumes its lease. All workers share these names, and the history has their leases, so exclusion and the order of tokens are checked for them too.
+/// One of them detaches and resumes its lease. All workers share these names, and the history has their leases, so exclusion
+/// and the order of tokens are checked for them too.
 struct Companions {
     private static let tasks: Int = 6
     private static let names: Int = 24

@@ -1,6 +1,6 @@
 import RedisLocks
 
-/// Replaces `Tests/Tools/LockWorker/Handover.swift` in the worker of a release, whose library cannot detach a lease.
+/// Replaces `Tests/Tools/LockWorker/Handover.swift` in the worker of a release whose library cannot detach a lease.
 struct Handover {
     let client: Client
     let holder: String

@@ -37,6 +37,16 @@
             #expect(try server.redis.command("EXISTS", "{x}:x:{next}:fence") == "0")
         }
 
+        @Test("A claim is stored and read in the released format")
+        func storedFormat() throws {
+            let key = "{x}:x:{next}:fence"
+            _ = try server.redis.command("SET", key, "4 1 10 0 01234567", "PX", "1000")
+            #expect(try ask(2, age: 0) == .reply(.held(remaining: 10, quiet: 50_000)))
+            _ = try server.redis.command("SET", "x", "89abcdef89abcdef", "PX", "1000")
+            try ask(4, age: 0)
+            #expect(try server.redis.command("GET", key) == "4 1 10 1 89abcdef")
+        }
+
         @Test("Nobody stays quiet for a set that is waiting for another name as well")
         func blockedSet() throws {
             try server.execute(Self.request(["x", "y"], by: 0, age: nil))

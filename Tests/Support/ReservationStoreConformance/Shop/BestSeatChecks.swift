@@ -66,6 +66,16 @@ enum BestSeatChecks {
         try same(couples, ["A3A4", "C1C2", "C3C4"], "The other couples")
     }
 
+    // As a nested function, this makes an incremental build warn wrongly that the `catch` is unreachable.
+    private static func alternatives(in shop: ShopChecker) async -> [String] {
+        do throws(ReservationError) {
+            _ = try await shop.service.reserve([seat("A7")], for: "ann", key: "\(ReservationID.make())")
+        } catch {
+            if case .seatUnavailable(_, _, let others) = error.code { return others.map(\.label) }
+        }
+        return []
+    }
+
     private static func nearby(_ shop: ShopChecker) async throws {
         func place(_ rows: [[String]]) async throws {
             let levels = rows.enumerated().flatMap { order, labels in
@@ -75,20 +85,12 @@ enum BestSeatChecks {
             }
             try await shop.service.inventory.set(levels, actor: "stock")
         }
-        func alternatives() async -> [String] {
-            do throws(ReservationError) {
-                _ = try await shop.service.reserve([seat("A7")], for: "ann", key: "\(ReservationID.make())")
-            } catch {
-                if case .seatUnavailable(_, _, let others) = error.code { return others.map(\.label) }
-            }
-            return []
-        }
         let front = [7, 5, 3, 1, 2, 4, 6, 8].map { "A\($0)" }
         try await place([front, ["Z7", "Z5"], ["B1"], ["B2"], ["B3"]])
         _ = try await shop.hold(seat("A7"), by: "bob")
-        try same(await alternatives(), ["A5", "A3", "Z7", "Z5", "A1"], "Alternatives")
+        try same(await alternatives(in: shop), ["A5", "A3", "Z7", "Z5", "A1"], "Alternatives")
         try await place([front.dropFirst() + ["A7"]])
-        try same(Array(await alternatives().prefix(2)), ["A8", "A6"], "After the seat has moved")
+        try same(Array(await alternatives(in: shop).prefix(2)), ["A8", "A6"], "After the seat has moved")
     }
 
     private static func refusals(_ shop: ShopChecker) async throws {

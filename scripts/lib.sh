@@ -12,18 +12,28 @@ no_proxy=${no_proxy:-${NO_PROXY-}}
 [[ $no_proxy == '*' ]] || no_proxy+=,localhost,127.0.0.1,::1
 export no_proxy
 
-# For debug builds that nobody repeats after an edit. Compiling each module as a whole, with line tables only, takes about half
-# of the processor time, but it is not incremental. With threads, the compiler writes one object per file, as SwiftPM expects.
+# Compiling each module as a whole, with line tables only, saves a third to a half of a first build, but it is not incremental.
+# With threads, the compiler writes one object per file, as SwiftPM expects.
 whole_modules=(
     -Xswiftc -whole-module-optimization -Xswiftc -disable-batch-mode -Xswiftc -no-emit-module-separately-wmo
     -Xswiftc -num-threads -Xswiftc 2 -Xswiftc -gline-tables-only
 )
-# For every debug build in a package's own .build, so that no script rebuilds the work of another.
-debug_flags=(-c debug)
-[[ -z ${REDIS_LOCKS_BUILD_ONCE-} ]] || debug_flags=("${whole_modules[@]}")
-# The demonstration and the tests share this build. Line tables are enough for a backtrace, and they build faster than full
-# debug information.
-debug_examples=(--package-path "$ROOT/Examples" -Xswiftc -gline-tables-only "${debug_flags[@]}")
+
+# choose_debug_build: sets the arguments of each package's debug build, which all scripts share. Incremental builds have the
+# flags and the folder of a bare `swift build`, so neither kind rebuilds the other's work.
+# shellcheck disable=SC2034 # for the scripts that source this file
+choose_debug_build() {
+    local flags=("${whole_modules[@]}")
+    debug_folder=.build-debug
+    if [[ ${REDIS_LOCKS_INCREMENTAL-} == 1 ]]; then
+        flags=(-c debug)
+        debug_folder=.build
+    fi
+    debug_root=(--scratch-path "$ROOT/$debug_folder" --package-path "$ROOT" "${flags[@]}")
+    debug_examples=(--scratch-path "$ROOT/Examples/$debug_folder" --package-path "$ROOT/Examples" "${flags[@]}")
+    debug_benchmarks=(--scratch-path "$ROOT/Benchmarks/$debug_folder" --package-path "$ROOT/Benchmarks" "${flags[@]}")
+}
+choose_debug_build
 
 say() {
     printf '%s\n' "$*" >&2

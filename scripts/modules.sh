@@ -1,13 +1,12 @@
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2154 # the variables are those of lib.sh
 # For scripts that read the root package's modules, after lib.sh. They use what `swift build` has made, and build nothing of their own.
 
 # Brings the modules up to date, and sets module_options to what a compiler needs to import them.
 find_modules() {
-    local binaries=$ROOT/.build/debug map
-    # shellcheck disable=SC2154 # from lib.sh
-    swift_build --package-path "$ROOT" "${debug_flags[@]}" >&2
+    local binaries=$ROOT/$debug_folder/debug map
+    swift_build "${debug_root[@]}" >&2
     module_options=(-I "$binaries/Modules")
-    for map in "$ROOT"/Sources/*/module.modulemap "$ROOT"/.build/checkouts/*/Sources/*/{,include/}module.modulemap \
+    for map in "$ROOT"/Sources/*/module.modulemap "$ROOT/$debug_folder"/checkouts/*/Sources/*/{,include/}module.modulemap \
         "$binaries"/*.build/module.modulemap; do
         if [[ -f $map ]]; then module_options+=(-Xcc "-fmodule-map-file=$map"); fi
     done
@@ -20,5 +19,5 @@ symbol_graph() {
     if [[ $(uname) == Darwin ]]; then sdk=(-sdk "$(xcrun --show-sdk-path)"); fi
     mkdir -p "$2"
     swift symbolgraph-extract -module-name "$1" -target "$target" ${sdk[@]+"${sdk[@]}"} -minimum-access-level public \
-        -module-cache-path "$ROOT/.build/debug/ModuleCache" "${module_options[@]}" -output-dir "$2"
+        -module-cache-path "$ROOT/$debug_folder/debug/ModuleCache" "${module_options[@]}" -output-dir "$2"
 }

@@ -13,7 +13,15 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ github.event_name == 'schedule' && 180 || 90 }}
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        # Every night, the parts of `scripts/test --full` run beside the checks of each change.
+        part: >-
+          ${{ fromJSON(github.event_name == 'schedule'
+          && '["ci", "swiftpm", "programs", "servers", "sanitizers", "mutants", "releases", "optimized", "harness"]'
+          || '["ci"]') }}
     container:
       image: swift:6.3-bookworm
       # Tests write into /dev/shm where it has 4 GB and may hold programs. The init reaps the processes that they orphan.
@@ -26,13 +34,14 @@ jobs:
           persist-credentials: false
       # The checkout belongs to the runner's user, and the container runs as root.
       - run: git config --global --add safe.directory '*'
-      - if: github.event_name != 'schedule'
+      - if: matrix.part == 'servers'
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - if: matrix.part == 'ci'
         run: .ci/run
-      - if: github.event_name == 'schedule'
-        run: scripts/test --full
-        env:
-          # Nothing is kept for a second run, so debug builds are not incremental, and optimized builds share a folder.
-          REDIS_LOCKS_BUILD_ONCE: 1
+      - if: matrix.part != 'ci'
+        run: scripts/test --part ${{ matrix.part }}
 
   macos:
     runs-on: macos-26

@@ -5,6 +5,7 @@
 Runs in the repository's root. Ends with "N passed, N failed".
 """
 
+import os
 import re
 import subprocess
 import sys
@@ -13,6 +14,7 @@ from urllib.parse import unquote
 
 FENCED = re.compile(r"^ *```(\w*)\n(.*?)^ *```$", re.M | re.S)
 EXCERPT = re.compile(r"// (Examples/\S+)\n")
+WARNING = re.compile(r":\d+:\d+: warning: ")
 SKIPPED = re.compile(r"^\.build|^\.git$|^node_modules$")
 
 
@@ -61,7 +63,13 @@ def links():
 
 def run(*command):
     result = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
-    return None if result.returncode == 0 else result.stdout or f"status {result.returncode}"
+    if result.returncode != 0:
+        return result.stdout or f"status {result.returncode}"
+    if WARNING.search(result.stdout):
+        if os.environ.get("REDIS_LOCKS_ALLOW_WARNINGS") != "1":
+            return result.stdout
+        print(result.stdout)
+    return None
 
 
 def compare_excerpt(source, code):
@@ -98,7 +106,7 @@ def compile_block(code, folder, swiftc):
 
 
 def blocks(work, options):
-    swiftc = ["swiftc", "-swift-version", "6", "-warnings-as-errors", "-I", work, *options]
+    swiftc = ["swiftc", "-swift-version", "6", "-I", work, *options]
     context = Path(__file__).with_name("Context.swift")
     module = ["-module-name", "Context", "-emit-module-path", work / "Context.swiftmodule"]
     yield context, run(*swiftc, "-parse-as-library", *module, context)

@@ -2,17 +2,22 @@
 # For scripts/test: what its phases need is built once, by one job that runs ahead of them at a lower priority. Tests wait for servers
 # and timers most of the time, and leave it the processors.
 
-# Outside CI, these have the flags of a bare `swift test`, so that neither rebuilds the other's work.
-build_root() { build .build --build-tests "${debug_flags[@]}"; }
-build_benchmarks() { build Benchmarks/.build --build-tests --package-path Benchmarks "${debug_flags[@]}"; }
+build_root() { build "${debug_root[@]}" --build-tests; }
+build_benchmarks() { build "${debug_benchmarks[@]}" --build-tests; }
 
 # This compiles the library again, with the trait TLS, so that both variants are tested. SwiftPM can build two packages as one
 # only with --multiroot-data-file, which it calls unsupported. A merged manifest could not reuse the build of scripts/demo.
-build_examples() { build Examples/.build --build-tests "${debug_examples[@]}"; }
+build_examples() { build "${debug_examples[@]}" --build-tests; }
+
+# An incremental build compiles file by file, and can warn where a build of whole modules does not.
+build_bare_root() { build --scratch-path .build && build --scratch-path .build --build-tests; }
+build_bare_examples() { build --scratch-path Examples/.build --package-path Examples --build-tests; }
+build_bare_benchmarks() { build --scratch-path Benchmarks/.build --package-path Benchmarks --build-tests; }
 
 # The client alone, with the trait that a bare `swift test` leaves out.
 build_tls() {
-    REDIS_LOCKS_ONLY_TESTS=HiredisTests build .build-tls --traits TLS --product swift-redis-locksPackageTests "${debug_flags[@]}"
+    REDIS_LOCKS_ONLY_TESTS=HiredisTests \
+        build --scratch-path .build-tls --traits TLS --product swift-redis-locksPackageTests "${whole_modules[@]}"
 }
 build_simulator() { scripts/simulate --build; }
 build_install() { Tests/Compatibility/install; }
@@ -21,42 +26,36 @@ build_readme() { Tests/Manual/run-readme; }
 build_fleet() { Tests/Compatibility/mixed-fleet --build; }
 build_older_fleets() {
     local version
+    build "${debug_root[@]}" || return
     for version in $(older_releases); do Tests/Compatibility/mixed-fleet "$version" --build || return; done
 }
 older_releases() { releases | sed '$d'; }
 
-build_workers() {
-    local trait=()
-    # That of the packages that follow in the same folder.
-    if [[ -n ${REDIS_LOCKS_BUILD_ONCE-} ]]; then trait=(--traits TLS); fi
-    optimize . --product lock-worker ${trait[@]+"${trait[@]}"} && optimize . --product reservation-worker ${trait[@]+"${trait[@]}"}
-}
+# With the trait of the packages that follow in the same folder.
+build_workers() { optimize . --product lock-worker --traits TLS && optimize . --product reservation-worker --traits TLS; }
 build_redislock() { optimize Examples --product redislock; }
 build_service() { optimize Examples; }
 build_harness() { optimize Benchmarks --build-tests; }
 
 # optimize PACKAGE ARGUMENT...: plans anew, or SwiftPM may follow the plan of the package that was in the folder before.
 optimize() {
-    build "$(optimized_folder "$1")" -c release --package-path "$1" --disable-build-manifest-caching "${@:2}"
+    build --scratch-path "$optimized_folder" -c release --package-path "$1" --disable-build-manifest-caching "${@:2}"
 }
 
-# optimized_folder PACKAGE: not .build, which SwiftPM would lock while tests run from there. One for all in the nightly run:
-# what they have in common is then optimized once, but a second run would build much again, for a folder keeps only what its last
-# package depends on.
-optimized_folder() {
-    if [[ -n ${REDIS_LOCKS_BUILD_ONCE-} ]]; then set -- .; fi
-    (cd "$ROOT/$1" && echo "$PWD/.build-release")
-}
+# The packages share this folder, so that what they have in common is optimized once.
+optimized_folder=$ROOT/.build-release
 
-# build FOLDER ARGUMENT...: fails on a warning, too. -warnings-as-errors would be a flag that a bare `swift test` does not have.
+# build --scratch-path FOLDER ARGUMENT...: from --ci on, a warning fails the build. The flag -warnings-as-errors would make
+# the tiers rebuild each other's work.
 build() {
-    local folder=$1 log=$logs/build status=0
-    shift
-    repeat_warnings "$folder"
-    swift build --scratch-path "$folder" "$@" >"$log" 2>&1 || status=$?
+    local log=$logs/build status=0
+    ((REDIS_LOCKS_ALLOW_WARNINGS)) || repeat_warnings "$2"
+    swift build "$@" >"$log" 2>&1 || status=$?
     cat "$log"
     [[ $status -eq 0 ]] || return 1
-    if awk '/:[0-9]+:[0-9]+: warning: / && !/\.build[^\/]*\/checkouts\// { found = 1 } END { exit !found }' "$log"; then
+    if ((REDIS_LOCKS_ALLOW_WARNINGS)); then
+        warnings_in "$log" >>"$logs/warnings"
+    elif [[ -n $(warnings_in "$log") ]]; then
         echo 'A warning counts as an error.'
         return 1
     fi

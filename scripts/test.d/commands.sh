@@ -52,21 +52,26 @@ real_time_tests() {
     width=4 run_tests --filter "$1.*$real_time" "${@:2}"
 }
 
+bare_tests() {
+    settle_disk
+    limited --signal=INT 1800 env "TMPDIR=$for_tests" swift test
+}
+
 tls_tests() {
     REDIS_LOCKS_ONLY_TESTS=HiredisTests run_tests --scratch-path .build-tls --traits TLS --filter '\.TLS(Topology)?Tests/'
 }
 
 # debug PACKAGE SCRIPT ARGUMENT...: runs a script with the programs that have been built for the package's tests.
 debug() {
-    REDIS_LOCKS_PROGRAMS=$ROOT/$1/.build/debug limited 1200 "${@:2}"
+    REDIS_LOCKS_PROGRAMS=$ROOT/$1/$debug_folder/debug limited 1200 "${@:2}"
 }
 
-# optimized PACKAGE SCRIPT ARGUMENT...: runs a script with the optimized programs that have been built for it.
+# optimized SCRIPT ARGUMENT...: runs a script with the optimized programs that have been built for it.
 optimized() {
-    REDIS_LOCKS_PROGRAMS=$(optimized_folder "$1")/release limited 1200 "${@:2}"
+    REDIS_LOCKS_PROGRAMS=$optimized_folder/release limited 1200 "$@"
 }
 
-# check_thread_ids PACKAGE PROGRAM...
+# check_thread_ids PROGRAM...
 check_thread_ids() {
-    cd "$(optimized_folder "$1")/release" && "$ROOT/scripts/check-thread-ids" "${@:2}"
+    cd "$optimized_folder/release" && "$ROOT/scripts/check-thread-ids" "$@"
 }

@@ -2,6 +2,9 @@
 # For scripts/test: runs phases, counts their results, and leaves no process and no file of theirs behind.
 
 logs=$(mktemp -d "${TMPDIR:-/tmp}/redis-locks-test.XXXXXX")
+# For current-servers.sh. PostgreSQL may run as another user, who cannot read the logs or the project.
+servers=$(mktemp -d "${TMPDIR:-/tmp}/redis-locks-servers.XXXXXX")
+chmod 755 "$servers"
 memory=
 job=
 builder=
@@ -12,7 +15,7 @@ failed_phases=''
 stop() {
     [[ -z $job ]] || end_group "$job"
     [[ -z $builder ]] || end_group "$builder"
-    rm -rf "$logs" ${memory:+"$memory"}
+    rm -rf "$logs" "$servers" ${memory:+"$memory"}
 }
 trap 'uninterrupted stop' EXIT
 trap 'exit 130' INT
@@ -76,6 +79,11 @@ without_progress() {
         / started\.$/ { is_announcing = 0 }' "$1"
 }
 
+# warnings_in LOG: prints a compiler's warnings, except those about the packages that the project depends on.
+warnings_in() {
+    awk '/:[0-9]+:[0-9]+: warning: / && !/\.build[^\/]*\/checkouts\//' "$1"
+}
+
 # run_phase AREAS BUILD NAME COMMAND...: a command that fails without a failed test counts as one failure, one that succeeds and has no
 # tests as one success. Status 77 means that it cannot run in this copy of the project, and counts as neither.
 # The command runs where `set -e` has no effect: each of its steps must check the one before.
@@ -103,6 +111,7 @@ run_phase() {
         printf '   %s\n' "$(tail -n 1 "$log")"
         return
     fi
+    warnings_in "$log" >>"$logs/warnings"
     read -r good bad < <(count_results "$log")
     # Swift Testing is content when a filter matches nothing.
     if [[ $status -eq 0 && $((good + bad)) -eq 0 ]] && grep -qE 'Test run with 0 tests|No matching test cases' "$log"; then
@@ -127,6 +136,8 @@ summarize() {
     echo '== Times. The builds run beside the phases.'
     cat "$logs"/*-times
     printf '%6s s  in all\n' "$SECONDS"
+    [[ ! -s $logs/servers ]] || printf '%s\n' '== Current servers' "$(sort -u "$logs/servers")"
+    [[ ! -s $logs/warnings ]] || printf '%s\n' '== Warnings' "$(sort -u "$logs/warnings")"
     # Once more at the end, which is all that some CI systems show of a long log.
     [[ ! -s $logs/failures ]] || printf '%s\n' '== The first failures of each phase' "$(<"$logs/failures")"
     [[ -z $failed_phases ]] || echo "Failed: ${failed_phases#, }"

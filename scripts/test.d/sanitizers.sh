@@ -3,7 +3,7 @@
 
 # Against the newer hiredis, so that this needs no build of its own; without a sanitizer all tests run with the older.
 build_thread_sanitizer() {
-    local target flag threaded='' flags=("${debug_flags[@]}")
+    local target flag threaded='' flags=("${whole_modules[@]}")
     # One task has no races to show: the other targets test state machines, checkers and stored rows.
     for target in Tests/*/*Tests; do
         case ${target##*/} in
@@ -15,10 +15,13 @@ build_thread_sanitizer() {
     done
     scripts/hiredis-1 >"$logs/hiredis-1" || return
     while IFS= read -r flag; do flags+=("$flag"); done <"$logs/hiredis-1"
-    REDIS_LOCKS_ONLY_TESTS=$threaded build .build-tsan --build-tests --sanitize=thread "${flags[@]}" || return
+    REDIS_LOCKS_ONLY_TESTS=$threaded build --scratch-path .build-tsan --build-tests --sanitize=thread "${flags[@]}" || return
     [[ $(uname) == Linux ]] || return 0
     scripts/hiredis-1 .build-tsan/debug/swift-redis-locksPackageTests.xctest
 }
+
+# --ci leaves these out. The store in memory runs them for each strategy as well, and the databases keep their other checks.
+long_suites='Reservations(SQLite|PostgreSQL)Tests\.ConformanceTests/(catalogue|seating|histories)\('
 
 thread_sanitizer() {
     local shards=()
@@ -27,7 +30,11 @@ thread_sanitizer() {
     if is_chosen locks; then shards+=("^IntegrationTests\.($first)" "^IntegrationTests\.($second)"); fi
     if is_chosen locks; then shards+=("^IntegrationTests\.(?!$first|$second)"); fi
     if is_chosen reservations; then shards+=('^Reservations(SQLite|PostgreSQL)Tests\.'); fi
-    run_thread_sanitizer "$real_time" "${shards[@]}"
+    run_thread_sanitizer "$real_time|^$long_suites" "${shards[@]}"
+}
+
+thread_sanitizer_on_long_suites() {
+    run_thread_sanitizer "^(?!$long_suites).*\(" '^ReservationsSQLiteTests\.'
 }
 
 thread_sanitizer_in_real_time() {
@@ -42,8 +49,6 @@ run_thread_sanitizer() {
     # Databases' plans for 100,000 reservations have no races to show, nor have 27,000 round trips or what repeats other tests.
     local alone="\.PlanTests/|^IntegrationTests\.((Queue)?Conformance|BatchComparison)Tests/|$pooler|$torture|$1"
     shift
-    # The store in memory runs these for each strategy as well, and the databases keep their other checks.
-    ((tier >= FULL)) || alone+='|^Reservations(SQLite|PostgreSQL)Tests\.ConformanceTests/(catalogue|seating|histories)\('
     # One test after the other: under the sanitizer, many at once queue for a lock inside the Swift runtime, each for
     # minutes. What a test itself does at once is what is looked at.
     local how=(--no-parallel --skip "$alone") options="suppressions='$ROOT/scripts/tsan/suppressions'"
@@ -82,7 +87,7 @@ address_sanitizer_tests=HiredisTests,ReactorTests,ReservationsPostgreSQLTests
 
 build_address_sanitizer() {
     REDIS_LOCKS_ONLY_TESTS=$address_sanitizer_tests \
-        build .build-asan --product swift-redis-locksPackageTests --traits TLS --sanitize=address "${debug_flags[@]}"
+        build --scratch-path .build-asan --product swift-redis-locksPackageTests --traits TLS --sanitize=address "${whole_modules[@]}"
 }
 
 # address_sanitizer ARGUMENT...

@@ -86,7 +86,10 @@ passes() {
 demonstrates() {
     local words
     while read -r -a words; do
-        passes demo "$1" "${words[@]:2}" && grep -q "^ran $1 demo " "$work/out" || return
+        case ${words[2]} in
+            -h | --help) says '^usage: scripts/demo' demo "${words[2]}" || return ;;
+            *) passes demo "$1" "${words[@]:2}" && grep -q "^ran $1 demo " "$work/out" || return ;;
+        esac
     done < <(grep '^flag demo ' "$lists/$1.txt")
 }
 

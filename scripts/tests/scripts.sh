@@ -47,6 +47,9 @@ check 'and another one does not stop what cleans up' said cleaned
 fake swift 'echo "swift: libxml2.so.2: cannot open shared object file" >&2' 'exit 127'
 check 'a swift that does not start ends them' answers 1 "$ROOT/scripts/check-readme"
 check 'with what it complains of' said 'Swift does not start: swift: libxml2.so.2: cannot open'
+check 'the help of scripts/demo needs no Swift' answers 0 "$ROOT/scripts/demo" --help
+check 'scripts/demo also takes -h after other arguments' answers 0 "$ROOT/scripts/demo" locks --seconds 5 -h
+check 'scripts/demo prints its usage' said 'usage: scripts/demo'
 fake swift 'echo "Swift version 6.1.2 (swift-6.1.2-RELEASE)"'
 check 'an old swift ends them' answers 1 "$ROOT/scripts/check-readme"
 check 'with its version' said 'Swift 6.1 is too old'

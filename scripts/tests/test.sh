@@ -12,26 +12,36 @@ explain() { cat "$work/out" >&2; }
 
 mkdir -p "$work"/{bin,scripts/{tests,test.d},Examples,Benchmarks}
 mkdir -p "$work"/Tests/{Compatibility/Released,Manual,Locks/{ATests,Interop,Model},Support/BTests,Reservations/CTests}
-cp "$ROOT"/scripts/{test,lib.sh} "$work/scripts"
-cp "$ROOT"/scripts/test.d/{phases,builds,commands,sanitizers,tiers,newer-databases}.sh "$work/scripts/test.d"
+cp "$ROOT"/scripts/{test,demo,lib.sh} "$work/scripts"
+cp -R "$ROOT/.ci" "$work"
+unset REDIS_LOCKS_INCREMENTAL NEWER_DATABASES
+cp "$ROOT"/scripts/test.d/{phases,builds,commands,sanitizers,tiers,parts,current-servers}.sh "$work/scripts/test.d"
 printf '%s\n' '0.1.0 a' '0.2.0 b' >"$work/Tests/Compatibility/Released/releases.txt"
 cat >>"$work/scripts/test.d/sanitizers.sh" <<'FAKE'
 build_thread_sanitizer() { swift build --sanitize=thread; }
 run_thread_sanitizer() { swift test --sanitize=thread --skip "$1"; }
 FAKE
 echo 'check_thread_ids() { :; }' >>"$work/scripts/test.d/commands.sh"
-printf '%s\n' 'require_packages() { :; }' 'settle_disk() { :; }' >>"$work/scripts/lib.sh"
+# shellcheck disable=SC2016 # expanded by the script
+printf '%s\n' 'require_packages() { echo "require $*" >>"$ROOT/calls"; }' 'settle_disk() { :; }' >>"$work/scripts/lib.sh"
 cat >"$work/bin/swift" <<'FAKE'
 #!/bin/sh
 [ "$1" = --version ] && echo 'Swift version 6.3.1' && exit
 call="${0##*/} $*"
 echo "$call [$REDISLOCK_NODES ${PGSSLMODE-}]" >>"$ROOT/calls"
 case $call in *"${CALL:-no call}"*) echo "$SAYS" && exit "$ENDS" ;; esac
+case $call in *--show-bin-path*) echo "$ROOT/bin" ;; esac
 FAKE
-chmod +x "$work/bin/swift"
-for script in scripts/{check,lint,check-readme,check-docs,simulate,tests/some.sh,test.d/{browser,openapi,bench}.sh} \
+cat >"$work/bin/micromamba" <<'FAKE'
+#!/bin/sh
+"${0%/*}/swift" conda "$@" || exit
+mkdir -p "$4/bin"
+for program in redis-server valkey-server postgres; do ln -s /bin/echo "$4/bin/$program"; done
+FAKE
+chmod +x "$work"/bin/*
+for script in scripts/{check,lint,check-readme,check-docs,simulate,tests/{some,released-flags}.sh,test.d/{browser,openapi,bench}.sh} \
     scripts/{torture,torture-reservations,chaos-service,bench} Tests/Compatibility/{api,mixed-fleet,install} \
-    Tests/Locks/{Interop/run,Model/check} Tests/Manual/run-readme; do
+    Tests/Locks/{Interop/run,Model/check} Tests/Manual/run-readme bin/{redislock,reservation-service}; do
     cp "$work/bin/swift" "$work/$script"
 done
 
@@ -48,30 +58,52 @@ spared() { ! called "$1"; }
 
 REDISLOCK_NODES=exported PGSSLMODE=require check 'without an area it runs' answers 0
 for call in '^(ATests|BTests)' '^(CTests)' RedislockTests check-docs; do check "with $call" called "$call"; done
-ci=(simulate some.sh '--traits TLS' sanitize=thread browser.sh openapi.sh 'mixed-fleet --shop' 'mixed-fleet  [' chaos-service
-    'package-path Benchmarks' '--filter ^TortureTests')
+ci=(simulate some.sh '--traits TLS' sanitize=thread 'mixed-fleet --shop' 'mixed-fleet  [' chaos-service '--filter ^TortureTests'
+    'check  [' 'lint  [' shellcheck luacheck 'demo --port 0 --once')
 full=(sanitize=address 'mixed-fleet 0.1.0 [' 'mixed-fleet 0.1.0 --shop' 'simulate --check [' '-c release' 'install  [' 'torture --failovers'
-    '--filter \.ProviderTests' run-readme)
+    '--filter \.ProviderTests' run-readme browser.sh openapi.sh chromium Benchmarks valkey-server 'swift test [')
 for call in "${ci[@]}" "${full[@]}"; do check "and without $call" spared "$call"; done
 check 'tests get a closed port for an exported server' called 'TortureTests[./] [redis://127.0.0.1:1 ]'
 check 'the time of a build is printed' said ' s  build examples'
 check 'and that of a phase' said ' s  Examples'
+first_builds=$(grep '^swift build' "$work/calls")
+check 'the first tier compiles whole modules' test "$(grep -c whole-module <<<"$first_builds")" -eq 2
 
-check '--ci runs' answers 0 --ci
+: >"$work/calls"
+check '.ci/run runs' env "PATH=$work/bin:$PATH" "$work/.ci/run" >"$work/out"
+while IFS= read -r call; do check '.ci/run builds as the first tier does' called "$call"; done <<<"$first_builds"
+call=$(grep Examples <<<"$first_builds")
+check 'scripts/demo builds as the first tier does' called "${call% --build-tests*} --product reservation-service"
 for call in RedislockTests "${ci[@]}"; do check "with $call" called "$call"; done
 for call in "${full[@]}"; do check "and without $call" spared "$call"; done
+phases() { sed -n '/^== Times/,$d; s/^== //p' "$work/out"; }
+phases >"$work/phases"
+
+for part in $(grep -F '["ci", ' "$ROOT/.github/workflows/ci.yml" | tr -c '[:lower:]' ' '); do
+    [[ $part != ci ]] || continue
+    check "the part $part runs" answers 0 --part "$part"
+    phases >>"$work/phases"
+done
+check 'an unknown part is refused' answers 64 --part nonsense
+check '--part without a name is refused' answers 64 --part
+check 'a part beside --ci is refused' answers 64 --ci --part servers
+check 'a part without a phase for the area is refused' answers 64 docs --part=servers
+CALL=conda SAYS=offline ENDS=1 check 'a server that cannot be installed fails its part' answers 1 locks --part servers
+check "the system's server is not tested in its place" spared ATests
 
 check '--full runs' answers 0 --full
 for call in "${ci[@]}" "${full[@]}"; do check "with $call" called "$call"; done
+check 'the nightly jobs together run each phase of --full once' test "$(phases | sort)" = "$(sort "$work/phases")"
 check 'tests in real time come after the last build' \
-    awk '/--filter [^ ]*InRealTime/ { began = 1 } began && /^swift build|--build/ { late = 1 } END { exit late || !began }' "$work/calls"
+    awk '/--filter [^ ]*InRealTime/ { began = 1 } began && /^swift build|--build/ && !/Examples\/.build-debug/ { late = 1 }
+        END { exit late || !began }' "$work/calls"
 
 check 'an area runs with --ci' answers 0 service --ci
-check 'with its own phases' called browser.sh
+check 'with its own phases' called chaos-service
 for call in simulate sanitize mixed-fleet Benchmarks; do check "and without $call" spared "$call"; done
 check '--unit runs' answers 0 locks --unit
 check 'with the tests that need no server' called '^(RedisLocks|'
-for call in ATests 'check  [' 'lint  [' Examples; do check "and without $call" spared "$call"; done
+for call in ATests 'check  [' 'lint  [' Examples -Xswiftc .build-debug; do check "and without $call" spared "$call"; done
 check 'two tiers are refused' answers 64 --ci --full
 
 check 'two areas run' answers 0 reservations docs
@@ -89,19 +121,27 @@ check 'its details are shown' said detail
 check 'but not the arguments of other tests' test "$(grep -c noise "$work/out")" -eq 0
 CALL=sanitize=thread\ --skip SAYS='SUMMARY: ThreadSanitizer: data race' ENDS=66 check 'a data race fails it' answers 1 locks --ci
 check 'and is repeated, too' said 'thread sanitizer: SUMMARY: ThreadSanitizer: data race'
-CALL='build --scratch-path .build ' SAYS='a.swift:1:1: error: wrong' ENDS=1 check 'a failed build fails it' answers 1 docs bench
+CALL="build --scratch-path $(cd "$work" && pwd -P)/.build-debug " SAYS='a.swift:1:1: error: wrong' ENDS=1 \
+    check 'a failed build fails it' answers 1 docs bench
 check 'with its errors' said 'error: wrong'
-check 'and other packages are tested' called 'disable-xctest --package-path Benchmarks'
+check 'and other packages are tested' grep -q '^swift test.*Benchmarks' "$work/calls"
 CALL=ATests SAYS='✔ Test run with 0 tests passed' ENDS=0 check 'a filter that finds no test fails it' answers 1 locks
 CALL=check-docs SAYS='It needs the history.' ENDS=77 check 'what cannot run in this copy does not' answers 0 docs
 check 'but says so' said 'It needs the history.'
-check 'and does not count as passed' said '3 passed, 0 failed'
+check 'and does not count as passed' test "$(tail -n 1 "$work/out")" = '1 passed, 0 failed'
 
-CALL=build SAYS="$work/a.swift:1:1: warning: unused" ENDS=0 check 'a warning fails it' answers 1 docs
-mkdir "$work/.build"
+warning="$work/a.swift:1:1: warning: unused"
+CALL='swift build' SAYS=$warning ENDS=0 check 'a warning does not fail the first tier' answers 0 locks
+check 'the first tier prints the warning' said "$warning"
+check 'the tests run after a warning' called ATests
+CALL=check-readme SAYS=$warning ENDS=0 check 'a warning in the manual does not fail the first tier' answers 0 docs
+check "the first tier prints the manual's warning" said "$warning"
+CALL='swift build' SAYS=$warning ENDS=0 check 'a warning fails --ci' answers 1 docs --ci
+CALL='swift build' SAYS=$warning ENDS=0 check 'a warning of a bare build fails its part' answers 1 --part swiftpm
+mkdir "$work/.build-debug"
 touch -t 200001010000 "$work/a.swift"
-printf 'DIAG\0%s\0' "$(cd "$work" && pwd -P)/a.swift" >"$work/.build/a.dia"
-check 'after a build that has warned' answers 0 docs
+printf 'DIAG\0%s\0' "$(cd "$work" && pwd -P)/a.swift" >"$work/.build-debug/a.dia"
+check 'after a build that has warned' answers 0 docs --ci
 check 'that file is compiled again' test "$work/a.swift" -nt "$work/bin/swift"
 
 echo "$passed passed, $failed failed"

@@ -362,10 +362,8 @@ class Looking(BrowserCase):
 
 
 def load_tests(_loader, classes, _pattern):
-    """With BROWSER_PAGES=buyers, the tests of the operator's desk are left out. BROWSER_HALF, 0 or 1, selects every second test."""
+    """BROWSER_HALF, 0 or 1, selects every second test."""
     tests = [test for suite in classes for test in suite]
-    if os.environ.get("BROWSER_PAGES") == "buyers":
-        tests = [test for test in tests if not isinstance(test, (OperatorDesk, OperatorOrders))]
     if half := os.environ.get("BROWSER_HALF"):
         tests = tests[int(half)::2]
     return unittest.TestSuite(tests)

@@ -23,7 +23,7 @@ service = Service("--rate", "100000")
 try:
     results.append(passes(
         "schemathesis", "--config-file", HERE / "schemathesis.toml", "run", DOCUMENT, "--url", service.url,
-        "--max-examples", os.environ.get("OPENAPI_EXAMPLES", "40"),
+        "--max-examples", "40",
         BUYER=service.ask("POST", "/v1/sessions")[1]["token"], OPERATOR=ADMIN, BACKEND=BACKEND))
 finally:
     service.close()

@@ -16,7 +16,7 @@ func tests(
     linkerSettings: [LinkerSetting]? = nil
 ) -> Target {
     .testTarget(
-        name: name, dependencies: dependencies, path: "Tests/\(area)/\(name)", exclude: exclude,
+        name: name, dependencies: dependencies + ["CTestDefaults"], path: "Tests/\(area)/\(name)", exclude: exclude,
         linkerSettings: linkerSettings)
 }
 
@@ -114,6 +114,7 @@ let package = Package(
         ),
 
         // What tests share. No products.
+        .target(name: "CTestDefaults", path: "Tests/Support/CTestDefaults", publicHeadersPath: "."),
         .target(
             name: "TestSupport", dependencies: ["Reactor", "Hiredis"], path: "Tests/Support/TestSupport",
             exclude: ["ClockShim"]),

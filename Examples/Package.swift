@@ -111,6 +111,7 @@ let package = Package(
         ),
         // The root package's fixtures are no product of it: these are links to those that use none of its modules.
         .target(name: "TestSupport", path: "Tests/TestSupport"),
+        .target(name: "CTestDefaults", path: "Tests/CTestDefaults", publicHeadersPath: "."),
         // Kills and stops processes of the service. Not a product.
         .executableTarget(
             name: "service-chaos",
@@ -128,6 +129,7 @@ let package = Package(
             name: "RedislockTests",
             dependencies: [
                 "CSpawn",
+                "CTestDefaults",
                 "RedislockKit",
                 "TestSupport",
                 "redislock",
@@ -139,6 +141,7 @@ let package = Package(
         .testTarget(
             name: "ReservationServiceTests",
             dependencies: [
+                "CTestDefaults",
                 "RedislockKit",
                 "ReservationServiceKit",
                 "Starter",

@@ -4,11 +4,8 @@
 # Tests that need short real times have this at the end of their function's name.
 real_time=InRealTime
 
-# Limits how many tests run at once, where Swift can (from 6.3). All at once, each would take as long as the whole, and
-# time out on a slow machine. The time limit of a test begins with its turn.
+# How many tests run at once. Tests/Support/CTestDefaults has the reason, and the lower limit of a bare `swift test`.
 width=8
-has_width=0
-if [[ $(swift test --help-hidden 2>/dev/null) == *--experimental-maximum-parallelization-width* ]]; then has_width=1; fi
 
 # tests_in FOLDER...: a filter for the test targets in these folders of Tests.
 tests_in() {
@@ -35,11 +32,9 @@ if_chosen() {
 }
 
 run_tests() {
-    local few_at_once=()
-    ((!has_width)) || few_at_once=(--experimental-maximum-parallelization-width "$width")
     settle_disk
-    limited --signal=INT 1800 env "TMPDIR=$for_tests" \
-        swift test --skip-build --disable-xctest ${few_at_once[@]+"${few_at_once[@]}"} "$@"
+    limited --signal=INT 1800 env "TMPDIR=$for_tests" "SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH=$width" \
+        swift test --skip-build --disable-xctest "$@"
 }
 
 # patient_tests ARGUMENT...: those that may run beside a build.

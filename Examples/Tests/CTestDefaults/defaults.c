@@ -1,0 +1,1 @@
+../../../Tests/Support/CTestDefaults/defaults.c

@@ -1,17 +1,3 @@
-/// With whom a write may share its transaction. A write that was left out, or has failed, goes on in a smaller group.
-package enum Grouping: Sendable {
-    /// With the writes for any items, in a batch that waits for no row.
-    case anyItem
-    /// The same once more: a row that another process's batch had is usually free by now.
-    case anyItemAgain
-    /// With the writes for the same items, in a batch that waits.
-    case sameItems
-    /// With the writes for the same buckets, after a lock timeout: a blocked bucket then delays nobody else.
-    case sameCart
-    /// After an error that any member may have caused.
-    case alone
-}
-
 /// Commits concurrent writes together. Those with the same `Kind` work in the same way, and only they share a batch.
 final class GroupCommit<Kind: Hashable & Sendable, Request: Sendable, Answer: Attempt & Sendable>: Sendable {
     typealias Work = @Sendable (Kind, [BatchMember<Request>], _ mayWait: Bool) async -> [Answer]
@@ -22,13 +8,7 @@ final class GroupCommit<Kind: Hashable & Sendable, Request: Sendable, Answer: At
         let buckets: [Bucket]
     }
 
-    private struct Reply {
-        let answer: Answer
-        var didWait: Bool = true
-        /// Whether its batch had other members, and whether any of them wanted other buckets.
-        var isShared: Bool = false
-        var isMixed: Bool = false
-    }
+    typealias Reply = GroupedAttempt<Answer>
 
     private let store: any BatchingStore
     private let bucketsOf: @Sendable (Request) -> [Bucket]
@@ -58,35 +38,26 @@ final class GroupCommit<Kind: Hashable & Sendable, Request: Sendable, Answer: At
             let answers = await CallSpan.share(among: members.compactMap(\.span)) {
                 await work(lane.kind, members, mayWait)
             }
-            return answers.map { Reply(answer: $0, didWait: mayWait, isShared: members.count > 1, isMixed: isMixed) }
+            let batch = BatchSummary(didWait: mayWait, isShared: members.count > 1, isMixed: isMixed)
+            return answers.map { Reply(answer: $0, batch: batch) }
         }
     }
 
     var waitingCount: Int { batcher.waitingCount }
 
-    /// Sends a write in one batch. If others may have caused its error, the error names the group in which to go on.
-    func submit(_ request: Request, as kind: Kind, grouping: Grouping) async -> Answer {
+    /// Sends a write in one batch.
+    ///
+    /// - Parameter mixesItems: whether writes of this kind may share a batch with those for other items.
+    func submit(_ request: Request, as kind: Kind, grouping: Grouping, mixesItems: Bool = true) async -> Reply {
         let buckets = bucketsOf(request)
         var lane = Lane(kind: kind, buckets: buckets)
         // While a cart has batches that wait, any other batch would find its rows locked.
         if grouping != .sameCart, !batcher.isActive(lane) {
-            let isAnyItem = grouping != .sameItems && store.concurrentBatches > 0
+            let isAnyItem = mixesItems && grouping != .sameItems && store.concurrentBatches > 0
             lane = Lane(kind: kind, buckets: isAnyItem ? [] : Self.items(of: buckets))
         }
-        guard let reply = await batcher.submit(request, key: lane, buckets: buckets) else {
-            return Answer(.failure(.cancelledBeforeSending), attempts: 0)
-        }
-        guard let error = reply.answer.error, error.effect == .none else { return reply.answer }
-        let next: Grouping? =
-            switch error.code {
-            case _ where error.detail == .leftOut:
-                reply.didWait ? .alone : grouping == .anyItem ? .anyItemAgain : .sameItems
-            // Without an attempt there was no room for the batch, and its parts would need more.
-            case .busy: error.attempts > 0 && reply.isMixed && grouping != .sameCart ? .sameCart : nil
-            case .failed, .refusedByConstraint, .misconfigured: reply.isShared ? .alone : nil
-            case .unavailable, .cancelled, .closed: nil
-            }
-        return next.map { Answer(.failure(error.with(.regroup($0))), attempts: reply.answer.attempts) } ?? reply.answer
+        return await batcher.submit(request, key: lane, buckets: buckets)
+            ?? Reply(.failure(.cancelledBeforeSending), attempts: 0)
     }
 
     private static func items(of buckets: [Bucket]) -> [Bucket] {

@@ -34,15 +34,22 @@ final class ResolutionBatcher: Sendable {
 
     var waitingCount: Int { commit.waitingCount }
 
-    func resolve(_ resolution: Resolution, grouping: Grouping) async throws(StoreError) -> ResolutionOutcome {
+    func resolve(_ resolution: Resolution, grouping: Grouping) async -> GroupedAttempt<Answer> {
         let others = underWay.add(1, ordering: .relaxed).oldValue
         defer { underWay.subtract(1, ordering: .relaxed) }
         guard others >= Self.maximumDirect, grouping != .alone, resolution.kind != .return, store.maximumBatchSize > 1
-        else { return try await store.resolve(resolution) }
-        guard let buckets = try await lookups.submit(resolution.id, key: resolution.kind)?.get() else {
-            throw .cancelledBeforeSending
+        else { return await resolveAlone(resolution) }
+        switch await lookups.submit(resolution.id, key: resolution.kind) ?? .failure(.cancelledBeforeSending) {
+        case .failure(let error):
+            return GroupedAttempt(answer: .failure(error))
+        case .success(let buckets) where buckets.isEmpty:
+            return await resolveAlone(resolution)
+        case .success(let buckets):
+            return await commit.submit((resolution, buckets), as: resolution.kind, grouping: grouping)
         }
-        guard !buckets.isEmpty else { return try await store.resolve(resolution) }
-        return try await commit.submit((resolution, buckets), as: resolution.kind, grouping: grouping).get()
+    }
+
+    private func resolveAlone(_ resolution: Resolution) async -> GroupedAttempt<Answer> {
+        await .alone { () async throws(StoreError) in try await store.resolve(resolution) }
     }
 }

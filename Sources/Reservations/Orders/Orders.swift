@@ -125,7 +125,7 @@ public struct Orders: Sendable {
                 if let refusal = waitingLineRefusal(of: cart, after: old) { throw refusal }
             }
             return try await resolver.run("exchange", on: old.id, seats: cart.seats) {
-                (id, _) async throws(StoreError) in
+                (id) async throws(StoreError) in
                 try await store.exchange(
                     Replacement(
                         id: id, holder: old.holder, isReturn: true, successor: .make(), cart: cart, actor: actor,
@@ -233,7 +233,7 @@ public struct Orders: Sendable {
         return try await resolver.run(
             request.operation, on: old.id, seats: cart.seats, onlyRepeating: cart.lines.isEmpty ? request.name : nil
         ) {
-            (id, _) async throws(StoreError) in
+            (id) async throws(StoreError) in
             guard !cart.lines.isEmpty else {
                 return try await store.resolve(
                     Resolution(id: id, holder: old.holder, kind: .return, actor: actor, request: request))

@@ -1,6 +1,6 @@
 /// An outcome that says that nothing was done. It may not be final: an earlier attempt may still take effect, and holds whose
 /// time is up may be all that is in the way.
-package struct Refusal {
+package struct Refusal: Sendable {
     /// The buckets on which such holds may be counted.
     var blockedBuckets: [Bucket] = []
     /// Whether these holds are known to have enough units.

@@ -55,7 +55,9 @@ final class Reserver: Sendable {
         let result = await retry.claim { grouping in
             let result = await send(claim, by: strategy, grouping)
             guard case .success(.key(.inProgress)) = result.outcome, await leaveLine(claim) else { return result }
-            return await send(claim, by: strategy, grouping).following(result)
+            var second = await send(claim, by: strategy, grouping)
+            second.answer = second.answer.following(result.answer)
+            return second
         }
         caller.telemetry.claimed(claim, result, by: strategy, since: start)
         let outcome = try result.outcome.mapError(retry.explain).get()
@@ -123,15 +125,17 @@ final class Reserver: Sendable {
         }
     }
 
-    private func send(_ claim: Claim, by strategy: Strategy, _ grouping: Grouping) async -> StrategyResult {
+    private func send(
+        _ claim: Claim, by strategy: Strategy, _ grouping: Grouping
+    ) async -> GroupedAttempt<StrategyResult> {
         guard let builtIn = strategy.builtIn else {
-            return await strategy.implementation.claim(claim, in: caller.store)
+            return GroupedAttempt(answer: await strategy.implementation.claim(claim, in: caller.store))
         }
         guard let commit, commit.store.maximumBatchSize > 1, grouping != .alone else {
-            return await builtIn.attemptAlone(claim, in: caller.store)
+            return GroupedAttempt(answer: await builtIn.attemptAlone(claim, in: caller.store))
         }
-        let grouping = builtIn.mixesItems || grouping == .sameCart ? grouping : .sameItems
-        return await commit.claims.submit(claim, as: StrategyKey(strategy: builtIn), grouping: grouping)
+        return await commit.claims.submit(
+            claim, as: StrategyKey(strategy: builtIn), grouping: grouping, mixesItems: builtIn.mixesItems)
     }
 
     /// The request may wait in a line that the item had under another configuration. Perhaps nobody serves that line any more, and

@@ -33,12 +33,12 @@ final class Resolver: Sendable {
         _ kind: Resolution.Kind, _ id: ReservationID, holder: String, key: String?, actor: String
     ) async throws(ReservationError) -> Reservation {
         let builder = RequestBuilder(configuration: caller.configuration)
-        return try await run(kind.rawValue, on: id) { (id, grouping) async throws(StoreError) in
+        return try await decide(kind.rawValue, on: id, seats: [], onlyRepeating: nil) { id, grouping in
             let resolution = builder.resolution(kind, of: id, holder: holder, key: key, actor: actor)
             // A batch overwrites this with its own size.
             CallSpan.current?.record(batchSize: 1)
-            guard let batcher else { return try await caller.store.resolve(resolution) }
-            return try await batcher.resolve(resolution, grouping: grouping)
+            if let batcher { return await batcher.resolve(resolution, grouping: grouping) }
+            return await .alone { () async throws(StoreError) in try await caller.store.resolve(resolution) }
         }
     }
 
@@ -48,16 +48,21 @@ final class Resolver: Sendable {
     ///     Otherwise two partial returns of the last units would both be refunded.
     func run(
         _ operation: String, on id: ReservationID, seats: [Bucket] = [], onlyRepeating request: RequestName? = nil,
-        _ body: (ReservationID, Grouping) async throws(StoreError) -> ResolutionOutcome
+        _ body: (ReservationID) async throws(StoreError) -> ResolutionOutcome
+    ) async throws(ReservationError) -> Reservation {
+        try await decide(operation, on: id, seats: seats, onlyRepeating: request) { id, _ in
+            await .alone { () async throws(StoreError) in try await body(id) }
+        }
+    }
+
+    private func decide(
+        _ operation: String, on id: ReservationID, seats: [Bucket], onlyRepeating request: RequestName?,
+        _ attempt: (ReservationID, Grouping) async -> GroupedAttempt<ResolutionBatcher.Answer>
     ) async throws(ReservationError) -> Reservation {
         let start = ContinuousClock.now
         var retry = caller.makeRetry()
         func send(_ id: ReservationID) async throws(ReservationError) -> ResolutionOutcome {
-            let result = await retry.run(refusal: { $0.refusal }) { grouping in
-                await Result<ResolutionOutcome, StoreError> { () async throws(StoreError) in
-                    try await body(id, grouping)
-                }
-            }
+            let result = await retry.run(refusal: \.refusal) { await attempt(id, $0) }
             return try result.mapError(retry.explain).get()
         }
         var outcome = try await send(id)

@@ -1,41 +1,6 @@
-/// What one try of a request came to.
-protocol Attempt {
-    associatedtype Outcome
-    var outcome: Result<Outcome, StoreError> { get }
-    /// How often the database was asked.
-    var attempts: Int { get }
-    init(_ outcome: Result<Outcome, StoreError>, attempts: Int)
-}
-
-extension Attempt {
-    var error: StoreError? { if case .failure(let error) = outcome { error } else { nil } }
-    /// Whether the store or the lock could not even be reached.
-    var isOutage: Bool { error?.code == .unavailable && attempts == 0 }
-}
-
-extension Result: Attempt where Failure == StoreError {
-    var outcome: Self { self }
-    var attempts: Int { if case .failure(let error) = self { error.attempts } else { 1 } }
-
-    init(_ outcome: Self, attempts: Int) {
-        self = outcome
-    }
-}
-
-/// The one loop above the store. It decides what follows a try: regroup, repeat, expire holds, settle a doubt, or give up.
-///
-/// After a lost answer the request is in doubt: that attempt may have taken effect, or still may. The store may then say "sold out"
-/// to the second attempt while the first is about to take the last unit. So a refusal is final only if it was asked for after
-/// all earlier attempts must have ended. A success is always final.
+/// The one loop above the store. It repeats a request as ``RetryPolicy`` decides.
 struct Retry {
-    /// How often a request is tried while the store is busy.
-    var maximumTries: Int
-    /// How often it is tried once it is in doubt, including the try whose answer was lost.
-    let maximumRounds: Int
-    /// See ``ReservationStore/settlingTime``.
-    var settlingTime: Duration = .zero
-    /// See ``ReservationService/Configuration/settlingPatience``.
-    var maximumSettlingWait: Duration = .zero
+    let limits: RetryPolicy.Limits
     var reaper: Reaper?
     private(set) var doubtEndsAt: ContinuousClock.Instant?
     /// How often the database was asked. In one try, that may be several times.
@@ -55,7 +20,7 @@ struct Retry {
     }
 
     /// The same for a claim. The result has what all tries have counted.
-    mutating func claim(_ attempt: (Grouping) async -> StrategyResult) async -> StrategyResult {
+    mutating func claim(_ attempt: (Grouping) async -> GroupedAttempt<StrategyResult>) async -> StrategyResult {
         var total: StrategyResult?
         let outcome: Result<ClaimOutcome, StoreError> = await run { (outcome: ClaimOutcome) in
             if case .staleFence = outcome, total?.fencingToken != nil {
@@ -64,8 +29,12 @@ struct Retry {
                 outcome.refusal
             }
         } _: { grouping in
-            let result = await attempt(grouping)
-            total = result.following(total)
+            var result = await attempt(grouping)
+            // A batch that has not decided the claim does not count as the claim's fallback.
+            if let error = result.error, case .regroup = grouping.next(after: error, in: result.batch) {
+                result.answer.fellBack = false
+            }
+            total = result.answer.following(total)
             return result
         }
         var result = StrategyResult(outcome, attempts: 0).following(total)
@@ -82,47 +51,38 @@ struct Retry {
     mutating func run<Try: Attempt>(
         refusal: (Try.Outcome) -> Refusal?, _ attempt: (Grouping) async -> Try
     ) async -> Result<Try.Outcome, StoreError> {
-        var grouping = Grouping.anyItem
-        var budget = RetryBudget()
-        var tries = 0
-        var rounds = 0
+        var policy = RetryPolicy(limits, canExpireHolds: reaper != nil, doubtEndsAt: doubtEndsAt)
         while true {
             let start = ContinuousClock.now
-            let result = await attempt(grouping)
+            let result = await attempt(policy.grouping)
             attempts += result.attempts
-            switch result.outcome {
-            case .success(let answer):
-                guard let refusal = refusal(answer) else { return .success(answer) }
-                if refusal.isStaleFence { tries += 1 }
-                if refusal.isStaleFence, tries < maximumTries {
-                    guard await RetryDelay().wait(after: tries) else { return failure(.cancelledBeforeSending) }
-                } else if let reaper, budget.allowsRetry(after: refusal) {
-                    // The sweeper, or another request, is ending them: their units are free when it has committed.
-                    if budget.refusals > 1 { _ = await RetryDelay().wait(after: budget.refusals) }
-                    await reaper.reap(refusal.blockedBuckets)
-                } else {
-                    guard let doubtEndsAt, start < doubtEndsAt else { return .success(answer) }
-                    rounds += 1
-                    guard rounds < maximumRounds, remainingDoubt <= maximumSettlingWait,
-                        (try? await Task.sleep(until: doubtEndsAt, clock: .continuous)) != nil
-                    else { return failure(Self.unsettled) }
+            let event: RetryPolicy.Event =
+                switch result.outcome {
+                case .success(let answer): refusal(answer).map { .refused($0, askedAt: start) } ?? .succeeded
+                case .failure(let error): .failed(error, result.batch)
                 }
-            case .failure(let error):
-                if case .regroup(let next) = error.detail {
-                    grouping = next
-                    continue
+            let action = policy.next(after: event, at: .now)
+            doubtEndsAt = policy.doubtEndsAt
+            switch action {
+            case .finish:
+                return result.outcome
+            case .giveUp:
+                return failure(result.error ?? Self.unsettled)
+            case .regroup:
+                continue
+            case .backOff(let step):
+                if await RetryDelay().wait(after: step) { continue }
+                if wasInDoubt, let error = result.error { return failure(error) }
+                return failure(.cancelledBeforeSending)
+            case .expireHolds(let buckets, let step):
+                if let step { _ = await RetryDelay().wait(after: step) }
+                await reaper?.reap(buckets)
+            case .settle(let end):
+                do {
+                    try await Task.sleep(until: end, clock: .continuous)
+                } catch {
+                    return failure(Self.unsettled)
                 }
-                // One that is known to have had no effect does not undo what an earlier try may have done.
-                if error.effect == .unknown { doubtEndsAt = .now + min(max(settlingTime, .zero), .seconds(86_400)) }
-                if wasInDoubt { rounds += 1 } else { tries += 1 }
-                let isBusy = error.code == .busy && error.detail != .exhausted
-                guard wasInDoubt ? rounds < maximumRounds : isBusy && tries < maximumTries else {
-                    return failure(error)
-                }
-                guard await RetryDelay().wait(after: tries + rounds) else {
-                    return failure(wasInDoubt ? error : .cancelledBeforeSending)
-                }
-                if isBusy, grouping != .alone { grouping = .sameCart }
             }
         }
     }
@@ -133,40 +93,5 @@ struct Retry {
 
     private func failure<Answer>(_ error: StoreError) -> Result<Answer, StoreError> {
         .failure(StoreError(error.code, error.message, effect: wasInDoubt ? .unknown : .none, attempts: attempts))
-    }
-}
-
-extension Result where Failure == StoreError {
-    init(_ body: () async throws(StoreError) -> Success) async {
-        do {
-            self = .success(try await body())
-        } catch {
-            self = .failure(error)
-        }
-    }
-}
-
-/// How often a request is repeated because holds whose time is up are in its way.
-package struct RetryBudget {
-    /// Enough for a transaction of the sweeper, which may take some tenths of a second when many holds end at once.
-    private static let maximumRefusals = 9
-    /// An attempt may take seconds, for instance when it waits for the item's lock in Redis. Buyers should not wait for several
-    /// of these, nor make that lock's queue longer for others.
-    private static let timeout: Duration = .seconds(5)
-
-    private(set) var refusals = 0
-    private var end: ContinuousClock.Instant?
-
-    package init() {}
-
-    /// Call this once for each refusal.
-    package mutating func allowsRetry(after refusal: Refusal, at now: ContinuousClock.Instant = .now) -> Bool {
-        guard !refusal.blockedBuckets.isEmpty else { return false }
-        refusals += 1
-        guard let end else {
-            end = now + Self.timeout
-            return true
-        }
-        return refusals < Self.maximumRefusals && now < end && refusal.mayBeCovered
     }
 }

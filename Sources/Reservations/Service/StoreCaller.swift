@@ -40,9 +40,10 @@ final class StoreCaller: Sendable {
 
     /// For a request that may be refused, or whose attempts are reported.
     func makeRetry(maximumTries: Int = 5) -> Retry {
-        Retry(
+        let limits = RetryPolicy.Limits(
             maximumTries: maximumTries, maximumRounds: 5, settlingTime: store.settlingTime,
-            maximumSettlingWait: configuration.settlingPatience, reaper: reaper)
+            maximumSettlingWait: configuration.settlingPatience)
+        return Retry(limits: limits, reaper: reaper)
     }
 
     /// Whether a request with this key has had an effect, or has been in a waiting line.

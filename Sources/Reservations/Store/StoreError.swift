@@ -52,8 +52,6 @@ public struct StoreError: Error, Sendable, CustomStringConvertible {
     package enum Detail: Equatable, Sendable {
         /// The batch has not decided this member.
         case leftOut
-        /// Another member may have caused the error, so the call goes on at once in this group.
-        case regroup(Grouping)
         /// One try has used up all the time, or all the repetitions, that the call has.
         case exhausted
         /// The condition of the terms at this index does not hold.
@@ -75,6 +73,9 @@ public struct StoreError: Error, Sendable, CustomStringConvertible {
         self.message = message
         self.attempts = max(attempts, 0)
     }
+
+    /// Whether the store was busy, and the call has time left to try again.
+    var isContention: Bool { code == .busy && detail != .exhausted }
 
     /// The same after more attempts than the last.
     package func after(attempts: Int) -> StoreError {

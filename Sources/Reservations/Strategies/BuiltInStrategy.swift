@@ -18,8 +18,8 @@ extension BuiltInStrategy {
 
     /// For strategies that wrap this one. The service has its own loop, which also settles doubts and expires holds.
     func claim(_ claim: Claim, in store: any ReservationStore) async -> StrategyResult {
-        var retry = Retry(maximumTries: maximumTries, maximumRounds: 1)
-        return await retry.claim { _ in await attemptAlone(claim, in: store) }
+        var retry = Retry(limits: RetryPolicy.Limits(maximumTries: maximumTries, maximumRounds: 1))
+        return await retry.claim { _ in GroupedAttempt(answer: await attemptAlone(claim, in: store)) }
     }
 
     func attemptAlone(_ claim: Claim, in store: any ReservationStore) async -> StrategyResult {

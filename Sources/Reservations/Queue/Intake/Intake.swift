@@ -127,7 +127,7 @@ private struct IntakeWriter: Sendable {
     private func enqueue(_ entries: [Entry]) async throws(StoreError) -> [IntakeOutcome] {
         let claims = entries.map(\.claim)
         let limits = entries.map(\.limits).min { $0.waiting < $1.waiting } ?? IntakeLimits(waiting: 0, perCaller: 0)
-        var retry = Retry(maximumTries: 3, maximumRounds: 3)
+        var retry = Retry(limits: RetryPolicy.Limits(maximumTries: 3, maximumRounds: 3))
         let outcomes = try await retry.run(refusal: { _ in nil }) { _ in
             await Result<[IntakeOutcome], StoreError> { () async throws(StoreError) in
                 try await store.enqueue(claims, in: partition, limits: limits)

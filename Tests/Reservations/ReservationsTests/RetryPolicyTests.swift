@@ -1,0 +1,89 @@
+import Testing
+
+@testable import Reservations
+
+@Suite("What follows a try of a request")
+struct RetryPolicyTests {
+    struct Case: CustomTestStringConvertible {
+        typealias Step = (second: Int, event: RetryPolicy.Event, action: RetryPolicy.Action)
+
+        let testDescription: String
+        let policy: RetryPolicy
+        let steps: [Step]
+
+        init(_ name: String, patience: Int = 20, expires: Bool = true, doubtUntil: Int? = nil, steps: Step...) {
+            let limits = RetryPolicy.Limits(
+                maximumTries: 3, maximumRounds: 4, settlingTime: .seconds(15), maximumSettlingWait: .seconds(patience))
+            testDescription = name
+            policy = RetryPolicy(limits, canExpireHolds: expires, doubtEndsAt: doubtUntil.map(at))
+            self.steps = steps
+        }
+    }
+
+    static let start = ContinuousClock.now
+    static func at(_ second: Int) -> ContinuousClock.Instant { start + .seconds(second) }
+    static func soldOut(askedAt second: Int) -> RetryPolicy.Event { .refused(Refusal(), askedAt: at(second)) }
+
+    static let mug = [Bucket.counted("mug")]
+    static let busy = RetryPolicy.Event.failed(StoreError(.busy, ""), nil)
+    static let exhausted = RetryPolicy.Event.failed(StoreError(.busy, "").with(.exhausted), nil)
+    static let outage = RetryPolicy.Event.failed(StoreError(.unavailable, ""), nil)
+    static let lost = RetryPolicy.Event.failed(StoreError(.unavailable, "", effect: .unknown), nil)
+    static let skipped = RetryPolicy.Event.failed(.leftOutOfBatch, BatchSummary(didWait: false))
+    static let stale = RetryPolicy.Event.refused(Refusal(isStaleFence: true), askedAt: start)
+    static let overdue = RetryPolicy.Event.refused(Refusal(blockedBuckets: mug, mayBeCovered: true), askedAt: start)
+
+    static let cases: [Case] = [
+        Case("A refusal without a doubt is final", steps: (0, soldOut(askedAt: 0), .finish)),
+        Case("An outage is not repeated", steps: (0, outage, .giveUp)),
+        Case("A try that has used up the call's wait is not repeated", steps: (0, exhausted, .giveUp)),
+        Case(
+            "A busy store gets a limited number of tries, and regrouping costs none",
+            steps: (0, skipped, .regroup), (0, skipped, .regroup), (0, busy, .backOff(step: 1)),
+            (0, busy, .backOff(step: 2)), (0, busy, .giveUp)),
+        Case(
+            "A stale fence shares those tries, and the last refusal is the answer",
+            steps: (0, stale, .backOff(step: 1)), (0, busy, .backOff(step: 2)), (0, stale, .finish)),
+        Case(
+            "Expired holds are ended for up to five seconds",
+            steps: (0, overdue, .expireHolds(mug, backOffStep: nil)), (4, overdue, .expireHolds(mug, backOffStep: 2)),
+            (5, overdue, .finish)),
+        Case("A caller that cannot end holds accepts the refusal", expires: false, steps: (0, overdue, .finish)),
+        Case("A success is final despite a doubt", steps: (0, lost, .backOff(step: 1)), (1, .succeeded, .finish)),
+        Case(
+            "After a lost response, only a refusal that was asked for after the settling time is final",
+            steps: (0, lost, .backOff(step: 1)), (16, soldOut(askedAt: 14), .settle(until: at(15))),
+            (16, soldOut(askedAt: 16), .finish)),
+        Case(
+            "A second lost response prolongs the doubt, and settling counts as a round",
+            steps: (0, lost, .backOff(step: 1)), (9, lost, .backOff(step: 2)),
+            (16, soldOut(askedAt: 16), .settle(until: at(24))), (24, outage, .giveUp)),
+        Case(
+            "In doubt, any error is repeated, and a refusal in the last round is not accepted",
+            steps: (0, lost, .backOff(step: 1)), (0, outage, .backOff(step: 2)), (0, exhausted, .backOff(step: 3)),
+            (1, soldOut(askedAt: 1), .giveUp)),
+        Case(
+            "A doubt that outlasts the caller's patience ends the call", patience: 10,
+            steps: (0, lost, .backOff(step: 1)), (1, soldOut(askedAt: 1), .giveUp)),
+        Case(
+            "The doubt about an earlier request of the call still applies", doubtUntil: 7,
+            steps: (1, soldOut(askedAt: 1), .settle(until: at(7)))),
+    ]
+
+    @Test(arguments: cases)
+    func table(test: Case) {
+        var policy = test.policy
+        let actions = test.steps.map { policy.next(after: $0.event, at: Self.at($0.second)) }
+        #expect(actions == test.steps.map(\.action))
+    }
+
+    @Test("Each try goes in the group that follows from the try before it")
+    func groups() {
+        var policy = RetryPolicy(RetryPolicy.Limits(maximumTries: 3, maximumRounds: 3), canExpireHolds: true)
+        let groups = [Self.overdue, Self.skipped, Self.skipped, Self.busy].map { event in
+            _ = policy.next(after: event, at: Self.start)
+            return policy.grouping
+        }
+        #expect(groups == [.anyItem, .anyItemAgain, .sameItems, .sameCart])
+    }
+}

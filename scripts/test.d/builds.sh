@@ -14,11 +14,6 @@ build_bare_root() { build --scratch-path .build && build --scratch-path .build -
 build_bare_examples() { build --scratch-path Examples/.build --package-path Examples --build-tests; }
 build_bare_benchmarks() { build --scratch-path Benchmarks/.build --package-path Benchmarks --build-tests; }
 
-# The client alone, with the trait that a bare `swift test` leaves out.
-build_tls() {
-    REDIS_LOCKS_ONLY_TESTS=HiredisTests \
-        build --scratch-path .build-tls --traits TLS --product swift-redis-locksPackageTests "${whole_modules[@]}"
-}
 build_simulator() { scripts/simulate --build; }
 build_install() { Tests/Compatibility/install; }
 build_readme() { Tests/Manual/run-readme; }

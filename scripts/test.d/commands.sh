@@ -52,10 +52,6 @@ bare_tests() {
     limited --signal=INT 1800 env "TMPDIR=$for_tests" swift test
 }
 
-tls_tests() {
-    REDIS_LOCKS_ONLY_TESTS=HiredisTests run_tests --scratch-path .build-tls --traits TLS --filter '\.TLS(Topology)?Tests/'
-}
-
 # debug PACKAGE SCRIPT ARGUMENT...: runs a script with the programs that have been built for the package's tests.
 debug() {
     REDIS_LOCKS_PROGRAMS=$ROOT/$1/$debug_folder/debug limited 1200 "${@:2}"

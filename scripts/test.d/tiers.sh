@@ -76,7 +76,6 @@ ci_phases() {
     # The simulator is built with the mutants' patch, which therefore must apply.
     $phase locks simulator simulation limited 1200 scripts/simulate --check --no-mutants
     $phase locks,reservations thread_sanitizer 'thread sanitizer' thread_sanitizer
-    $phase locks tls 'the client over TLS' tls_tests
     $phase reservations fleet 'a shop beside the latest release' limited 600 Tests/Compatibility/mixed-fleet --shop
     $timed_phase locks fleet 'locks beside the latest release' limited 1200 Tests/Compatibility/mixed-fleet
     $timed_phase locks root 'torture of locks' run_tests "${debug_root[@]}" --filter "^IntegrationTests\..*$torture"

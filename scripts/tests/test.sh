@@ -58,9 +58,9 @@ spared() { ! called "$1"; }
 
 REDISLOCK_NODES=exported PGSSLMODE=require check 'without an area it runs' answers 0
 for call in '^(ATests|BTests)' '^(CTests)' RedislockTests check-docs; do check "with $call" called "$call"; done
-ci=(simulate some.sh '--traits TLS' sanitize=thread 'mixed-fleet --shop' 'mixed-fleet  [' chaos-service '--filter ^TortureTests'
+ci=(simulate some.sh sanitize=thread 'mixed-fleet --shop' 'mixed-fleet  [' chaos-service '--filter ^TortureTests'
     'check  [' 'lint  [' shellcheck luacheck 'demo --port 0 --once')
-full=(sanitize=address 'mixed-fleet 0.1.0 [' 'mixed-fleet 0.1.0 --shop' 'simulate --check [' '-c release' 'install  [' 'torture --failovers'
+full=('--traits TLS' sanitize=address 'mixed-fleet 0.1.0 [' 'mixed-fleet 0.1.0 --shop' 'simulate --check [' '-c release' 'install  [' 'torture --failovers'
     '--filter \.ProviderTests' run-readme browser.sh openapi.sh chromium Benchmarks valkey-server 'swift test [')
 for call in "${ci[@]}" "${full[@]}"; do check "and without $call" spared "$call"; done
 check 'tests get a closed port for an exported server' called 'TortureTests[./] [redis://127.0.0.1:1 ]'

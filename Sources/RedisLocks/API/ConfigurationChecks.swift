@@ -109,10 +109,10 @@ extension RedisLocks.Configuration {
     }
 
     /// Checks the names of one lock and sorts out duplicates.
-    func names(_ strings: [String]) throws(LockError) -> [LockName] {
+    func names(_ strings: [String], maximum: Int? = nil) throws(LockError) -> [LockName] {
         try require(!strings.isEmpty, "A lock needs at least one name.")
         try require(
-            strings.count <= maximumNamesPerLock,
+            strings.count <= maximum ?? maximumNamesPerLock,
             "\(strings.count) names were asked for at once; `maximumNamesPerLock` allows \(maximumNamesPerLock).")
         if strings.count == 1 { return [try LockName(strings[0])] }
         var names: [LockName] = []

@@ -70,6 +70,12 @@ struct RedisNodeAdmin {
         read(by: call, deadline: deadline, decode: ScriptReply.holding, then: completion)
     }
 
+    func readOwner(of name: LockName, isAsking: Bool) {
+        finish(with: RedisCommand("GET", name.string), isAsking: isAsking) {
+            $0 == .null ? .free : .owner(hash: $0.string.hashValue)
+        }
+    }
+
     func readQueue(of name: LockName, isTracked: Bool) {
         read(
             by: TicketPrimitive.read(name), deadline: deadline, trackedKeys: isTracked ? [name.bytes] : [],

@@ -50,14 +50,15 @@ final class LockClient: Sendable {
 
     /// What the current task asks for.
     @inline(never)  // See `TaskCanceller.run`.
-    func request(_ strings: [String], as mode: LockMode = .exclusive, ttl: Duration?, wait: Wait?, hasBody: Bool)
-        throws(LockError) -> LockRequest
-    {
+    func request(
+        _ strings: [String], as mode: LockMode = .exclusive, ttl: Duration?, wait: Wait?, hasBody: Bool,
+        maximumNames: Int? = nil
+    ) throws(LockError) -> LockRequest {
         guard configuration.takesLocks else {
             throw LockError(
                 .misconfigured, "This client takes no locks, because `takesLocks` is false.", names: strings)
         }
-        let names = try configuration.names(strings)
+        let names = try configuration.names(strings, maximum: maximumNames)
         var terms =
             ttl == nil || ttl == defaultTimes.ttl
             ? LockTerms(names: names, times: defaultTimes)

@@ -34,6 +34,8 @@ struct PauseTolerantWait {
     private func repeated(waiting budget: Duration) -> LockRequest {
         var next = engine.request(request.terms, wait: budget, hasBody: request.hasBody, holding: request.held)
         next.onPosition = request.onPosition
+        // A prolonged wait must not keep free names for the length of a pause.
+        if request.claimPolicy != .standard { next.claimPolicy = .honours }
         return next
     }
 }

@@ -76,7 +76,7 @@ final class SlotRequest {
     /// A server that receives a slot refuses a script unless all its keys are there, and the key of a free name is nowhere.
     private var mayFollowKeys: Bool {
         switch request {
-        case .extend, .release, .breakLock, .occurrence, .readHolder, .lastRun, .lastAttempt: true
+        case .extend, .release, .breakLock, .occurrence, .readHolder, .readOwner, .lastRun, .lastAttempt: true
         default: false
         }
     }

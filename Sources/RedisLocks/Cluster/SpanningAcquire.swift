@@ -40,8 +40,25 @@ final class SpanningAcquire {
                 tops.append(top)
                 takeNext()
             case .reply(.held) where request.isTracked && !isTracked: takeNext(isTracked: true)
+            case .reply(.held) where request.claim?.keepsFreeNames == true:
+                claimTakenNames()
+                giveUp(response)
             default: giveUp(response)
             }
+        }
+    }
+
+    /// Only a refusal leaves a claim. So before we release the names that we have, we ask for them as another owner.
+    private func claimTakenNames() {
+        var generator = SystemRandomNumberGenerator()
+        var part = request
+        part.owner = OwnerID(using: &generator)
+        part.isTracked = false
+        // In case a name was lost meanwhile, and is granted.
+        part.ttl = 1
+        for names in groups[..<tops.count] {
+            part.names = names
+            send(.acquire(part), names[0], deadline) { _ in }
         }
     }
 

@@ -248,6 +248,14 @@ final class WaiterDriver {
         perform(event(&waiter.machine, conditions), for: waiter)
     }
 
+    private func claim(of waiter: Waiter, age: Duration?) -> WaiterClaim? {
+        let request = waiter.request
+        guard age != nil || request.claimPolicy != .standard, context.configuration.usesClaims else { return nil }
+        return request.claimPolicy.claim(
+            client: claimant, age: age ?? waiter.machine.claims.age(at: context.now), roundTrip: nodes.roundTrip,
+            budget: request.mayQueue ? request.budgetEnd - context.now : nil, isClaiming: age != nil)
+    }
+
     private func perform(_ action: WaiterStateMachine.Action, for waiter: Waiter) {
         guard action != .none else { return }
         context.reset(&waiter.timer)
@@ -276,10 +284,7 @@ final class WaiterDriver {
             let next = queue.successor(of: waiter.id).flatMap { waiters[$0] }
             let block = policy.blockSize(
                 isFollowed: next.map { $0.terms == request.terms } ?? waiter.turn.followsHolder)
-            let claim = claimAge.map {
-                WaiterClaim(
-                    client: claimant, age: $0, roundTrip: nodes.roundTrip, budget: request.budgetEnd - context.now)
-            }
+            let claim = claim(of: waiter, age: claimAge)
             waiter.attempt = AttemptDriver(request, block: block, isTracked: isTracked, claim: claim, context) {
                 [weak self] in
                 self?.handle($0, of: query, names: names)

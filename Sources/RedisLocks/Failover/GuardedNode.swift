@@ -48,7 +48,8 @@ package final class GuardedNode: MasterNode {
         case .initialize: initialize(request, deadline: deadline) { completion($0, nil) }
         case .release(let names, _, _): release(request, of: names.count, isAsking, deadline, completion)
         case .lastRun(_, forgetting: .some): write(request, isAsking, deadline, completion)
-        case .look, .readQueue, .readHolder, .lastRun, .lastAttempt, .scan, .breakLock, .findTokens, .propose:
+        case .look, .readQueue, .readHolder, .readOwner, .lastRun, .lastAttempt, .scan, .breakLock, .findTokens,
+            .propose:
             node.send(request, isAsking: isAsking, deadline: deadline, completion: completion)
         }
     }

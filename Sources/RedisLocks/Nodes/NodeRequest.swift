@@ -19,6 +19,8 @@ package enum NodeRequest: Sendable, Equatable {
     indirect case occurrence(Occurrence)
     /// Reads whether a name is a lock of ours, and its holder's name. A key that a scan has found may have any size.
     case readHolder(LockName, mayBeLarge: Bool)
+    /// Reads a hash of whatever value a name has, to tell whether it changes hands.
+    case readOwner(LockName)
     /// Reads the record of a periodic job. If that is of the occurrence to forget, it is set back.
     case lastRun(LockName, forgetting: Int64?)
     /// Reads the last attempt of a periodic job, or replaces it.

@@ -119,6 +119,7 @@ final class RedisLockNode: MasterNode {
         case .readQueue(let name, let isTracked): admin.readQueue(of: name, isTracked: isTracked)
         case .readHolder(let name, let mayBeLarge):
             admin.readHolder(of: name, mayBeLarge: mayBeLarge, isAsking: isAsking)
+        case .readOwner(let name): admin.readOwner(of: name, isAsking: isAsking)
         case .lastAttempt(let name, let attempt): admin.lastAttempt(of: name, writing: attempt, isAsking: isAsking)
         case .lastRun(let name, let occurrence): admin.lastRun(of: name, forgetting: occurrence, isAsking: isAsking)
         case .scan(let prefix): admin.scan(for: prefix)

@@ -13,6 +13,8 @@ package final class WaiterClaim: Sendable, Equatable {
     package let grace: Int64
     /// The rest of its wait, in ms.
     package let budget: Int64
+    /// Whether its grace lasts for all of that wait.
+    let keepsFreeNames: Bool
 
     package init(client: Int64, age: Duration, roundTrip: Duration, budget: Duration) {
         self.client = client
@@ -20,6 +22,16 @@ package final class WaiterClaim: Sendable, Equatable {
         grace = (Self.leastGrace + roundTrip * 2).milliseconds
         // Redis keeps a key through its last millisecond.
         self.budget = max(budget.milliseconds - 1, 1)
+        keepsFreeNames = false
+    }
+
+    /// A claim that keeps a free name for as long as it lasts. With zero, the attempt honours claims and leaves none.
+    package init(client: Int64, age: Duration, keeping time: Duration) {
+        self.client = client
+        self.age = age.inMicroseconds
+        budget = max(time.milliseconds - 1, 0)
+        grace = budget
+        keepsFreeNames = budget > 0
     }
 
     package static func == (left: WaiterClaim, right: WaiterClaim) -> Bool { left === right }

@@ -2,7 +2,8 @@
 --
 -- KEYS  those of ACQUIRE, then the key of each name's claim: "client since grace passes holder". `since` is when the claimant
 --       began to wait (server us), and `passes` counts how often the name has changed hands since it was claimed
--- ARGV  those of ACQUIRE, then the client's id, how long it has waited (us), its grace (ms), and the rest of its wait (ms)
+-- ARGV  those of ACQUIRE, then the client's id, how long it has waited (us), its grace (ms), and the rest of its wait (ms).
+--       If that is 0, it honours the claims of others and leaves none
 -- Reply as ACQUIRE. Before the server's time, a refusal also says for how many us the waiter should not ask again
 --
 -- Why it is safe: only ACQUIRE grants, and this script writes nothing but claims. It skips a write that the server refuses.
@@ -54,7 +55,7 @@ for i = 1, n do
   else
     if claim then spent[#spent + 1] = key end
     -- A waiter for one name joins a queue of tickets instead.
-    local left = holder and (n > 1 or holder ~= 'tickets:') and redis.call('PTTL', KEYS[i]) or -1
+    local left = holder and budget ~= '0' and (n > 1 or holder ~= 'tickets:') and redis.call('PTTL', KEYS[i]) or -1
     if left >= 0 then
       if not claim or claim.client ~= client then
         -- A set that waits for several names may not be able to take this one. It counts as passed, so nobody is quiet for it.

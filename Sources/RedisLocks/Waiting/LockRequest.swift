@@ -16,6 +16,7 @@ package struct LockRequest: Sendable {
     let hasBody: Bool
     /// Whether it prolongs a wait that began at `started`, and ended during a pause.
     var isProlonged: Bool = false
+    var claimPolicy: ClaimPolicy = .standard
     /// Told each new place in the server's queue.
     var onPosition: (@Sendable (Int) -> Void)?
     /// Set if it takes over a detached lease, instead of waiting for the name.

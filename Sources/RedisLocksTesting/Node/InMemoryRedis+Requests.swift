@@ -39,6 +39,8 @@ extension InMemoryRedis {
             .reply(.occurrence(try record(occurrence, at: now)))
         case .readHolder(let name, _):
             .reply(.holding(holding(of: name, at: now)))
+        case .readOwner(let name):
+            .reply(try get(name.bytes, at: now).map { .owner(hash: $0.hashValue) } ?? .free)
         case .lastRun(let name, let occurrence):
             .reply(.lastRun(try lastRun(of: name, forgetting: occurrence, at: now)))
         case .lastAttempt(let name, let attempt):

@@ -59,6 +59,7 @@ struct TurnScript {
             return respect(found, at: key, holder: holder, isFree: value == nil, on: &redis)
         }
         if found != nil { spent.append(key) }
+        guard waiter.budget > 0 else { return }
         let left = redis.remaining(name.bytes, at: now)
         guard let holder, left >= 0, request.names.count > 1 || holder != InMemoryRedis.gatePrefix[...] else { return }
         var claim = Claim(

@@ -117,6 +117,11 @@
             let names = [["x"], ["x"], ["y"], ["x", "y"]][Int.random(in: 0..<4, using: &generator)]
             if generator.chance(45) { return .release(names[0], by: client) }
             let age = Duration.microseconds(Int.random(in: 0...200_000, using: &generator))
+            if generator.chance(20), case .acquire(var keeping) = request(names, by: client, age: nil) {
+                let time = Duration.milliseconds(generator.chance(50) ? 0 : 40)
+                keeping.claim = WaiterClaim(client: Int64(client), age: age, keeping: time)
+                return .acquire(keeping)
+            }
             return request(
                 names, by: client, age: generator.chance(25) ? nil : age,
                 budget: generator.chance(20) ? .milliseconds(15) : .seconds(60))

@@ -1,0 +1,24 @@
+/// How a request's attempts take turns with the waiters of other processes. Only ``BatchLocks`` departs from the standard.
+enum ClaimPolicy: Sendable {
+    /// As ``WaiterStateMachine`` decides: an attempt ignores claims unless it expects to wait.
+    case standard
+    /// Every attempt honours the claims of others, except the last one of a wait.
+    case honours
+    /// Every attempt honours them, and the request's own claims keep free names until its wait ends.
+    case keepsFreeNames
+
+    /// What an attempt tells the nodes; `nil` if it ignores claims.
+    ///
+    /// - Parameters:
+    ///   - isClaiming: whether a standard request would leave a claim with this attempt.
+    ///   - budget: the rest of the wait; `nil` for a request that does not wait.
+    func claim(
+        client: Int64, age: Duration, roundTrip: Duration, budget: Duration?, isClaiming: Bool
+    ) -> WaiterClaim? {
+        let rest: Duration = budget ?? .zero
+        if self == .keepsFreeNames { return WaiterClaim(client: client, age: age, keeping: rest) }
+        if isClaiming { return WaiterClaim(client: client, age: age, roundTrip: roundTrip, budget: rest) }
+        guard self == .honours, budget == nil || rest > .zero else { return nil }
+        return WaiterClaim(client: client, age: age, keeping: .zero)
+    }
+}

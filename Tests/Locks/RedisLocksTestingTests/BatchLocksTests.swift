@@ -1,0 +1,94 @@
+import RedisLocks
+import RedisLocksTesting
+import Testing
+
+@Suite("The locks of batches", .timeLimit(.minutes(5)))
+struct BatchLocksTests {
+    private func client(_ bed: LockTestBed) throws -> BatchLocks { BatchLocks(try bed.makeClient(), ttl: .seconds(5)) }
+
+    private func isGranted(
+        _ names: [String], _ locks: BatchLocks, wait: Wait = .zero, waitsForBlocked: Bool = false
+    ) async -> Bool {
+        (try? await locks.withLock(names, wait: wait, waitsForBlocked: waitsForBlocked) { _ in }) != nil
+    }
+
+    @Test("A waiting set keeps a free name from other batches, but not from a user's own call", arguments: [1, 3])
+    func keeps(nodes: Int) async throws {
+        try await LockTestBed.with(nodes: nodes) { bed in
+            let cart = try client(bed)
+            bed.hold("a", for: .milliseconds(50))
+            bed.hold("b", for: .milliseconds(300))
+            async let granted = isGranted(["a", "b"], cart, wait: .seconds(5))
+            await bed.advance(by: .milliseconds(200))
+            #expect(try await !isGranted(["a"], client(bed)))
+            #expect(try await bed.locks.withLockIfAvailable("a") { _ in true } == true)
+            await bed.advance(by: .milliseconds(200))
+            #expect(await granted)
+            #expect(try await isGranted(["a"], client(bed)))
+        }
+    }
+
+    @Test("A set that waits for a blocked name gives up its other names after one round", arguments: [1, 3])
+    func blocked(nodes: Int) async throws {
+        try await LockTestBed.with(nodes: nodes) { bed in
+            let cart = try client(bed)
+            bed.hold("a", for: .milliseconds(50))
+            bed.hold("b", for: .seconds(3))
+            async let first = isGranted(["a", "b"], cart, wait: .seconds(5), waitsForBlocked: true)
+            await bed.advance(by: .milliseconds(700))
+            async let second = isGranted(["a", "b"], cart, wait: .seconds(5), waitsForBlocked: true)
+            await bed.advance(by: .milliseconds(20))
+            #expect(await cart.indicesOfBlocked(["a", "b"]) == [1])
+            #expect(await isGranted(["a"], cart))
+            #expect(try await isGranted(["a"], client(bed)))
+            await bed.advance(by: .seconds(3))
+            #expect(await [first, second] == [true, true])
+            #expect(await cart.indicesOfBlocked(["a", "b"]) == [])
+        }
+    }
+
+    @Test("A set whose wait is over takes a free name, although it is kept for another set")
+    func shortWait() async throws {
+        try await LockTestBed.with { bed in
+            let carts = try [client(bed), client(bed)]
+            bed.hold("a", for: .milliseconds(50))
+            bed.hold("b", for: .milliseconds(500))
+            async let patient = isGranted(["a", "b"], carts[0], wait: .seconds(5))
+            await bed.advance(by: .milliseconds(100))
+            async let hasty = isGranted(["a", "c"], carts[1], wait: .milliseconds(100), waitsForBlocked: true)
+            await bed.advance(by: .seconds(1))
+            #expect(await [patient, hasty] == [true, true])
+        }
+    }
+
+    @Test("A key that never expires ends a set's wait in time")
+    func foreignKey() async throws {
+        try await LockTestBed.with { bed in
+            let cart = try client(bed)
+            let start = bed.now
+            bed.hold("b")
+            let end = try await bed.advanceUntilDone {
+                await isGranted(["a", "b"], cart, wait: .seconds(5), waitsForBlocked: true) ? nil : bed.now
+            }
+            #expect(end == start + .seconds(5))
+        }
+    }
+
+    @Test("The turn and the 128 names of a killed process are each waited for once")
+    func killed() async throws {
+        try await LockTestBed.with { bed in
+            let locks = try client(bed)
+            let names = (0..<128).map { "item \($0)" }
+            for name in names + ["turn"] { bed.hold(name, for: .seconds(5)) }
+            #expect(try await bed.advanceUntilDone { await locks.takeTurn("turn", wait: .milliseconds(600)) } == nil)
+            #expect(try await !bed.advanceUntilDone { await isGranted(names, locks, wait: .seconds(60)) })
+            // The clock stands still, so these calls do not wait.
+            #expect(await locks.takeTurn("turn", wait: .seconds(60)) == nil)
+            #expect(await locks.indicesOfBlocked(["free"] + names) == Array(1...128))
+            await bed.advance(by: .seconds(5))
+            try await #require(await locks.takeTurn("turn", wait: .zero)).release()
+            #expect(await isGranted(names, locks))
+            await #expect(throws: LockError.self) { try await bed.locks.acquire(names) }
+        }
+    }
+}

@@ -3,23 +3,19 @@ import Synchronization
 
 /// The statements that decide or read for many calls at once.
 ///
-/// Their functions are missing until the schema's owner has migrated. The store then goes on with batches of one item, or with
-/// single calls.
+/// Their functions are missing until the schema's owner has migrated. The store then goes on without turns, with batches of one
+/// item, or with single calls.
 final class BatchQueries: Sendable {
     /// How soon the functions are tried again.
     private static let recheckInterval: Duration = .seconds(10)
 
     private let client: PostgreSQLClient
     private let missingSince: Mutex<[Feature: ContinuousClock.Instant]> = Mutex([:])
+    /// The transaction that had the turn when a wait for it last timed out. It is not waited for again.
+    private let slowTransaction: Mutex<String> = Mutex("")
 
     private enum Feature {
-        case batches, skipping
-    }
-
-    /// How a statement treats locked rows.
-    private enum Mode {
-        case read, skip
-        case wait(lockTimeout: Duration?)
+        case batches, skipping, turns
     }
 
     init(client: PostgreSQLClient) {
@@ -28,6 +24,7 @@ final class BatchQueries: Sendable {
 
     var areAvailable: Bool { has(.batches) }
     var canSkipRows: Bool { has(.skipping) }
+    var canTakeTurns: Bool { has(.turns) }
 
     private func has(_ feature: Feature) -> Bool {
         missingSince.withLock { $0[feature].map { .now - $0 > Self.recheckInterval } ?? true }
@@ -37,7 +34,7 @@ final class BatchQueries: Sendable {
         missingSince.withLock { $0 = [:] }
     }
 
-    func claim(_ claims: [Claim], by rule: ClaimRule, mayWait: Bool) async throws(StoreError) -> [ClaimAnswer?] {
+    func claim(_ claims: [Claim], by rule: ClaimRule, mode: BatchMode) async throws(StoreError) -> [ClaimAnswer?] {
         let batch = try BatchArrays(claims)
         let options = RuleParameters(rule, buckets: batch.buckets)
         let times = [
@@ -49,7 +46,7 @@ final class BatchQueries: Sendable {
             SELECT unnest(outcomes), unnest(answers), created
             FROM claim_batch($1, $2, $15, $16, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $17, $18, NULL)
             """, batch.parameters + times + [options.versions, options.token],
-            mayWait ? .wait(lockTimeout: rule.lockTimeout) : .skip)
+            mode, lockTimeout: rule.lockTimeout)
         guard let rows else { return claims.map { _ in nil } }
         guard rows.count == claims.count else { throw .nonsense }
         var refusals = ShortageDecoder()
@@ -73,7 +70,7 @@ final class BatchQueries: Sendable {
             FROM look_up_lines($10, $11, $12, $13, $14, NULL, NULL) l,
                 refuse_early($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, NULL, l.is_possible, NULL) r,
                 unnest(r.outcomes, r.answers) AS t(outcome, answer)
-            """, batch.parameters, .read)
+            """, batch.parameters)
         var refusals = ShortageDecoder()
         return try claims.indices.map { (row) throws(StoreError) in
             guard let answer = rows?[row, 0] else { return [] }
@@ -81,13 +78,13 @@ final class BatchQueries: Sendable {
         }
     }
 
-    func resolve(_ resolutions: [Resolution], mayWait: Bool) async throws(StoreError) -> [ResolutionOutcome?] {
+    func resolve(_ resolutions: [Resolution], mode: BatchMode) async throws(StoreError) -> [ResolutionOutcome?] {
         let rows = try await query(
             "SELECT place, answer FROM resolve_batch($1, $2, $3, $4, $5, $6, $7, $8)",
             [
                 resolutions.first?.kind.rawValue, Statement.array(resolutions.map(\.id.description)),
                 Statement.array(resolutions.map(\.holder)), Statement.array(resolutions.map(\.actor)),
-            ] + BatchArrays.keys(resolutions.map(\.request)), mayWait ? .wait(lockTimeout: nil) : .skip, isUrgent: true)
+            ] + BatchArrays.keys(resolutions.map(\.request)), mode, isUrgent: true)
         var outcomes: [ResolutionOutcome?] = resolutions.map { _ in nil }
         for row in 0..<(rows?.count ?? 0) {
             let index = Int(clamping: try Answers.number(rows?[row, 0]) - 1)
@@ -103,7 +100,8 @@ final class BatchQueries: Sendable {
             SELECT b.kind, b.item, b.label, b.night, t.place FROM unnest($1::uuid[]) WITH ORDINALITY AS t(id, place),
                 LATERAL (SELECT * FROM reservation_line x WHERE x.reservation_id = t.id OFFSET 0) l,
                 LATERAL (SELECT * FROM bucket x WHERE x.id = l.bucket_id OFFSET 0) b
-            """, [Statement.array(ids.map(\.description))], .read, isUrgent: true)
+            WHERE (SELECT r.state = 'held' AND r.expires_at > now() FROM reservation r WHERE r.id = t.id)
+            """, [Statement.array(ids.map(\.description))], isUrgent: true)
         var buckets: [[Bucket]] = ids.map { _ in [] }
         guard let rows else { return buckets }
         for row in 0..<rows.count {
@@ -114,31 +112,68 @@ final class BatchQueries: Sendable {
 
     func awaitBuckets(_ buckets: [Bucket]) async throws(StoreError) {
         guard canSkipRows else { return }
+        try await wait(
+            """
+            SELECT await_buckets(ARRAY(
+                SELECT (SELECT b.id FROM bucket b WHERE b.item = l.item AND b.label = l.label AND b.night = l.night AND b.kind = l.kind)
+                FROM unnest($1::text[], $2::text[], $3::text[], $4::text[]) AS l(kind, item, label, night)))
+            """, BucketArrays(buckets).parameters, timeout: nil)
+    }
+
+    func awaitHolder(_ holder: String, timeout: Duration?) async throws(StoreError) {
+        try await wait("SELECT pg_advisory_xact_lock(holder_lock($1))", [holder], timeout: timeout)
+    }
+
+    private func wait(_ sql: String, _ parameters: [String?], timeout: Duration?) async throws(StoreError) {
         do throws(StoreError) {
-            _ = try await query(
-                """
-                SELECT await_buckets(ARRAY(
-                    SELECT (SELECT b.id FROM bucket b WHERE b.item = l.item AND b.label = l.label AND b.night = l.night AND b.kind = l.kind)
-                    FROM unnest($1::text[], $2::text[], $3::text[], $4::text[]) AS l(kind, item, label, night)))
-                """, BucketArrays(buckets).parameters, .wait(lockTimeout: nil), needs: .skipping)
+            _ = try await query(sql, parameters, .wait, lockTimeout: timeout, needs: .skipping)
         } catch {
             // It changes nothing, so a lost response leaves no doubt.
             throw StoreError(error.code, error.message, attempts: error.attempts)
         }
     }
 
-    /// `nil` if the statement had no effect, and smaller batches or single calls can do its work.
+    /// The wait does not count against the pool's limit for row waits: it is bounded, and blocked rows must not end the turns.
+    private func runInTurn(_ statement: Statement, limit: Duration, lockTimeout: Duration?, isUrgent: Bool)
+        async throws(DatabaseError)
+        -> Rows?
+    {
+        let settings = client.configuration
+        let wait = min(limit, lockTimeout ?? settings.lockTimeout, settings.statementTimeout / 4)
+        let request = [ClientConfiguration.milliseconds(wait), slowTransaction.withLock { $0 }]
+        let statements = [
+            Statement("SELECT request_turn($1, $2)", request), statement,
+            Statement("SELECT current_setting('reservations.slow_transaction')"),
+        ]
+        let results = try await client.run(statements, mayCommit: true, isUrgent: isUrgent)
+        remember(slowTransaction: results.last?[0, 0] ?? "")
+        return results.dropLast().last
+    }
+
+    // Not inlined into the asynchronous function, where a mutex may be unlocked on another thread's behalf.
+    @inline(never)
+    private func remember(slowTransaction id: String) {
+        slowTransaction.withLock { $0 = id }
+    }
+
+    /// `nil` if the statement had no effect, and smaller batches or single calls can do its work. Without a mode, it only reads.
     private func query(
-        _ sql: String, _ parameters: [String?], _ mode: Mode, isUrgent: Bool = false, needs feature: Feature = .batches
+        _ sql: String, _ parameters: [String?], _ mode: BatchMode? = nil, lockTimeout: Duration? = nil,
+        isUrgent: Bool = false, needs feature: Feature = .batches
     ) async throws(StoreError) -> Rows? {
-        let skips = if case .skip = mode { true } else { false }
+        var feature = feature
         do throws(DatabaseError) {
             switch mode {
-            case .read: return try await client.query(sql, parameters, mayCommit: false, isUrgent: isUrgent)
-            case .wait(let timeout):
+            case nil: return try await client.query(sql, parameters, mayCommit: false, isUrgent: isUrgent)
+            case .wait:
                 return try await RowWaiter(client: client).write(
-                    sql, parameters, isUrgent: isUrgent, lockTimeout: timeout)
-            case .skip:
+                    sql, parameters, isUrgent: isUrgent, lockTimeout: lockTimeout)
+            case .takeTurn(let limit) where canTakeTurns:
+                feature = .turns
+                return try await runInTurn(
+                    Statement(sql, parameters), limit: limit, lockTimeout: lockTimeout, isUrgent: isUrgent)
+            case .skip, .takeTurn:
+                feature = .skipping
                 let statements = [Statement("SELECT skip_locked_rows()"), Statement(sql, parameters)]
                 return try await client.run(statements, mayCommit: true, isUrgent: isUrgent).last
             }
@@ -146,9 +181,10 @@ final class BatchQueries: Sendable {
             guard !error.effectIsUnknown else { throw StoreError(error) }
             switch error.sqlState {
             case "42883":  // An undefined function.
-                missingSince.withLock { $0[skips ? .skipping : feature] = .now }
+                missingSince.withLock { $0[feature] = .now }
                 return nil
-            case "55P03" where skips: return nil  // A lock that cannot be skipped, such as that of a table.
+            // A lock that cannot be skipped, such as that of a table.
+            case "55P03" where mode != nil && mode != .wait: return nil
             case "53200": return nil  // The table of locks is full.
             default: throw StoreError(error)
             }

@@ -80,17 +80,31 @@ extension PostgreSQLReservationStore {
 extension PostgreSQLReservationStore: BatchingStore {
     package var maximumBatchSize: Int { batches.areAvailable ? 256 : 1 }
     package var concurrentBatches: Int { batches.canSkipRows ? client.configuration.limits.rowWaits : 0 }
+    package var canTakeTurns: Bool { batches.canTakeTurns }
 
-    package func attempt(batch: [Claim], by rule: ClaimRule, mayWait: Bool) async throws(StoreError) -> [ClaimAnswer?] {
-        try await batches.claim(batch, by: rule, mayWait: mayWait)
+    package func attempt(onlyMember claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimAnswer? {
+        try await batches.claim([claim], by: rule, mode: .wait)[0]
     }
 
-    package func resolve(batch: [Resolution], mayWait: Bool) async throws(StoreError) -> [ResolutionOutcome?] {
-        try await batches.resolve(batch, mayWait: mayWait)
+    package func resolve(onlyMember resolution: Resolution) async throws(StoreError) -> ResolutionOutcome? {
+        try await batches.resolve([resolution], mode: .wait)[0]
+    }
+
+    package func attempt(batch: [Claim], by rule: ClaimRule, mode: BatchMode) async throws(StoreError) -> [ClaimAnswer?]
+    {
+        try await batches.claim(batch, by: rule, mode: mode)
+    }
+
+    package func resolve(batch: [Resolution], mode: BatchMode) async throws(StoreError) -> [ResolutionOutcome?] {
+        try await batches.resolve(batch, mode: mode)
     }
 
     package func awaitBuckets(_ buckets: [Bucket]) async throws(StoreError) {
         try await batches.awaitBuckets(buckets)
+    }
+
+    package func awaitHolder(_ holder: String, timeout: Duration?) async throws(StoreError) {
+        try await batches.awaitHolder(holder, timeout: timeout)
     }
 
     package func buckets(of ids: [ReservationID]) async throws(StoreError) -> [[Bucket]] {

@@ -305,16 +305,17 @@ public final class SQLiteReservationStore: ReservationStore, Service {
 extension SQLiteReservationStore: BatchingStore {
     /// Small, because other processes can write only between two transactions.
     package var maximumBatchSize: Int { 64 }
-    /// One writes while the next is prepared. No row is locked by itself, so `mayWait` changes nothing.
+    /// One writes while the next is prepared. No row is locked by itself, so `mode` changes nothing.
     package var concurrentBatches: Int { 2 }
 
-    package func attempt(batch: [Claim], by rule: ClaimRule, mayWait: Bool) async throws(StoreError) -> [ClaimAnswer?] {
+    package func attempt(batch: [Claim], by rule: ClaimRule, mode: BatchMode) async throws(StoreError) -> [ClaimAnswer?]
+    {
         let call = connections.call(patience: rule.patience)
         let outcomes = try await connections.write(call, isShort: false) { try Rules($0).claim(batch: batch, by: rule) }
         return outcomes.map { $0.map { ClaimAnswer($0, attempts: call.attempts) } }
     }
 
-    package func resolve(batch: [Resolution], mayWait: Bool) async throws(StoreError) -> [ResolutionOutcome?] {
+    package func resolve(batch: [Resolution], mode: BatchMode) async throws(StoreError) -> [ResolutionOutcome?] {
         try await connections.write(isShort: false) { try batch.map(Rules($0).resolve) }
     }
 

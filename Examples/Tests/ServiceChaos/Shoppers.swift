@@ -4,6 +4,8 @@ import Reservations
 /// Crowds that buy many different items at once, so that the processes have batches of several items.
 struct Shoppers {
     private static let items: [Bucket] = (0..<24).map { .counted("shelf-\($0)") }
+    /// Each has an item of its own, and up to three popular ones, so that the batches of the processes overlap.
+    private static let carts: [[Bucket]] = (0..<48).map { [items[3 + $0 % 21]] + items.prefix($0 % 4) }
 
     let backend: Backend
     let service: ReservationService
@@ -16,8 +18,8 @@ struct Shoppers {
         while !isOver(mixedBatches == 0) {
             crowds += 1
             let sales: [Reservation] = try await withThrowingTaskGroup(of: Reservation.self) { [crowds] group in
-                for (index, item) in (Self.items + Self.items).enumerated() {
-                    group.addTask { try await buy(item, as: "shopper-\(crowds)-\(index)") }
+                for (index, cart) in Self.carts.enumerated() {
+                    group.addTask { try await buy(cart, as: "shopper-\(crowds)-\(index)") }
                 }
                 return try await group.reduce(into: []) { $0.append($1) }
             }
@@ -30,15 +32,18 @@ struct Shoppers {
             for item in Self.items { group.addTask { try await service.allBuckets(of: item.item) } }
             return try await group.reduce(into: []) { $0 += $1 }
         }
+        let wrong = stock.filter { state in
+            state.held != 0 || state.sold != crowds * Self.carts.count { $0.contains(state.bucket) }
+        }
         return (mixedBatches == 0 ? ["no batch had several items"] : [])
-            + stock.filter { $0.sold != 2 * crowds || $0.held != 0 }.map { "\($0.bucket) has the wrong counts" }
+            + wrong.map { "\($0.bucket) has the wrong counts" }
     }
 
-    private func buy(_ item: Bucket, as holder: String) async throws -> Reservation {
+    private func buy(_ cart: [Bucket], as holder: String) async throws -> Reservation {
         var id = ReservationID.make()
         for step in [OrderRequest.Step.hold, .confirm] {
             let answer = try await backend.send(
-                OrderRequest(step: step, id: id, holder: holder, lines: [Line(item)], key: "k"))
+                OrderRequest(step: step, id: id, holder: holder, lines: cart.map { Line($0) }, key: "k"))
             guard case .done(let found) = answer else { throw ReservationError(.failed, "\(holder) got \(answer).") }
             id = found
         }

@@ -66,7 +66,7 @@ final class Countdown: Sendable {
 extension Array {
     /// Writes the requests of the members that are not cancelled. Returns a result for each member.
     func send<Request, Answer>(
-        mayWait: Bool, one: (Request) async throws(StoreError) -> Answer,
+        mode: BatchMode, one: (Request) async throws(StoreError) -> Answer?,
         many: ([Request]) async throws(StoreError) -> [Answer?]
     ) async -> [Result<Answer, StoreError>] where Element == BatchMember<Request> {
         let sent = indices.filter { self[$0].markSent() }
@@ -75,7 +75,7 @@ extension Array {
         do throws(StoreError) {
             let requests = sent.map { self[$0].request }
             guard let first = requests.first else { return results }
-            let answers: [Answer?] = try await sent.count == 1 && mayWait ? [one(first)] : many(requests)
+            let answers: [Answer?] = try await sent.count == 1 && mode == .wait ? [one(first)] : many(requests)
             for (index, answer) in zip(sent, answers) {
                 results[index] = answer.map { .success($0) } ?? .failure(.leftOutOfBatch)
             }
@@ -107,4 +107,7 @@ extension StoreError {
     static var leftOutOfBatch: StoreError {
         StoreError(.failed, "The request cannot be decided in a batch.", attempts: 0).with(.leftOut)
     }
+
+    /// The same, where taking turns would not help.
+    static var unfitForBatch: StoreError { leftOutOfBatch.with(.unfit) }
 }

@@ -13,6 +13,19 @@ struct BatchLimits: Sendable {
     let lines: Int = 2_048
     /// A batch that takes longer waits for a lock or has a silent connection, so it stops holding up other calls.
     var stallTime: Duration?
+    /// Whether the lane follows the scheduler's ``TurnPolicy``.
+    var mayTakeTurns: Bool = false
+}
+
+/// How a batch stands to the others of its lane when it starts.
+enum BatchRole: Equatable, Sendable {
+    /// No other batch is under way. Only such a batch may wait for a row and still have a place.
+    case only
+    case parallel
+    /// It takes turns with other lanes and processes, and no batch of its own lane starts until it has ended or stalled.
+    case turn(wait: Duration)
+
+    var turnWait: Duration? { if case .turn(let wait) = self { wait } else { nil } }
 }
 
 /// Decides which calls go next, and which go together. It has no tasks and no clock: ``Batcher`` performs its actions.
@@ -24,8 +37,8 @@ struct BatchScheduler<Key: Hashable, Call> {
     struct Batch {
         let number: Int
         let calls: [Call]
-        /// Whether no other batch of the lane was under way. Only such a batch may wait for a row and still have a place.
-        let isOnly: Bool
+        let role: BatchRole
+        let startedAt: ContinuousClock.Instant
     }
 
     struct Actions {
@@ -35,7 +48,7 @@ struct BatchScheduler<Key: Hashable, Call> {
     }
 
     private typealias Waiter = (call: Call, buckets: [Int])
-    private typealias Running = (number: Int, buckets: Set<Int>, isOnly: Bool, stallsAt: ContinuousClock.Instant?)
+    private typealias Running = (number: Int, buckets: Set<Int>, role: BatchRole, stallsAt: ContinuousClock.Instant?)
 
     private struct Lane {
         let limits: BatchLimits
@@ -48,6 +61,8 @@ struct BatchScheduler<Key: Hashable, Call> {
         var reserved: Set<Int> = []
         var tickAt: ContinuousClock.Instant?
 
+        var hasFreePlace: Bool { running.count < limits.places && running.last?.role.turnWait == nil }
+
         mutating func holdsBack(_ buckets: [Int]) -> Bool {
             let isTaken = { [load, reserved, limits] in
                 load[$0, default: 0] >= limits.placesPerBucket || reserved.contains($0)
@@ -55,7 +70,7 @@ struct BatchScheduler<Key: Hashable, Call> {
             guard buckets.contains(where: isTaken) else { return false }
             guard buckets.count > 1 else { return true }
             // Behind a batch that may be waiting for a row, the cart would delay the buyers of its other items.
-            let blocked: Set<Int> = running.first.flatMap { $0.isOnly ? $0.buckets : nil } ?? []
+            let blocked: Set<Int> = running.first.flatMap { $0.role == .only ? $0.buckets : nil } ?? []
             if blocked.isDisjoint(with: buckets) { reserved.formUnion(buckets) }
             return true
         }
@@ -81,12 +96,18 @@ struct BatchScheduler<Key: Hashable, Call> {
             return taken
         }
 
-        mutating func start(_ waiters: [Waiter], as number: Int, at now: ContinuousClock.Instant) -> Batch {
-            let batch = Batch(number: number, calls: waiters.map(\.call), isOnly: running.isEmpty)
+        mutating func start(_ waiters: [Waiter], as number: Int, turns: TurnPolicy, at now: ContinuousClock.Instant)
+            -> Batch
+        {
+            var role: BatchRole = running.isEmpty ? .only : .parallel
+            if limits.mayTakeTurns, turns.takesTurns(at: now) { role = .turn(wait: turns.wait) }
+            let batch = Batch(number: number, calls: waiters.map(\.call), role: role, startedAt: now)
             let buckets = Set(waiters.lazy.flatMap(\.buckets))
             for bucket in buckets { load[bucket, default: 0] += 1 }
+            // A batch that is still waiting for its turn has not stalled.
+            let stallTime = limits.stallTime.map { max($0, (role.turnWait ?? .zero) * 5 / 4) }
             // Longer with each stalled batch, so that work that is merely slow does not pile up.
-            running.append((number, buckets, batch.isOnly, limits.stallTime.map { now + $0 * (stalled + 1) }))
+            running.append((number, buckets, role, stallTime.map { now + $0 * (stalled + 1) }))
             return batch
         }
 
@@ -102,6 +123,8 @@ struct BatchScheduler<Key: Hashable, Call> {
     private static var smallBatch: Int { 16 }
 
     private var lanes: [Key: Lane] = [:]
+    /// It outlives the lanes, which end whenever all their calls are answered at once.
+    private(set) var turns: TurnPolicy = TurnPolicy()
     private var latestBatch: Int = 0
     private var membersUnderWay: Int = 0
 
@@ -115,16 +138,18 @@ struct BatchScheduler<Key: Hashable, Call> {
         at now: ContinuousClock.Instant
     ) -> Actions {
         var lane = lanes.removeValue(forKey: key) ?? Lane(limits: limits())
-        guard lane.running.count < lane.limits.places, !lane.holdsBack(buckets) else {
+        guard lane.hasFreePlace, !lane.holdsBack(buckets) else {
             lane.waiting.append((call, buckets))
             return store(&lane, as: key, starting: [])
         }
         return store(&lane, as: key, starting: [start([(call, buckets)], in: &lane, at: now)])
     }
 
-    mutating func finish(_ batch: Batch, in key: Key, at now: ContinuousClock.Instant) -> Actions {
+    mutating func finish(_ batch: Batch, in key: Key, skipped: Int = 0, at now: ContinuousClock.Instant) -> Actions {
         guard var lane = lanes.removeValue(forKey: key) else { return Actions() }
         membersUnderWay -= batch.calls.count
+        if case .turn = batch.role { turns.record(duration: now - batch.startedAt) }
+        if lane.limits.mayTakeTurns { turns.record(members: batch.calls.count, skipped: skipped, at: now) }
         if let index = lane.running.firstIndex(where: { $0.number == batch.number }) {
             lane.vacate(at: index)
         } else {
@@ -156,7 +181,7 @@ struct BatchScheduler<Key: Hashable, Call> {
 
     private mutating func fillPlaces(of lane: inout Lane, _ key: Key, at now: ContinuousClock.Instant) -> Actions {
         var batches: [Batch] = []
-        while lane.running.count < lane.limits.places {
+        while lane.hasFreePlace {
             let room = max(Self.maximumMembers - membersUnderWay, Self.smallBatch)
             let waiters = lane.takeWaiters(upTo: min(lane.limits.members, room))
             if waiters.isEmpty { break }
@@ -168,7 +193,7 @@ struct BatchScheduler<Key: Hashable, Call> {
     private mutating func start(_ waiters: [Waiter], in lane: inout Lane, at now: ContinuousClock.Instant) -> Batch {
         latestBatch += 1
         membersUnderWay += waiters.count
-        return lane.start(waiters, as: latestBatch, at: now)
+        return lane.start(waiters, as: latestBatch, turns: turns, at: now)
     }
 
     /// Keeps the lane while it has batches, and asks for a tick while calls wait behind one that may stall.

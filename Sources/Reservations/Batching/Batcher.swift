@@ -3,7 +3,7 @@ import Synchronization
 /// Runs concurrent calls in the batches that a ``BatchScheduler`` forms. A call never joins a batch that is under way.
 final class Batcher<Key: Hashable & Sendable, Request: Sendable, Answer: Sendable>: Sendable {
     /// Returns an answer for each member, in their order.
-    typealias Work = @Sendable (Key, [BatchMember<Request>], _ isOnly: Bool) async -> [Answer]
+    typealias Work = @Sendable (Key, [BatchMember<Request>], BatchRole) async -> [Answer]
     /// What a batch's answer tells a waiting call for the same bucket; `nil` if that call has to ask for itself.
     typealias Broadcast = @Sendable (Answer) -> ((Request) -> Answer?)?
 
@@ -12,20 +12,24 @@ final class Batcher<Key: Hashable & Sendable, Request: Sendable, Answer: Sendabl
 
     private let limits: @Sendable (Key) -> BatchLimits
     private let broadcast: Broadcast
+    private let isSkipped: @Sendable (Answer) -> Bool
     private let work: Work
     private let scheduler: Mutex<Scheduler> = Mutex(Scheduler())
 
     init(
         limits: @escaping @Sendable (Key) -> BatchLimits, broadcast: @escaping Broadcast = { _ in nil },
-        work: @escaping Work
+        isSkipped: @escaping @Sendable (Answer) -> Bool = { _ in false }, work: @escaping Work
     ) {
         self.limits = limits
         self.broadcast = broadcast
+        self.isSkipped = isSkipped
         self.work = work
     }
 
     /// How many calls wait for their batch to begin.
     var waitingCount: Int { scheduler.withLock { $0.waitingCount } }
+
+    var takesTurns: Bool { update { $0.turns.takesTurns(at: .now) } }
 
     func isActive(_ key: Key) -> Bool { scheduler.withLock { $0.isActive(key) } }
 
@@ -51,7 +55,8 @@ final class Batcher<Key: Hashable & Sendable, Request: Sendable, Answer: Sendabl
     }
 
     private func run(_ batch: Scheduler.Batch, key: Key) async -> [Answer] {
-        let answers = await work(key, batch.calls.map(\.member), batch.isOnly)
+        let answers = await work(key, batch.calls.map(\.member), batch.role)
+        let skipped = answers.count(where: isSkipped)
         var told: [(Call, Answer)] = []
         let actions = update { scheduler in
             if let answer = answers.last.flatMap(broadcast) {
@@ -59,7 +64,7 @@ final class Batcher<Key: Hashable & Sendable, Request: Sendable, Answer: Sendabl
                     answer(call.member.request).map { told.append((call, $0)) } != nil
                 }
             }
-            return scheduler.finish(batch, in: key, at: .now)
+            return scheduler.finish(batch, in: key, skipped: skipped, at: .now)
         }
         perform(actions, key: key)
         for (call, answer) in told { call.answer.fulfill(answer) }

@@ -1,6 +1,6 @@
 /// Commits concurrent writes together. Those with the same `Kind` work in the same way, and only they share a batch.
 final class GroupCommit<Kind: Hashable & Sendable, Request: Sendable, Answer: Attempt & Sendable>: Sendable {
-    typealias Work = @Sendable (Kind, [BatchMember<Request>], _ mayWait: Bool) async -> [Answer]
+    typealias Work = @Sendable (Kind, [BatchMember<Request>], BatchMode) async -> [Answer]
 
     private struct Lane: Hashable {
         let kind: Kind
@@ -12,6 +12,7 @@ final class GroupCommit<Kind: Hashable & Sendable, Request: Sendable, Answer: At
 
     private let store: any BatchingStore
     private let bucketsOf: @Sendable (Request) -> [Bucket]
+    private let mayTakeTurns: @Sendable (Kind) -> Bool
     private let batcher: Batcher<Lane, Request, Reply>
 
     /// - Parameters:
@@ -19,31 +20,44 @@ final class GroupCommit<Kind: Hashable & Sendable, Request: Sendable, Answer: At
     ///   - maximumBuckets: how many a batch may have.
     init(
         store: any BatchingStore, stallTime: Duration, buckets: @escaping @Sendable (Request) -> [Bucket],
-        maximumBuckets: @escaping @Sendable (Kind) -> Int? = { _ in nil }, work: @escaping Work
+        maximumBuckets: @escaping @Sendable (Kind) -> Int? = { _ in nil },
+        mayTakeTurns: (@Sendable (Kind) -> Bool)? = nil, work: @escaping Work
     ) {
         self.store = store
         bucketsOf = buckets
+        let mayTakeTurns = mayTakeTurns ?? { _ in store.canTakeTurns }
+        self.mayTakeTurns = mayTakeTurns
         batcher = Batcher { lane in
             // Several places for an item, so that carts without a blocked bucket can pass those with it.
             BatchLimits(
                 places: lane.buckets.isEmpty ? max(store.concurrentBatches, 2) : 3, members: store.maximumBatchSize,
-                buckets: maximumBuckets(lane.kind) ?? .max, stallTime: stallTime)
+                buckets: maximumBuckets(lane.kind) ?? .max, stallTime: stallTime,
+                mayTakeTurns: lane.buckets.isEmpty && mayTakeTurns(lane.kind))
         } broadcast: { reply in
             reply.answer.isOutage ? { _ in Reply(answer: reply.answer) } : nil
-        } work: { lane, members, isOnly in
+        } isSkipped: { reply in
+            reply.error?.detail == .leftOut && reply.batch?.didWait == false
+        } work: { lane, members, role in
             let cart = buckets(members[0].request)
             let isMixed = members.dropFirst().contains { buckets($0.request) != cart }
-            // A lone call, or the crowd for one popular item, delays nobody else if it waits.
-            let mayWait = !lane.buckets.isEmpty || isOnly && !isMixed && Self.items(of: cart).count <= 1
+            let mode: BatchMode =
+                switch role {
+                case _ where !lane.buckets.isEmpty: .wait
+                // A lone call, or the crowd for one popular item, delays nobody else if it waits.
+                case .only where !isMixed && Self.items(of: cart).count <= 1: .wait
+                case .only, .parallel: .skip
+                case .turn(let wait): .takeTurn(wait: wait)
+                }
             let answers = await CallSpan.share(among: members.compactMap(\.span)) {
-                await work(lane.kind, members, mayWait)
+                await work(lane.kind, members, mode)
             }
-            let batch = BatchSummary(didWait: mayWait, isShared: members.count > 1, isMixed: isMixed)
+            let batch = BatchSummary(didWait: mode == .wait, isShared: members.count > 1, isMixed: isMixed)
             return answers.map { Reply(answer: $0, batch: batch) }
         }
     }
 
     var waitingCount: Int { batcher.waitingCount }
+    var takesTurns: Bool { batcher.takesTurns }
 
     /// Sends a write in one batch.
     ///
@@ -56,8 +70,11 @@ final class GroupCommit<Kind: Hashable & Sendable, Request: Sendable, Answer: At
             let isAnyItem = mixesItems && grouping != .sameItems && store.concurrentBatches > 0
             lane = Lane(kind: kind, buckets: isAnyItem ? [] : Self.items(of: buckets))
         }
-        return await batcher.submit(request, key: lane, buckets: buckets)
-            ?? Reply(.failure(.cancelledBeforeSending), attempts: 0)
+        guard var reply = await batcher.submit(request, key: lane, buckets: buckets) else {
+            return Reply(.failure(.cancelledBeforeSending), attempts: 0)
+        }
+        if reply.error != nil { reply.batch?.laneTakesTurns = mayTakeTurns(kind) && takesTurns }
+        return reply
     }
 
     private static func items(of buckets: [Bucket]) -> [Bucket] {

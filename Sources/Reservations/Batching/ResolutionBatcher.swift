@@ -22,12 +22,12 @@ final class ResolutionBatcher: Sendable {
         } work: { _, members, _ in
             await members.read(store.buckets)
         }
-        commit = GroupCommit(store: store, stallTime: stallTime, buckets: { $0.buckets }) { _, members, mayWait in
+        commit = GroupCommit(store: store, stallTime: stallTime, buckets: { $0.buckets }) { _, members, mode in
             await members.send(
-                mayWait: mayWait,
-                one: { (request) async throws(StoreError) in try await store.resolve(request.resolution) },
+                mode: mode,
+                one: { (request) async throws(StoreError) in try await store.resolve(onlyMember: request.resolution) },
                 many: { (requests) async throws(StoreError) in
-                    try await store.resolve(batch: requests.map(\.resolution), mayWait: mayWait)
+                    try await store.resolve(batch: requests.map(\.resolution), mode: mode)
                 })
         }
     }
@@ -37,7 +37,9 @@ final class ResolutionBatcher: Sendable {
     func resolve(_ resolution: Resolution, grouping: Grouping) async -> GroupedAttempt<Answer> {
         let others = underWay.add(1, ordering: .relaxed).oldValue
         defer { underWay.subtract(1, ordering: .relaxed) }
-        guard others >= Self.maximumDirect, grouping != .alone, resolution.kind != .return, store.maximumBatchSize > 1
+        // A direct call would lock rows during the turns of others.
+        let isDirect = others < Self.maximumDirect && !commit.takesTurns
+        guard !isDirect, grouping != .alone, resolution.kind != .return, store.maximumBatchSize > 1
         else { return await resolveAlone(resolution) }
         switch await lookups.submit(resolution.id, key: resolution.kind) ?? .failure(.cancelledBeforeSending) {
         case .failure(let error):

@@ -244,13 +244,14 @@ extension InMemoryReservationStore: BatchingStore {
     package var maximumBatchSize: Int { 256 }
     package var concurrentBatches: Int { 4 }
 
-    package func attempt(batch: [Claim], by rule: ClaimRule, mayWait: Bool) async throws(StoreError) -> [ClaimAnswer?] {
+    package func attempt(batch: [Claim], by rule: ClaimRule, mode: BatchMode) async throws(StoreError) -> [ClaimAnswer?]
+    {
         try await withRows(.claim) { try Rules($0).claim(batch: batch, by: rule) }.map {
             $0.map { ClaimAnswer($0, attempts: 1) }
         }
     }
 
-    package func resolve(batch: [Resolution], mayWait: Bool) async throws(StoreError) -> [ResolutionOutcome?] {
+    package func resolve(batch: [Resolution], mode: BatchMode) async throws(StoreError) -> [ResolutionOutcome?] {
         // Nothing is rolled back here, so one error must not end the batch.
         try await withRows(.resolve) { rows in batch.map { try? Rules(rows).resolve($0) } }
     }

@@ -41,7 +41,7 @@ package struct Rules {
         return outcome
     }
 
-    /// See ``BatchingStore/attempt(batch:by:mayWait:)``.
+    /// See ``BatchingStore/attempt(batch:by:mode:)``.
     package func claim(batch: [Claim], by rule: ClaimRule) throws -> [ClaimOutcome?] {
         var admission = Admission(rows, rule: rule)
         let outcomes = try batch.map { claim -> ClaimOutcome? in

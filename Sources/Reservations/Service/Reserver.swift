@@ -24,8 +24,12 @@ final class Reserver: Sendable {
         commit = (caller.store as? any BatchingStore).map { store in
             let claims = GroupCommit<StrategyKey, Claim, StrategyResult>(
                 store: store, stallTime: stallTime, buckets: { $0.cart.buckets },
-                maximumBuckets: { $0.strategy.maximumBuckets },
-                work: { await $0.strategy.attempt(ClaimBatch(members: $1, store: store, mayWait: $2)) })
+                maximumBuckets: { $0.strategy.maximumBatchBuckets },
+                mayTakeTurns: { $0.strategy.mayTakeTurns(in: store) },
+                work: { key, members, mode in
+                    let batch = ClaimBatch(members: members, store: store, mode: mode, stallTime: stallTime)
+                    return await key.strategy.attempt(batch)
+                })
             return (claims, store)
         }
     }
@@ -131,8 +135,18 @@ final class Reserver: Sendable {
         guard let builtIn = strategy.builtIn else {
             return GroupedAttempt(answer: await strategy.implementation.claim(claim, in: caller.store))
         }
-        guard let commit, commit.store.maximumBatchSize > 1, grouping != .alone else {
+        guard let commit, commit.store.maximumBatchSize > 1 else {
             return GroupedAttempt(answer: await builtIn.attemptAlone(claim, in: caller.store))
+        }
+        if grouping == .alone {
+            // Its holder may be why it was left out. It waits for that before it takes its key or a lease.
+            do throws(StoreError) {
+                try await commit.store.awaitHolder(claim.holder, timeout: builtIn.lockTimeout)
+            } catch {
+                return GroupedAttempt(answer: StrategyResult(error))
+            }
+            let stallTime = caller.configuration.stallTime
+            return GroupedAttempt(answer: await builtIn.attemptAlone(claim, in: caller.store, stallTime: stallTime))
         }
         return await commit.claims.submit(
             claim, as: StrategyKey(strategy: builtIn), grouping: grouping, mixesItems: builtIn.mixesItems)

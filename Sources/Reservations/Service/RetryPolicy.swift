@@ -41,7 +41,7 @@ struct RetryPolicy {
     private var tries: Int = 0
     private var rounds: Int = 0
     /// The group of the next try.
-    private(set) var grouping: Grouping = .anyItem
+    private(set) var grouping: Grouping = .anyItem(skips: 0)
     private(set) var doubtEndsAt: ContinuousClock.Instant?
 
     /// - Parameter doubtEndsAt: the doubt that an earlier request of the same call has left.

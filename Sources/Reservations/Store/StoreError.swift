@@ -52,6 +52,8 @@ public struct StoreError: Error, Sendable, CustomStringConvertible {
     package enum Detail: Equatable, Sendable {
         /// The batch has not decided this member.
         case leftOut
+        /// The same, for a reason that outlasts other batches, such as a blocked lock or an outage.
+        case unfit
         /// One try has used up all the time, or all the repetitions, that the call has.
         case exhausted
         /// The condition of the terms at this index does not hold.

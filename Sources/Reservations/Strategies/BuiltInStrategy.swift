@@ -6,6 +6,13 @@ protocol BuiltInStrategy: ReservationStrategy, AnyObject {
     var mixesItems: Bool { get }
     /// Where claims that go without a batch take turns; `nil` if they need not.
     var turns: ClaimQueue? { get }
+    /// How many distinct buckets a batch may have.
+    var maximumBatchBuckets: Int? { get }
+    /// How long it waits for a row; `nil` for the store's limit.
+    var lockTimeout: Duration? { get }
+
+    /// Whether it helps if its batches take turns with those that want the same buckets.
+    func mayTakeTurns(in store: any BatchingStore) -> Bool
 
     /// One try. Returns a result for each claim.
     func attempt(_ batch: ClaimBatch) async -> [StrategyResult]
@@ -15,6 +22,10 @@ extension BuiltInStrategy {
     var maximumTries: Int { 3 }
     var mixesItems: Bool { true }
     var turns: ClaimQueue? { nil }
+    var maximumBatchBuckets: Int? { nil }
+    var lockTimeout: Duration? { nil }
+
+    func mayTakeTurns(in store: any BatchingStore) -> Bool { store.canTakeTurns }
 
     /// For strategies that wrap this one. The service has its own loop, which also settles doubts and expires holds.
     func claim(_ claim: Claim, in store: any ReservationStore) async -> StrategyResult {
@@ -22,29 +33,46 @@ extension BuiltInStrategy {
         return await retry.claim { _ in GroupedAttempt(answer: await attemptAlone(claim, in: store)) }
     }
 
-    func attemptAlone(_ claim: Claim, in store: any ReservationStore) async -> StrategyResult {
-        if let turns { return await turns.attempt(claim, by: self, in: store) }
-        return await attempt(ClaimBatch(members: [BatchMember(claim)], store: store))[0]
+    func attemptAlone(_ claim: Claim, in store: any ReservationStore, stallTime: Duration? = nil) async
+        -> StrategyResult
+    {
+        let batch = ClaimBatch(members: [BatchMember(claim)], store: store, stallTime: stallTime, isAlone: true)
+        if let turns { return await turns.attempt(batch, by: self) }
+        return await attempt(batch)[0]
     }
 }
 
 /// The claims that a strategy brings to the store together.
 struct ClaimBatch: Sendable {
     var members: [BatchMember<Claim>]
-    /// A ``BatchingStore``, unless there is one member and it may wait.
+    /// A ``BatchingStore``, unless the claim is alone.
     let store: any ReservationStore
-    /// Whether it may wait for rows and locks. Otherwise the members that would have to are left out.
-    var mayWait: Bool = true
+    var mode: BatchMode = .wait
+    /// After how long a write stops holding up other calls; `nil` for never.
+    var stallTime: Duration?
+    /// Whether it is one claim that goes without the scheduler, and cannot be left out.
+    var isAlone: Bool = false
 
     /// Those of all carts, each once.
     var buckets: [Bucket] { Set(members.lazy.flatMap(\.request.cart.buckets)).sorted() }
 
+    /// The same batch with only some of its members.
+    func keeping(_ indices: [Int]) -> ClaimBatch {
+        var part = self
+        part.members = indices.map { members[$0] }
+        return part
+    }
+
     /// One transaction.
     func send(by rule: ClaimRule) async -> [StrategyResult] {
         let answers = await members.send(
-            mayWait: mayWait, one: { (claim) async throws(StoreError) in try await store.attempt(claim, by: rule) },
+            mode: mode,
+            one: { (claim) async throws(StoreError) -> ClaimAnswer? in
+                if isAlone { return try await store.attempt(claim, by: rule) }
+                return try await (store as? any BatchingStore)?.attempt(onlyMember: claim, by: rule)
+            },
             many: { (claims) async throws(StoreError) in
-                try await (store as? any BatchingStore)?.attempt(batch: claims, by: rule, mayWait: mayWait)
+                try await (store as? any BatchingStore)?.attempt(batch: claims, by: rule, mode: mode)
                     ?? claims.map { _ in nil }
             })
         return answers.map { answer in

@@ -34,24 +34,25 @@ final class ClaimQueue: Sendable {
         }
     }
 
-    func attempt(
-        _ claim: Claim, by strategy: any BuiltInStrategy, in store: any ReservationStore, hasReadStock: Bool = false
-    ) async -> StrategyResult {
+    func attempt(_ batch: ClaimBatch, by strategy: any BuiltInStrategy, hasReadStock: Bool = false) async
+        -> StrategyResult
+    {
+        let claim = batch.members[0].request
         let request: Request = (Promise(), Promise(), hasReadStock)
         async let answer: Answer? = submit(request, buckets: claim.cart.buckets)
         if await request.turn.value {
-            let results = await strategy.attempt(ClaimBatch(members: [BatchMember(claim)], store: store))
+            let results = await strategy.attempt(batch)
             request.done.fulfill(.result(results[0], buckets: claim.cart.lines.count))
         }
         switch await answer {
         case .result(let result, _): return result
         case nil: return StrategyResult(.cancelledBeforeSending)
         case .soldOut:
-            let shortages = try? await store.shortages(for: [claim]).first
+            let shortages = try? await batch.store.shortages(for: [claim]).first
             if let refusal = ClaimOutcome(final: shortages ?? []) {
                 return StrategyResult(.success(refusal), attempts: 1)
             }
-            return await attempt(claim, by: strategy, in: store, hasReadStock: true)
+            return await attempt(batch, by: strategy, hasReadStock: true)
         }
     }
 

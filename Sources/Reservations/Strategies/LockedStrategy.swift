@@ -1,5 +1,4 @@
 import RedisLocks
-import Synchronization
 
 /// Takes the distributed locks of all buckets first, and only then a database connection; the rows check the fencing token.
 ///
@@ -9,6 +8,7 @@ final class LockedStrategy: BuiltInStrategy {
     let name = "locked"
     let locks: RedisLocks
     let options: Strategy.LockOptions
+    private let batchLocks: BatchLocks
     private let breaker = CircuitBreaker()
     private let known = KnownBuckets()
     /// Enough to keep the lock busy. The others hear that it is sold out without taking it.
@@ -17,19 +17,39 @@ final class LockedStrategy: BuiltInStrategy {
     init(locks: RedisLocks, options: Strategy.LockOptions) {
         self.locks = locks
         self.options = options
+        batchLocks = BatchLocks(locks, ttl: options.ttl)
     }
 
     var maximumBuckets: Int? { locks.maximumNamesPerLock }
     /// In a Cluster, the names of different items cost a round trip each, all within one `nodeTimeout`.
     var mixesItems: Bool { !locks.isCluster }
+    var maximumBatchBuckets: Int? { mixesItems ? BatchLocks.maximumNames : maximumBuckets }
+
+    /// It has its own turn in Redis.
+    func mayTakeTurns(in store: any BatchingStore) -> Bool { true }
 
     func attempt(_ batch: ClaimBatch) async -> [StrategyResult] {
+        guard batch.mode != .wait else { return await attemptAll(batch) }
+        let indices = await batchLocks.indicesOfBlocked(names(of: batch))
+        guard !indices.isEmpty else { return await attemptAll(batch) }
+        let buckets = batch.buckets
+        let blocked = Set(indices.map { buckets[$0] })
+        let free = batch.members.indices.filter { blocked.isDisjoint(with: batch.members[$0].request.cart.buckets) }
+        var results = batch.fail(with: .unfitForBatch)
+        guard !free.isEmpty else { return results }
+        for (index, result) in zip(free, await attemptAll(batch.keeping(free))) { results[index] = result }
+        return results
+    }
+
+    private func names(of batch: ClaimBatch) -> [String] { batch.buckets.map { options.prefix + $0.lockName } }
+
+    private func attemptAll(_ batch: ClaimBatch) async -> [StrategyResult] {
         guard await known.contains(batch.buckets, in: batch.store) else {
             // The store refuses a claim for an unknown bucket. If the bucket is made just now, its row still decides.
-            return batch.members.count == 1 ? await batch.send(by: .atomic) : batch.fail(with: .leftOutOfBatch)
+            return batch.members.count == 1 ? await batch.send(by: .atomic) : batch.fail(with: .unfitForBatch)
         }
         // A cart that waited for a row under its lease would delay the buyers of its other items.
-        if batch.mayWait, let store = batch.store as? any BatchingStore, case let buckets = batch.buckets,
+        if batch.mode == .wait, let store = batch.store as? any BatchingStore, case let buckets = batch.buckets,
             buckets.first?.item != buckets.last?.item
         {
             do throws(StoreError) {
@@ -39,7 +59,7 @@ final class LockedStrategy: BuiltInStrategy {
             }
         }
         switch await tryOnce(batch) {
-        case .success(let results): return results
+        case .success(let write): return await repeatOvertaken(of: batch, after: write)
         case .failure(let error) where mayFallBack && error.code == .unavailable:
             var results = await batch.send(by: .atomic)
             for index in results.indices { results[index].fellBack = true }
@@ -48,10 +68,22 @@ final class LockedStrategy: BuiltInStrategy {
         }
     }
 
+    /// A stale fence after our own early release costs no try. The repetition keeps its lease longer, so slow writes get through.
+    private func repeatOvertaken(of batch: ClaimBatch, after write: Write) async -> [StrategyResult] {
+        var results = write.results
+        let stale = results.indices.filter { results[$0].staleFences > 0 }
+        guard write.didStall, !stale.isEmpty else { return results }
+        var rest = batch.keeping(stale)
+        rest.stallTime = batch.stallTime.map { $0 * 4 }
+        for (index, result) in zip(stale, await attemptAll(rest)) { results[index] = result.following(results[index]) }
+        return results
+    }
+
     private var mayFallBack: Bool { options.whenUnavailable == .fallback }
 
+    private typealias Write = (results: [StrategyResult], didStall: Bool)
     /// A failure means that there was no lock: `busy` when another holder has it, `unavailable` when Redis is away.
-    private typealias Try = Result<[StrategyResult], StoreError>
+    private typealias Try = Result<Write, StoreError>
 
     private func tryOnce(_ batch: ClaimBatch) async -> Try {
         // Without a fallback, every claim must wait for Redis.
@@ -60,42 +92,60 @@ final class LockedStrategy: BuiltInStrategy {
             ?? .failure(StoreError(.unavailable, "The lock's Redis servers were unreachable on the last attempt."))
     }
 
-    private final class Answers: Sendable {
-        let results = Mutex<[StrategyResult]?>(nil)
-    }
-
-    /// The transaction is committed when `withLock` releases: the next holder reads what was written.
+    /// Unless the write stalls, it is committed when `withLock` releases: the next holder reads what was written.
     private func tryWithLock(_ batch: ClaimBatch) async -> Try {
-        let names = batch.buckets.map { options.prefix + $0.lockName }
+        let names = names(of: batch)
+        var wait: Wait = batch.mode == .wait ? options.wait : .zero
+        var turn: Lease?
+        // During an outage, a batch that waited would hold up those behind it, which may fall back at once.
+        if case .takeTurn(let limit) = batch.mode, !breaker.isOpen {
+            // Long enough for a stalled write to give up its lease.
+            wait = .upTo(min(options.wait.budget, limit * 3 / 2))
+            // No bucket's name begins with a single slash.
+            turn = await batchLocks.takeTurn(options.prefix + "/turn", wait: wait)
+        }
         // The store's answers count even if the lease was lost meanwhile: the rows have checked the token.
-        let answers = Answers()
+        var write: Write?
         var lockError: (any Error)?
         do {
-            try await locks.withLock(names, ttl: options.ttl, wait: batch.mayWait ? options.wait : .zero) { lease in
+            try await batchLocks.withLock(names, wait: wait, waitsForBlocked: batch.mode == .wait) { lease in
                 breaker.close()
-                let results = await batch.send(by: .fenced(token: lease.fencingToken))
-                answers.results.withLock { $0 = results }
-                // Redis has lost its tokens: unless they are raised, every further try is refused.
-                let fences = results.compactMap {
-                    if case .success(.staleFence(_, let seen)) = $0.outcome { seen } else { nil }
-                }
-                if let seen = fences.max() { await locks.raiseTokens(of: lease, above: seen) }
+                write = await send(batch, under: lease, turn: turn)
             }
         } catch {
             lockError = error
         }
-        guard let results = answers.results.withLock({ $0 }) else {
-            return .failure(withoutLock(lockError, didWait: batch.mayWait))
+        await batchLocks.release(turn)
+        guard let write else { return .failure(withoutLock(lockError, didWait: batch.mode == .wait)) }
+        let results = zip(batch.members, write.results).map { member, result in
+            guard let error = result.error, error.code == .cancelled, !Task.isCancelled, !member.isCancelled else {
+                return result
+            }
+            // The lease was lost, and its loss cancelled the statement: not what the caller asked for.
+            let lost = StoreError(.busy, "The lock was lost before the store responded.", effect: error.effect)
+            return StrategyResult(.failure(lost), attempts: result.attempts)
         }
-        return .success(
-            zip(batch.members, results).map { member, result in
-                guard let error = result.error, error.code == .cancelled, !Task.isCancelled, !member.isCancelled else {
-                    return result
-                }
-                // The lease was lost, and its loss cancelled the statement: not what the caller asked for.
-                let lost = StoreError(.busy, "The lock was lost before the store responded.", effect: error.effect)
-                return StrategyResult(.failure(lost), attempts: result.attempts)
-            })
+        return .success((results, write.didStall))
+    }
+
+    /// A write that stalls gives up its lease and goes on. That is safe, because the rows refuse it once a later holder has written.
+    private func send(_ batch: ClaimBatch, under lease: Lease, turn: Lease?) async -> Write {
+        let stallsAt: ContinuousClock.Instant? = batch.stallTime.map { .now + $0 }
+        let watchdog = stallsAt.map { [batchLocks] instant in
+            Task.detached(priority: .high) {
+                try await Task.sleep(until: instant, clock: .continuous)
+                await batchLocks.release(lease)
+                await batchLocks.release(turn)
+            }
+        }
+        let results = await batch.send(by: .fenced(token: lease.fencingToken))
+        watchdog?.cancel()
+        // Redis has lost its tokens: unless they are raised, every further try is refused.
+        let fences = results.compactMap {
+            if case .success(.staleFence(_, let seen)) = $0.outcome { seen } else { nil }
+        }
+        if let seen = fences.max() { await locks.raiseTokens(of: lease, above: seen) }
+        return (results, stallsAt.map { $0 <= .now } ?? false)
     }
 
     private func withoutLock(_ error: (any Error)?, didWait: Bool) -> StoreError {
@@ -103,7 +153,7 @@ final class LockedStrategy: BuiltInStrategy {
             return StoreError(.cancelled, "The task was cancelled while it waited for the lock.")
         }
         // One name may be to blame, and Redis may come back while each item waits for its own lock.
-        guard didWait else { return .leftOutOfBatch }
+        guard didWait else { return error.code == .waitTimedOut ? .leftOutOfBatch : .unfitForBatch }
         switch error.code {
         // Too many wait only because Redis does not answer.
         case .overloaded where breaker.isOpen: return StoreError(.unavailable, error.message)
@@ -114,75 +164,6 @@ final class LockedStrategy: BuiltInStrategy {
             return StoreError(.unavailable, error.message)
         case .reentrant, .notHeld: return StoreError(.failed, error.message)
         default: return StoreError(error.code.leaseLossReason == nil ? .misconfigured : .busy, error.message)
-        }
-    }
-}
-
-/// Buckets that were found in the store, which keeps them for ever.
-///
-/// Only they get a lock. In a Redis Cluster its fencing tokens stay for days, so buyers who make up names could fill the server.
-private final class KnownBuckets: Sendable {
-    private let buckets = Mutex<Set<Bucket>>([])
-    /// Then it begins anew.
-    private static let most = 100_000
-
-    /// Whether the store has them all. It is asked only for new ones.
-    func contains(_ wanted: [Bucket], in store: any ReservationStore) async -> Bool {
-        let new = buckets.withLock { known in wanted.filter { !known.contains($0) } }
-        // If the store cannot tell now, the claim finds out what is wrong with it.
-        guard !new.isEmpty, let found = try? await store.states(of: new) else { return true }
-        buckets.withLock { known in
-            if known.count > Self.most { known = [] }
-            known.formUnion(found.map(\.bucket))
-        }
-        return found.count == new.count
-    }
-}
-
-/// Tells all claims of a strategy that Redis is away. Otherwise each would find out only after its whole wait, and with
-/// many claims there would be more waiters than the client accepts.
-private final class CircuitBreaker: Sendable {
-    private struct State {
-        var isOpen = false
-        var isProbing = false
-    }
-
-    private let state = Mutex(State())
-
-    /// Asks Redis; `nil` when it is away and another claim is probing it already.
-    func run<Answer>(_ body: () async -> Answer) async -> Answer? {
-        let (mayRun, isProbe) = state.withLock { state in
-            guard state.isOpen else { return (true, false) }
-            defer { state.isProbing = true }
-            return (!state.isProbing, true)
-        }
-        guard mayRun else { return nil }
-        defer { if isProbe { state.withLock { $0.isProbing = false } } }
-        return await body()
-    }
-
-    var isOpen: Bool { state.withLock { $0.isOpen } }
-
-    func open() { state.withLock { $0.isOpen = true } }
-
-    /// Somebody got a lock.
-    func close() { state.withLock { $0.isOpen = false } }
-}
-
-extension Bucket {
-    /// The name of the bucket's lock: never with the holder in it, for then it would keep nobody apart.
-    ///
-    /// No two buckets have the same: each slash of the item is written twice, and the first that stands alone ends it.
-    package var lockName: String {
-        let slash = UInt8(ascii: "/")
-        let item =
-            item.utf8.contains(slash)
-            ? String(decoding: item.utf8.flatMap { $0 == slash ? [slash, slash] : [$0] }, as: UTF8.self) : item
-        switch kind {
-        // With prefixes as they are by default, these would be the key of fencing tokens and the name of a waiting line's lock.
-        case .counted: return item.hasSameBytes(as: "fence") || item.hasPrefix("line:") ? item + "/" : item
-        case .seat: return "\(item)/seat/\(label)"
-        case .night: return "\(item)/night/\(night)"
         }
     }
 }

@@ -11,6 +11,8 @@ final class RowLockStrategy: BuiltInStrategy {
         self.rule = rule
     }
 
+    var lockTimeout: Duration? { if case .pessimistic(let timeout) = rule { timeout } else { nil } }
+
     func attempt(_ batch: ClaimBatch) async -> [StrategyResult] {
         await batch.send(by: rule)
     }
@@ -27,22 +29,23 @@ final class OptimisticStrategy: BuiltInStrategy {
         self.maximumTries = maximumTries
     }
 
+    /// The versions that a batch has read would be outdated by the time of its turn.
+    func mayTakeTurns(in store: any BatchingStore) -> Bool { false }
+
     /// Conflicts are repeated within the turn. A claim that queued again would follow a hold whose confirmation defeats it again.
     func attempt(_ batch: ClaimBatch) async -> [StrategyResult] {
         var results = await compareAndWrite(batch)
-        for round in 1..<maximumTries where batch.mayWait {
+        for round in 1..<maximumTries where batch.mode == .wait {
             let losers = results.indices.filter { results[$0].isConflict }
             // A conflict or two may only be confirmations, and the others of this process are waiting.
             guard !losers.isEmpty, await round < 3 ? true : RetryDelay().wait(after: round - 2) else { break }
-            var rest = batch
-            rest.members = losers.map { batch.members[$0] }
-            for (index, result) in zip(losers, await compareAndWrite(rest)) {
+            for (index, result) in zip(losers, await compareAndWrite(batch.keeping(losers))) {
                 results[index] = result.following(results[index])
             }
         }
         return results.map {
             $0.isConflict
-                ? StrategyResult(.failure(batch.mayWait ? defeat : .leftOutOfBatch), attempts: $0.attempts) : $0
+                ? StrategyResult(.failure(batch.mode == .wait ? defeat : .leftOutOfBatch), attempts: $0.attempts) : $0
         }
     }
 

@@ -115,6 +115,8 @@ public struct Strategy: Sendable {
         /// How long a request waits for the lock. The default is up to 5 seconds.
         ///
         /// If another holder still has the lock after that time, the request fails with ``ReservationError/Code/busy``.
+        /// The time does not include what the request has waited as a member of a batch. A cart that has waited for a
+        /// blocked bucket gets this time once more for its other buckets.
         public var wait: Wait = .upTo(.seconds(5))
         /// What happens to a request if Redis is unreachable. The default is ``Unavailability/failClosed``.
         public var whenUnavailable: Unavailability = .failClosed

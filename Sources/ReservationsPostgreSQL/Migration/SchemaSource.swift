@@ -24,7 +24,7 @@ package enum SchemaSource {
 
     /// Raise it with every step, and every change of a function. Older programs go on calling them: one with other parameters or answers gets a new name.
     /// A function that is no longer needed is not dropped at once: a call that is under way during the migration may still use it.
-    package static let revision = 9
+    package static let revision = 10
 
     /// Needed by the steps.
     package static let triggerFunctions = text(redis_locks_postgresql_triggers)

@@ -94,6 +94,9 @@ CREATE OR REPLACE FUNCTION lock_requests(
     p_members int[], p_ids uuid[], p_callers text[], p_keys text[], p_operations text[], p_fingerprints text[],
     OUT written int[], OUT existing int[]
 ) LANGUAGE plpgsql AS $$
+DECLARE
+    member int;
+    one record;
 BEGIN
     WITH keyed AS MATERIALIZED (
         SELECT DISTINCT ON (1, 2) p_callers[m] COLLATE "C" AS caller, p_keys[m] COLLATE "C" AS key, m
@@ -108,7 +111,18 @@ BEGIN
     INTO written, existing
     FROM (SELECT x.m, (x.caller, x.key) IN (SELECT i.caller, i.key FROM inserted i) AS is_new FROM keyed x OFFSET 0) k;
 EXCEPTION WHEN lock_not_available THEN
-    RETURN;
+    IF cardinality(p_members) = 1 OR coalesce(current_setting('reservations.turn_wait', true), '') = '' THEN
+        RETURN;
+    END IF;
+    -- Batches that take turns stay together, so one locked key would spoil one after the other. Leave out only its member.
+    PERFORM set_config('lock_timeout', '1ms', true);
+    FOR member IN SELECT min(m) FROM unnest(p_members) m GROUP BY p_callers[m] COLLATE "C", p_keys[m] COLLATE "C" LOOP
+        one := lock_requests(ARRAY[member], p_ids, p_callers, p_keys, p_operations, p_fingerprints);
+        written := written || one.written;
+        existing := existing || one.existing;
+    END LOOP;
+    -- Restores the lock timeout.
+    PERFORM skip_locked_rows();
 END
 $$;
 
@@ -117,7 +131,7 @@ $$;
 --   pessimistic   p_lock_timeout limits the wait for a lock
 --   optimistic    p_versions: a cart is held only if its buckets have not changed since they were read
 --   fenced        p_token: a cart is held only if its buckets have seen no greater token, and leaves this one there
--- Order of locks: requests, holders, buckets. Functions are called in assignments, which spares them an executor each.
+-- Order of locks: the turn, requests, holders, buckets. Functions are called in assignments, which spares them an executor each.
 CREATE OR REPLACE FUNCTION claim_batch(
     p_ids uuid[], p_holders text[], p_ttls bigint[], p_totals bigint[], p_limits bigint[], p_firsts int[], p_lasts int[],
     p_callers text[], p_keys text[], p_operations text[], p_fingerprints text[],
@@ -127,6 +141,8 @@ CREATE OR REPLACE FUNCTION claim_batch(
 ) LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan AS $$
 DECLARE
     is_alone CONSTANT boolean := cardinality(p_ids) = 1;
+    -- Other calls for its buckets queue behind a batch, even a batch of one. So only `claim` waits for a holder.
+    waits_for_holder CONSTANT boolean := coalesce(current_setting('reservations.waits_for_holder', true) = 'on', false);
     lines record;
     keys record;
     result record;
@@ -152,6 +168,9 @@ BEGIN
     IF cardinality(undecided) = 0 THEN
         RETURN;
     END IF;
+    IF current_setting('reservations.turn_wait', true) <> '' THEN
+        PERFORM take_turn();
+    END IF;
     -- Only a member that has its key to itself is admitted.
     keys := lock_requests(undecided, p_ids, p_callers, p_keys, p_operations, p_fingerprints);
     FOREACH m IN ARRAY undecided LOOP
@@ -165,7 +184,7 @@ BEGIN
     IF array_position(outcomes, NULL) IS NOT NULL THEN
         result := admit(
             p_ids, p_holders, p_ttls, p_totals, p_limits, p_firsts, p_lasts, p_kinds, p_items, p_labels, p_nights, p_quantities,
-            p_versions, lines.buckets, lines.allowances, p_token, is_alone, outcomes, answers);
+            p_versions, lines.buckets, lines.allowances, p_token, waits_for_holder, outcomes, answers);
         outcomes := result.outcomes;
         answers := result.answers;
         created := micros(result.moment);
@@ -201,6 +220,7 @@ CREATE OR REPLACE FUNCTION claim(
 DECLARE
     result record;
 BEGIN
+    answer := set_config('reservations.waits_for_holder', 'on', true);
     result := claim_batch(
         ARRAY[p_id], ARRAY[p_holder], ARRAY[p_ttl], ARRAY[p_total], ARRAY[p_limit], '{1}', ARRAY[cardinality(p_kinds)],
         ARRAY[p_caller], ARRAY[p_key], ARRAY[p_operation], ARRAY[p_fingerprint],

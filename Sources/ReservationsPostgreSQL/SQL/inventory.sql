@@ -101,6 +101,7 @@ BEGIN
     LEFT JOIN LATERAL (
         SELECT * FROM bucket x WHERE x.item = l.item AND x.label = l.label AND x.night = l.night OFFSET 0
     ) b ON true;
+    PERFORM await_buckets(changing) WHERE NOT p_dry_run;
     PERFORM FROM bucket b WHERE b.id = ANY (changing) AND NOT p_dry_run ORDER BY b.id FOR NO KEY UPDATE;
     RETURN QUERY
     SELECT l.place, b.capacity, b.held + b.sold
@@ -153,18 +154,21 @@ CREATE OR REPLACE FUNCTION count_stock(
 #variable_conflict use_column
 DECLARE
     v_known text;
+    ids bigint[];
     counted record;
     changes record;
 BEGIN
     IF NOT p_dry_run THEN
         PERFORM pg_advisory_xact_lock(hashtextextended(current_schema() || ':stock', 5093));
         -- With the buckets that `set_stock` will lock, to keep the order of ids.
-        PERFORM FROM bucket b WHERE b.id = ANY (ARRAY(
+        ids := ARRAY(
             SELECT x.id
             FROM unnest(p_items, p_labels, p_nights, p_capacities) WITH ORDINALITY AS l(item, label, night, capacity, place),
                 LATERAL (SELECT * FROM bucket y WHERE y.item = l.item AND y.label = l.label AND y.night = l.night OFFSET 0) x
             WHERE l.place <= p_counts OR x.capacity <> l.capacity
-        )) ORDER BY b.id FOR NO KEY UPDATE;
+        );
+        PERFORM await_buckets(ids);
+        PERFORM FROM bucket b WHERE b.id = ANY (ids) ORDER BY b.id FOR NO KEY UPDATE;
     END IF;
     v_known := (known_request(p_caller, p_key, p_operation, p_fingerprint)).outcome;
     SELECT array_agg(b.capacity ORDER BY l.place) AS before, array_agg(b.held + b.sold ORDER BY l.place) AS commitments,

@@ -3,7 +3,7 @@
 
 -- One transaction by itself. Confirms or cancels (p_kind) the members that are plain live holds, and answers a row for each.
 -- A member without a row has changed nothing, and calls `resolve`: a repetition, a conflict, a late confirmation, or one whose
--- reservation or holder somebody else has locked. So only keys and buckets are waited for, in this order.
+-- reservation or holder somebody else has locked. So only the turn, keys and buckets are waited for, in this order.
 -- After `skip_locked_rows`, a member whose bucket is locked gets no row either.
 CREATE OR REPLACE FUNCTION resolve_batch(
     p_kind text, p_ids uuid[], p_holders text[], p_actors text[],
@@ -23,6 +23,9 @@ DECLARE
 BEGIN
     -- Only the first member of each reservation takes part.
     members := ARRAY(SELECT m FROM generate_subscripts(p_ids, 1) m WHERE array_position(p_ids, p_ids[m]) = m);
+    IF current_setting('reservations.turn_wait', true) <> '' THEN
+        PERFORM take_turn();
+    END IF;
     written := coalesce((lock_requests(members, p_ids, p_callers, p_keys, p_operations, p_fingerprints)).written, '{}');
     SELECT array_agg(m), array_agg(r.id), array_agg(r.holder), array_agg(r.expires_at) INTO members, ids, holders, ends
     FROM (SELECT m FROM unnest(members) m WHERE p_keys[m] IS NULL OR m = ANY (written) OFFSET 0) w,

@@ -258,6 +258,8 @@ BEGIN
         IF buckets IS NULL THEN
             RETURN;
         END IF;
+        -- Before it locks any holds, which the buyers of its other items may need to end.
+        PERFORM await_buckets(buckets);
     END IF;
     IF buckets IS NULL THEN
         LOOP

@@ -16,13 +16,51 @@ CREATE OR REPLACE FUNCTION skips_locked_rows() RETURNS boolean LANGUAGE sql STAB
     SELECT coalesce(current_setting('reservations.skips_locked', true) = 'on', false)
 $$;
 
+-- The same as `skip_locked_rows`, and the batch first waits up to p_wait for its turn. Popular rows are nearly always locked by
+-- some batch, so batches that did not take turns would skip most of their members.
+CREATE OR REPLACE FUNCTION request_turn(p_wait text, p_slow_transaction text) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+    PERFORM skip_locked_rows(), set_config('reservations.turn_wait', p_wait, true),
+        set_config('reservations.slow_transaction', p_slow_transaction, true);
+END
+$$;
+
+CREATE OR REPLACE FUNCTION turn_lock() RETURNS bigint LANGUAGE sql STABLE AS $$
+    SELECT hashtextextended(current_schema(), 5095)
+$$;
+
+-- The transaction that has the turn, or ''.
+CREATE OR REPLACE FUNCTION turn_holder() RETURNS text LANGUAGE sql AS $$
+    SELECT coalesce(min(l.virtualtransaction), '') FROM pg_locks l
+    WHERE l.locktype = 'advisory' AND l.granted AND (l.classid::bigint << 32 | l.objid::bigint) = (SELECT turn_lock())
+        AND l.database = (SELECT d.oid FROM pg_database d WHERE d.datname = current_database())
+$$;
+
+-- Takes the turn, before any other lock. It only saves work, so after a timeout the batch goes on without it. The client passes
+-- the transaction that had it then to its next `request_turn`, so that one with a silent connection is waited for only once.
+-- The SET clause restores the lock timeout at the end.
+CREATE OR REPLACE FUNCTION take_turn() RETURNS void LANGUAGE plpgsql SET lock_timeout = '20ms' AS $$
+DECLARE
+    slow CONSTANT text := current_setting('reservations.slow_transaction');
+BEGIN
+    IF slow <> '' AND slow = turn_holder() THEN
+        RETURN;
+    END IF;
+    PERFORM set_config('lock_timeout', current_setting('reservations.turn_wait'), true),
+        set_config('reservations.slow_transaction', '', true);
+    PERFORM pg_advisory_xact_lock(turn_lock());
+EXCEPTION WHEN lock_not_available THEN
+    PERFORM set_config('reservations.slow_transaction', turn_holder(), true);
+END
+$$;
+
 -- Locks the buckets that are free, and returns the others.
 CREATE OR REPLACE FUNCTION lock_free_buckets(p_ids bigint[]) RETURNS bigint[] LANGUAGE plpgsql
     SET plan_cache_mode = force_generic_plan AS $$
 DECLARE
     locked CONSTANT bigint[] := ARRAY(SELECT b.id FROM bucket b WHERE b.id = ANY (p_ids) FOR NO KEY UPDATE SKIP LOCKED);
 BEGIN
-    RETURN ARRAY(SELECT b.id FROM bucket b WHERE b.id = ANY (p_ids) AND b.id <> ALL (locked) ORDER BY b.id);
+    RETURN ARRAY(SELECT b.id FROM bucket b WHERE b.id = ANY (p_ids) EXCEPT SELECT unnest(locked) ORDER BY 1);
 END
 $$;
 

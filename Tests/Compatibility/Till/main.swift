@@ -28,7 +28,8 @@ func answer(_ words: [String], _ store: any QueueingReservationStore) async thro
                     var sold = 0
                     for number in 0..<24 {
                         let holder = "till \(buyer) \(number)"
-                        let cart = [Line(.counted("item \(number % 12)"))]
+                        let extras = (0..<number % 4).map { Line(.counted("extra \($0)")) }
+                        let cart = [Line(.counted("item \(number % 12)"))] + extras
                         do throws(ReservationError) {
                             _ = try await service.confirm(service.reserve(cart, for: holder, key: "k").id, for: holder)
                             sold += 1

@@ -63,7 +63,7 @@ struct GroupCommitTests {
             #expect(crowd.probe.writes == [1, 2, 1, 1])
             try await store.migrate()
             #expect(
-                try await store.attempt(batch: [claim(), claim()], by: .atomic, mayWait: true).allSatisfy { $0 != nil })
+                try await store.attempt(batch: [claim(), claim()], by: .atomic, mode: .wait).allSatisfy { $0 != nil })
         }
     }
 
@@ -76,13 +76,13 @@ struct GroupCommitTests {
                 var ids: [ReservationID] = []
                 for batch in 0..<4 {
                     let claims = (0..<250).map { claim(limit: 10, by: "\(name) \(batch) \($0)") }
-                    _ = try await store.attempt(batch: claims, by: .atomic, mayWait: true)
+                    _ = try await store.attempt(batch: claims, by: .atomic, mode: .wait)
                     ids += claims.map(\.id)
                 }
                 return ids
             }
             let sales = try await fill("earlier").map { Resolution(id: $0, holder: nil, kind: .confirm, actor: "x") }
-            _ = try await store.resolve(batch: sales, mayWait: true)
+            _ = try await store.resolve(batch: sales, mode: .wait)
             _ = try await store.client.run(
                 [Statement("VACUUM ANALYZE reservation", isPrepared: false)], mayCommit: true)
             _ = try await fill("buyer")
@@ -116,11 +116,11 @@ struct GroupCommitTests {
                 let claims = (0..<500).map { claim(key: "click", by: "\(name) \($0)") }
                 _ = try await store.enqueue(claims, in: 0, limits: limits)
                 let holds = (0..<500).map { claim(by: "\(name) \($0)") }
-                _ = try await store.attempt(batch: holds, by: .atomic, mayWait: true)
+                _ = try await store.attempt(batch: holds, by: .atomic, mode: .wait)
                 return holds.map(\.id)
             }
             let sales = try await fill("earlier").map { Resolution(id: $0, holder: nil, kind: .confirm, actor: "x") }
-            _ = try await store.resolve(batch: sales, mayWait: true)
+            _ = try await store.resolve(batch: sales, mode: .wait)
             _ = try await store.client.query("UPDATE request SET state = 'withdrawn'")
             let vacuum = Statement("VACUUM ANALYZE reservation, request", isPrepared: false)
             _ = try await store.client.run([vacuum], mayCommit: true)

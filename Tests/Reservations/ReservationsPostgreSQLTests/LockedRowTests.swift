@@ -10,26 +10,6 @@ import Testing
 struct LockedRowTests {
     private static let lock = "SELECT FROM bucket WHERE item LIKE 'locked%' FOR UPDATE"
 
-    private func withShop(
-        _ body: (ShopChecker, PostgreSQLReservationStore, Bystander) async throws -> Void
-    ) async throws {
-        let settings = ["application_name": freshSchema(), "idle_in_transaction_session_timeout": "0"]
-        let schema = freshSchema()
-        let configure = { (configuration: inout PostgreSQLReservationStore.Configuration) in
-            configuration.lockTimeout = .seconds(400)
-            configuration.statementTimeout = .seconds(500)
-            configuration.acquireTimeout = .seconds(400)
-            configuration.schema = schema
-        }
-        try await withStore(settings: settings, configure) { store in
-            let shop = try ShopChecker(Rig(PostgreSQLHarness(postgres: store)))
-            try await withClient(schema: schema, { $0.settings = settings }) { client in
-                try await body(shop, store, Bystander(client: client))
-            }
-            try await shop.rig.expectCleanAudit()
-        }
-    }
-
     private func claim(_ buckets: Bucket..., by holder: String) -> Claim {
         Claim(
             id: .make(), holder: holder, cart: Cart(trusted: buckets.map { Line($0) }), ttl: .seconds(600),
@@ -39,15 +19,15 @@ struct LockedRowTests {
 
     @Test("A skipped bucket is neither free nor sold out, and takes no units from its neighbours")
     func skipped() async throws {
-        try await withShop { shop, store, bystander in
+        try await withPatientShop { shop, store, bystander in
             var stocked: [Bucket] = []
             for item in ["locked 1", "a", "locked 2", "b", "locked 3"] { stocked.append(try await shop.stock(item, 1)) }
             let items = stocked
             let claims = [0, 2, 4, 1].map { claim(items[$0], by: "buyer \($0)") }
             let carts = [claim(items[3], items[4], by: "cart"), claim(items[3], by: "last")]
             let answers = try await bystander.during([Self.lock], commits: false) {
-                try await store.attempt(batch: claims + carts, by: .atomic, mayWait: false)
-                    + store.attempt(batch: [claims[0]], by: .atomic, mayWait: false)
+                try await store.attempt(batch: claims + carts, by: .atomic, mode: .skip)
+                    + store.attempt(batch: [claims[0]], by: .atomic, mode: .skip)
             }
             #expect(answers.map { $0 != nil } == [false, false, false, true, false, true, false])
             #expect(try await store.states(of: items).map(\.held) == [1, 1, 0, 0, 0])
@@ -62,10 +42,10 @@ struct LockedRowTests {
             "SELECT begin_request('ann', 'click', 'reserve', 'f', gen_random_uuid(), NULL)",
         ])
     func holderOrKey(statement: String) async throws {
-        try await withShop { shop, store, bystander in
+        try await withPatientShop { shop, store, bystander in
             let claim = claim(try await shop.stock("a", 1), by: "ann")
             let answers = try await bystander.during([statement], commits: false) {
-                try await store.attempt(batch: [claim], by: .pessimistic(lockTimeout: .seconds(400)), mayWait: false)
+                try await store.attempt(batch: [claim], by: .pessimistic(lockTimeout: .seconds(400)), mode: .skip)
             }
             #expect(answers == [nil])
         }
@@ -73,7 +53,7 @@ struct LockedRowTests {
 
     @Test("A batch of confirmations leaves out those of a locked bucket, and the sweeper passes over it")
     func confirmationsAndSweeper() async throws {
-        try await withShop { shop, store, bystander in
+        try await withPatientShop { shop, store, bystander in
             let items = [try await shop.stock("locked", 9), try await shop.stock("free", 9)]
             var confirmations: [Resolution] = []
             for item in items {
@@ -84,7 +64,7 @@ struct LockedRowTests {
             }
             try await bystander.during([Self.lock], commits: false) { [confirmations] () async throws in
                 #expect(
-                    try await store.resolve(batch: confirmations, mayWait: false).map { $0 != nil } == [false, true])
+                    try await store.resolve(batch: confirmations, mode: .skip).map { $0 != nil } == [false, true])
                 #expect(try await store.expire(nil, limit: 1).map(\.lines) == [[Line(items[1])]])
             }
             #expect(try await !store.hasRequest(RequestName(caller: "ann", key: "locked")))
@@ -96,7 +76,7 @@ struct LockedRowTests {
         "More locked items than connections delay no buyer of another item",
         arguments: ["hold", "confirm", "cancel", "return", "change", "restock"])
     func manyLocked(call: String) async throws {
-        try await withShop { shop, _, bystander in
+        try await withPatientShop { shop, _, bystander in
             let free = try await shop.stock("free", 99)
             var holds: [Reservation] = []
             for number in 0..<25 {
@@ -135,7 +115,7 @@ struct LockedRowTests {
 
     @Test("Under `locked`, a cart that waits for a row holds no lease on its other item")
     func lease() async throws {
-        try await withShop { shop, store, bystander in
+        try await withPatientShop { shop, store, bystander in
             let bed = try LockTestBed()
             var configuration = ReservationService.Configuration()
             configuration.strategy = .locked(bed.locks)
@@ -155,7 +135,7 @@ struct LockedRowTests {
 
     @Test("An expired cart with a locked bucket keeps no other expired hold from being released")
     func expiredCart() async throws {
-        try await withShop { shop, _, bystander in
+        try await withPatientShop { shop, _, bystander in
             let free = try await shop.stock("free", 2)
             try await shop.outlive(shop.hold(Line(free), Line(shop.stock("locked", 1))))
             try await shop.outlive(shop.hold(Line(free)))
@@ -168,7 +148,7 @@ struct LockedRowTests {
 
     @Test("Until the schema is migrated, batches have one item")
     func notMigrated() async throws {
-        try await withShop { shop, store, _ in
+        try await withPatientShop { shop, store, _ in
             _ = try await store.client.query("DROP FUNCTION skip_locked_rows, function_revision")
             let cart = [Line(try await shop.stock("a", 9)), Line(try await shop.stock("b", 9))]
             #expect(try await shop.service.reserve(cart, for: "ann", key: "click").state == .held)
@@ -180,7 +160,7 @@ struct LockedRowTests {
 
     @Test("A hall sees the seats that a slow transaction has put on sale, or taken off", arguments: [true, false])
     func slowImport(isAdding: Bool) async throws {
-        try await withShop { shop, store, bystander in
+        try await withPatientShop { shop, store, bystander in
             let other = try await shop.stock("other", 9)
             let seats = (0..<60).map { row in
                 let location = SeatLocation(row: "\(row)", position: 1, rowOrder: row)

@@ -10,7 +10,7 @@ struct LostAnswerTests {
     enum Step: String, CaseIterable, Sendable {
         case reserve, confirm, cancel
 
-        var function: String { self == .reserve ? "FROM claim(" : "FROM resolve(" }
+        var function: String { self == .reserve ? "FROM claim_batch(" : "FROM resolve(" }
 
         /// Always with the same key.
         func perform(_ service: ReservationService, _ id: ReservationID?) async throws -> Reservation {

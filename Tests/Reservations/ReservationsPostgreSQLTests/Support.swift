@@ -61,6 +61,27 @@ func withStore(
     try result.get()
 }
 
+/// A shop in which no lock times out, and another client of its database.
+func withPatientShop(
+    _ body: (ShopChecker, PostgreSQLReservationStore, Bystander) async throws -> Void
+) async throws {
+    let settings = ["application_name": freshSchema(), "idle_in_transaction_session_timeout": "0"]
+    let schema = freshSchema()
+    let configure = { (configuration: inout PostgreSQLReservationStore.Configuration) in
+        configuration.lockTimeout = .seconds(400)
+        configuration.statementTimeout = .seconds(500)
+        configuration.acquireTimeout = .seconds(400)
+        configuration.schema = schema
+    }
+    try await withStore(settings: settings, configure) { store in
+        let shop = try ShopChecker(Rig(PostgreSQLHarness(postgres: store)))
+        try await withClient(schema: schema, { $0.settings = settings }) { client in
+            try await body(shop, store, Bystander(client: client))
+        }
+        try await shop.rig.expectCleanAudit()
+    }
+}
+
 /// A claim of shirts.
 func claim(_ quantity: Int = 1, key: String? = nil, limit: Int? = nil, by holder: String = "ann") -> Claim {
     Claim(
@@ -79,7 +100,7 @@ func expectWaiters(_ count: Int, _ store: PostgreSQLReservationStore) async thro
     while ContinuousClock.now - start < .seconds(30) {
         let rows = try await store.client.query(
             """
-            SELECT FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND query LIKE '%claim(%'
+            SELECT FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND query ~ 'claim(_batch)?[(]'
                 AND pid IN (SELECT pid FROM pg_locks WHERE relation = 'bucket'::regclass)
             """)
         if rows.affected == count { return }

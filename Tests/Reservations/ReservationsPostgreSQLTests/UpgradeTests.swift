@@ -22,7 +22,7 @@ struct UpgradeTests {
                 ],
                 "Add a step, and its digest.")
             #expect(
-                (SchemaSource.revision, digests.last) == (9, "2b4695c93bc8ab35b6ff594f24cd4907"),
+                (SchemaSource.revision, digests.last) == (10, "208280aa53d2a8bd9a7449efdef3c8cf"),
                 "Raise the revision, and write both here.")
         }
     }

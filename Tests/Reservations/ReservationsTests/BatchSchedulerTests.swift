@@ -4,6 +4,7 @@ import Testing
 
 /// A step is an event, then `>`, then the batches that it starts. `+ann:ab` adds the call `ann` for the buckets `a` and `b`.
 /// `-ann` ends the batch that has `ann`, `!ann` makes her leave, and `@500` is a tick at that millisecond.
+/// `?8` stands for eight lone calls that are skipped, and `bob/400` for a batch that waits up to 400 ms for its turn.
 @Suite("The scheduler's decisions")
 struct BatchSchedulerTests {
     struct Case: CustomTestStringConvertible {
@@ -53,7 +54,24 @@ struct BatchSchedulerTests {
         Case(
             "Several batches start when their buckets become free", BatchLimits(places: 3, members: 1),
             "+cart:ab > cart", "+ann:a >", "+bob:b >", "-cart > ann bob"),
+        Case("A few skips start no turns", turns, "?7 >", "+ann:a > ann", "+bob:b > bob"),
+        Case(
+            "After many skips, a lone call still goes at once, and the others form one batch behind it", turns,
+            "?8 >", "+ann:a > ann/400", "+bob:b > @500", "+cid:c >", "-ann > bob,cid/400"),
+        Case(
+            "Batches run side by side again after a while, until they overlap again", turns,
+            "?8 >", "@3000 >", "+ann:a > ann", "+bob:b > bob", "?8 >", "+cid:c > cid/400"),
+        Case(
+            "A batch that may be waiting for a row does not take the place for turns", turns,
+            "+ann:a > ann", "?8 >", "+bob:b > bob/400"),
+        Case(
+            "In a long queue, a batch waits longer for its turn, and stalls later", turns,
+            "?8 >", "+ann:a > ann/400", "@400 >", "-ann >", "+bob:b > bob/800", "+cid:c > @1400", "@1400 > cid/800",
+            "-cid >", "+dan:d > dan/400"),
+        Case("Other lanes take no turns", BatchLimits(places: 2), "?8 >", "+ann:a > ann", "+bob:b > bob"),
     ]
+
+    private static let turns = BatchLimits(places: 4, stallTime: .milliseconds(500), mayTakeTurns: true)
 
     private typealias Scheduler = BatchScheduler<String, String>
     private let start = ContinuousClock.now
@@ -73,6 +91,11 @@ struct BatchSchedulerTests {
                 actions = scheduler.add(name, buckets: buckets, to: "lane", limits: test.limits, at: now)
             case "-":
                 actions = scheduler.finish(try #require(batches.first { $0.calls.contains(name) }), in: "lane", at: now)
+            case "?":
+                for _ in 0..<(try #require(Int(name))) {
+                    let lone = scheduler.add("", buckets: [0], to: "lane", limits: test.limits, at: now).start[0]
+                    _ = scheduler.finish(lone, in: "lane", skipped: 1, at: now)
+                }
             case "!": scheduler.removeFirst(from: "lane") { $0 == name }
             default:
                 now = start + .milliseconds(try #require(Int(name)))
@@ -80,9 +103,20 @@ struct BatchSchedulerTests {
             }
             batches += actions.start
             let tick = actions.tickAt.map { ["@\(Int(($0 - start) / .milliseconds(1)))"] } ?? []
-            let words = ["\(event) >"] + actions.start.map { $0.calls.joined(separator: ",") } + tick
+            let words = ["\(event) >"] + actions.start.map(Self.text) + tick
             #expect(words.joined(separator: " ") == step)
         }
+    }
+
+    private static func text(of batch: Scheduler.Batch) -> String {
+        batch.calls.joined(separator: ",") + (batch.role.turnWait.map { "/\(Int($0 / .milliseconds(1)))" } ?? "")
+    }
+
+    @Test("Turns begin only if a good share of the members is skipped", arguments: [(20, false), (30, true)])
+    func share(skipped: Int, takesTurns: Bool) {
+        var policy = TurnPolicy()
+        for _ in 0..<50 { policy.record(members: 100, skipped: skipped, at: start) }
+        #expect(policy.takesTurns(at: start) == takesTurns)
     }
 
     @Test("Lanes are independent, and one ends with its last batch")
@@ -90,7 +124,7 @@ struct BatchSchedulerTests {
         var scheduler = Scheduler()
         let first = scheduler.add("ann", buckets: [1], to: "one", limits: BatchLimits(), at: start).start
         let second = scheduler.add("bob", buckets: [1], to: "other", limits: BatchLimits(), at: start).start
-        #expect((first + second).map(\.isOnly) == [true, true])
+        #expect((first + second).map(\.role) == [.only, .only])
         _ = scheduler.finish(try #require(first.first), in: "one", at: start)
         #expect(!scheduler.isActive("one") && scheduler.isActive("other"))
     }

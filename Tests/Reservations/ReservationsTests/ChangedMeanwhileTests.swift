@@ -24,12 +24,12 @@ private struct HookedStore: StoreWrapper, SeatingStore, BatchingStore {
         try await hooked("claim " + claim.cart.buckets[0].label, memory.claim(claim, by: rule))
     }
 
-    func attempt(batch: [Claim], by rule: ClaimRule, mayWait: Bool) async throws(StoreError) -> [ClaimAnswer?] {
-        try await memory.attempt(batch: batch, by: rule, mayWait: mayWait)
+    func attempt(batch: [Claim], by rule: ClaimRule, mode: BatchMode) async throws(StoreError) -> [ClaimAnswer?] {
+        try await memory.attempt(batch: batch, by: rule, mode: mode)
     }
 
-    func resolve(batch: [Resolution], mayWait: Bool) async throws(StoreError) -> [ResolutionOutcome?] {
-        try await memory.resolve(batch: batch, mayWait: mayWait)
+    func resolve(batch: [Resolution], mode: BatchMode) async throws(StoreError) -> [ResolutionOutcome?] {
+        try await memory.resolve(batch: batch, mode: mode)
     }
 
     func buckets(of ids: [ReservationID]) async throws(StoreError) -> [[Bucket]] { try await memory.buckets(of: ids) }

@@ -84,6 +84,6 @@ struct RetryPolicyTests {
             _ = policy.next(after: event, at: Self.start)
             return policy.grouping
         }
-        #expect(groups == [.anyItem, .anyItemAgain, .sameItems, .sameCart])
+        #expect(groups == [.anyItem(skips: 0), .anyItem(skips: 1), .sameItems, .sameCart])
     }
 }

@@ -109,10 +109,13 @@ struct MixedShop {
         await store.close()
     }
 
-    /// The release sells twelve items, while this process sells them in batches of several items.
+    /// The release sells twelve items, while this process sells them in batches of several items. Each cart also has
+    /// up to three popular extras, so that the batches of both processes overlap.
     private func sellSeveralItems() async throws {
         let items: [Bucket] = (0..<12).map { .counted("item \($0)") }
         try await service.inventory.set(items.map { StockLevel($0, capacity: 60) }, actor: "test")
+        let extras: [Bucket] = (0..<3).map { .counted("extra \($0)") }
+        try await service.inventory.set(extras.map { StockLevel($0, capacity: 1_000) }, actor: "test")
         try commands.fileHandleForWriting.write(contentsOf: Data("rush\n".utf8))
         let sales: [Reservation] = try await withThrowingTaskGroup(of: [Reservation].self) { [service] group in
             for buyer in 0..<48 {
@@ -121,8 +124,9 @@ struct MixedShop {
                     for number in 0..<12 {
                         let holder = "buyer \(buyer) \(number)"
                         do throws(ReservationError) {
-                            let hold = try await service.reserve(
-                                [Line(items[(buyer + number) % 12])], for: holder, key: "k")
+                            let index = (buyer + number) % 12
+                            let cart = [items[index]] + extras.prefix(index % 4)
+                            let hold = try await service.reserve(cart.map { Line($0) }, for: holder, key: "k")
                             sales.append(try await service.confirm(hold.id, for: holder))
                         } catch {
                             guard error.code.name == "out-of-stock" else { throw error }
@@ -137,6 +141,7 @@ struct MixedShop {
         let said = String(decoding: answers.fileHandleForReading.availableData, as: UTF8.self)
         try same(said, "\(720 - sales.count)\n", "What the release has sold")
         try same(Set(try await store.states(of: items).map(\.sold)), [60], "Sold units")
+        try same(try await store.states(of: extras).map(\.sold), [540, 360, 180], "Sold extras")
         let batches = Dictionary(grouping: sales, by: \.createdAt).values
         try check(batches.contains { Set($0.map(\.lines)).count > 1 }, "No batch had several items.")
     }

@@ -19,8 +19,7 @@ enum BatchChecks {
     private static func send(_ claims: [Claim], by rule: ClaimRule = .atomic, _ rig: Rig) async throws -> [ClaimOutcome]
     {
         var outcomes: [ClaimOutcome] = []
-        for (claim, answer) in zip(claims, try await rig.batchingStore.attempt(batch: claims, by: rule, mayWait: true))
-        {
+        for (claim, answer) in zip(claims, try await rig.batchingStore.attempt(batch: claims, by: rule, mode: .wait)) {
             if let answer {
                 outcomes.append(answer.outcome)
             } else {
@@ -144,7 +143,7 @@ enum BatchChecks {
                 id: id, holder: holder, kind: .confirm, actor: holder,
                 request: RequestKey(caller: holder, key: payment, operation: "confirm", fingerprint: "1"))
         }
-        let answers = try await rig.batchingStore.resolve(batch: resolutions, mayWait: true)
+        let answers = try await rig.batchingStore.resolve(batch: resolutions, mode: .wait)
         try check(answers[0] != nil && answers[6] != nil, "A plain confirmation was left out.")
         var outcomes: [ResolutionOutcome] = []
         for (resolution, answer) in zip(resolutions, answers) {

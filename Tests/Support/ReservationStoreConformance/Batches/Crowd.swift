@@ -12,6 +12,8 @@ package final class BatchProbe: StoreWrapper, BatchingStore {
     private let locked: Mutex<(buckets: Set<Bucket>, gate: Gate)> = Mutex(([], Gate()))
     private let silence: Mutex<Gate?> = Mutex(nil)
     private let waits: Tally = Tally()
+    /// Counts the batches of claims that took a turn.
+    let turns: Tally = Tally()
     private let reads: Tally = Tally()
 
     /// - Parameter after: its error comes although the write has taken effect.
@@ -59,14 +61,16 @@ package final class BatchProbe: StoreWrapper, BatchingStore {
         }
     }
 
-    package func attempt(batch: [Claim], by rule: ClaimRule, mayWait: Bool) async throws(StoreError) -> [ClaimAnswer?] {
-        if mayWait { await waitForRows(of: batch) }
-        let sent = batch.filter { mayWait || !isLocked($0) }
+    package func attempt(batch: [Claim], by rule: ClaimRule, mode: BatchMode) async throws(StoreError) -> [ClaimAnswer?]
+    {
+        if case .takeTurn = mode { turns.add() }
+        if mode == .wait { await waitForRows(of: batch) }
+        let sent = batch.filter { mode == .wait || !isLocked($0) }
         var answers = try await write(batch.map(\.holder), batch.flatMap(\.cart.buckets)) {
             () async throws(StoreError) in
-            sent.isEmpty ? [] : try await batching.attempt(batch: sent, by: rule, mayWait: mayWait)
+            sent.isEmpty ? [] : try await batching.attempt(batch: sent, by: rule, mode: mode)
         }[...]
-        return batch.map { mayWait || !isLocked($0) ? answers.removeFirst() : nil }
+        return batch.map { mode == .wait || !isLocked($0) ? answers.removeFirst() : nil }
     }
 
     package func resolve(_ resolution: Resolution) async throws(StoreError) -> ResolutionOutcome {
@@ -75,10 +79,10 @@ package final class BatchProbe: StoreWrapper, BatchingStore {
         }
     }
 
-    package func resolve(batch: [Resolution], mayWait: Bool) async throws(StoreError) -> [ResolutionOutcome?] {
+    package func resolve(batch: [Resolution], mode: BatchMode) async throws(StoreError) -> [ResolutionOutcome?] {
         try await write(batch.map(\.actor), batching.buckets(of: batch.map(\.id)).flatMap(\.self)) {
             () async throws(StoreError) in
-            try await batching.resolve(batch: batch, mayWait: mayWait)
+            try await batching.resolve(batch: batch, mode: mode)
         }
     }
 

@@ -7,6 +7,8 @@ enum ManyItemChecks {
         ConformanceCheck("A batch of several items whose answer is lost is found done", lostAnswer),
         ConformanceCheck("A bad or a cancelled member affects no buyer of another item", badMember),
         ConformanceCheck("More locked items than places delay no other item", lockedItems),
+        ConformanceCheck("Carts that take turns beside locked items get all free units, and no more", turns),
+        ConformanceCheck("A silent batch of many items delays only its own calls", silentBatch),
         ConformanceCheck("Stalled batches give up their places without another call", stalledBatches),
         ConformanceCheck("Confirmations and cancellations of several items go in one write", resolutions),
         ConformanceCheck("Silent look-ups delay only their own confirmations", silentLookups),
@@ -81,6 +83,32 @@ enum ManyItemChecks {
         try same(await crowd.answers([crowd.buy([Line(free)], as: "ann")]), ["held"], "The free item")
         lock.open()
         try same(Set(await crowd.answers(blocked)), ["held"], "The locked items")
+    }
+
+    private static func turns(_ rig: Rig) async throws {
+        let items = try await stock(rig, 40)
+        let popular = try await rig.stock(.counted("popular"), 15)
+        let crowd = try Crowd(rig)
+        let lock = crowd.probe.lock(Array(items[..<20]))
+        defer { lock.open() }
+        let blocked = items[..<20].map { crowd.buy([Line($0)], as: $0.item) }
+        try await crowd.wait("all wait for their rows") { crowd.probe.rowWaits == 20 }
+        let answers = await crowd.answers(items[20...].map { crowd.buy([Line($0), Line(popular)], as: $0.item) })
+        try same([answers.count { $0 == "held" }, answers.count { $0 == "out-of-stock" }], [15, 5], "The answers")
+        try same(crowd.probe.turns.value > 0, rig.strategy.name != "optimistic", "Whether batches took turns")
+        lock.open()
+        try same(Set(await crowd.answers(blocked)), ["held"], "The locked items")
+    }
+
+    private static func silentBatch(_ rig: Rig) async throws {
+        let items = try await stock(rig, 12)
+        let crowd = try Crowd(rig, configure: { $0.stallTime = .milliseconds(50) })
+        let silent = crowd.buy(items.map { Line($0) }, as: "first")
+        try await crowd.wait("it is sent") { crowd.probe.writes == [1] }
+        let answers = await crowd.answers(items.map { crowd.buy([Line($0)], as: $0.item) })
+        try await crowd.release(whenWaiting: 0)
+        try same(Set(answers + (await crowd.answers([silent]))), ["held"], "The answers")
+        try same(Set(try await rig.store.states(of: items).map(\.held)), [2], "Held units")
     }
 
     private static func stalledBatches(_ rig: Rig) async throws {

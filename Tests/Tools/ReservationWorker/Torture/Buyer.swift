@@ -18,7 +18,7 @@ import TestSupport
 /// decided LINE TOKEN FROM    it has decided on a batch of its line that was read from there
 /// rewinding LINE TOKEN       it is about to set its line back
 /// inside                     it has a lock, and is about to write under it
-/// batch KIND                 several claims, resolutions or items have gone to the store together
+/// batch KIND                 several claims, resolutions or items have gone to the store together, or a batch has taken turns
 /// stale                      a row has refused a write, for a greater token was there
 /// order JSON                 a regular's receipt
 /// broken SENTENCE            something that must never be
@@ -151,9 +151,10 @@ struct Buyer {
     private func purchase(_ holder: String) async {
         say("asking \(holder)")
         var dice = SeededGenerator(seed: UInt64(truncatingIfNeeded: Fingerprint.digest(of: [holder])))
-        let lines = (0..<Int.random(in: 1...3, using: &dice)).map { _ in
-            Line(
-                .counted("item \(Int.random(in: 0..<items, using: &dice))"), quantity: .random(in: 1...2, using: &dice))
+        let lines = (0..<Int.random(in: 1...4, using: &dice)).map { _ in
+            // Roughly by Zipf's law.
+            let item = Int(pow(Double(items + 1), .random(in: 0..<1, using: &dice))) - 1
+            return Line(.counted("item \(item)"), quantity: .random(in: 1...2, using: &dice))
         }
         let isTwice = Int.random(in: 0..<6, using: &dice) == 0
         let fate = Int.random(in: 0..<10, using: &dice)
@@ -235,9 +236,9 @@ private struct LateStore: StoreWrapper, BatchingStore {
         return try await inner.resolve(resolution)
     }
 
-    func resolve(batch: [Resolution], mayWait: Bool) async throws(StoreError) -> [ResolutionOutcome?] {
+    func resolve(batch: [Resolution], mode: BatchMode) async throws(StoreError) -> [ResolutionOutcome?] {
         if batch.count > 1 { say("batch resolutions") }
-        return try await batching.resolve(batch: batch, mayWait: mayWait)
+        return try await batching.resolve(batch: batch, mode: mode)
     }
 
     func buckets(of ids: [ReservationID]) async throws(StoreError) -> [[Bucket]] { try await batching.buckets(of: ids) }
@@ -251,11 +252,12 @@ private struct LateStore: StoreWrapper, BatchingStore {
         return outcome
     }
 
-    func attempt(batch: [Claim], by rule: ClaimRule, mayWait: Bool) async throws(StoreError) -> [ClaimAnswer?] {
+    func attempt(batch: [Claim], by rule: ClaimRule, mode: BatchMode) async throws(StoreError) -> [ClaimAnswer?] {
         if batch.count > 1 { say("batch claims") }
-        if !mayWait, Set(batch.map(\.cart.buckets[0].item)).count > 1 { say("batch items") }
+        if case .takeTurn = mode { say("batch turns") }
+        if mode != .wait, Set(batch.map(\.cart.buckets[0].item)).count > 1 { say("batch items") }
         let answers = try await late(under: rule) { () async throws(StoreError) in
-            try await batching.attempt(batch: batch, by: rule, mayWait: mayWait)
+            try await batching.attempt(batch: batch, by: rule, mode: mode)
         }
         for case .staleFence? in answers.map({ $0?.outcome }) { say("stale") }
         return answers

@@ -36,8 +36,8 @@ struct Torture {
 
     private static let lineStrategies = ["queued", "queued", "queued", "atomic"]
     private static let strategies = ["locked", "locked", "fallback", "atomic", "pessimistic", "optimistic"]
-    /// Few, so that all want the same. Of the first two there is too little for everybody.
-    private static let capacities = [200, 500, 1_000_000, 1_000_000, 1_000_000]
+    /// From the most popular item to the rarest. Of the second and third there is too little for everybody.
+    private static let capacities = [1_000_000, 200, 300] + Array(repeating: 1_000_000, count: 27)
 
     private init(_ kind: StoreKind, _ options: Options) throws {
         self.kind = kind
@@ -197,7 +197,7 @@ struct Torture {
         }
     }
 
-    private var lacksBatches: Bool { !isLine && book.all.groupCommits.count < 3 }
+    private var lacksBatches: Bool { !isLine && book.all.groupCommits.count < 4 }
 
     private var lacksParties: Bool { !book.all.held.contains { $0.holder.hasPrefix(TortureHall.partyPrefix) } }
 

@@ -1,0 +1,31 @@
+/// Decides whether batches take turns with those of other lanes and processes, or run side by side.
+///
+/// Turns begin when about a quarter of the members are skipped. They hide whether batches still overlap, so they end after a while.
+struct TurnPolicy {
+    private static let period: Duration = .seconds(3)
+    private static let waits: ClosedRange<Duration> = .milliseconds(400) ... .seconds(2)
+    /// The score of eight skipped members in a row.
+    private static let threshold: Int = 24
+
+    /// A skipped member adds 3, and any other member subtracts 1.
+    private var score: Int = 0
+    /// How long a batch waits for its turn. It follows the length of the queue: in a busy shop, batches that gave up would lock
+    /// rows during the turns of others.
+    private(set) var wait: Duration = waits.lowerBound
+    private var end: ContinuousClock.Instant?
+
+    func takesTurns(at now: ContinuousClock.Instant) -> Bool { end.map { now < $0 } ?? false }
+
+    /// - Parameter duration: of a batch that took a turn, with its wait.
+    mutating func record(duration: Duration) {
+        wait = min(max(duration * 2, Self.waits.lowerBound), Self.waits.upperBound)
+    }
+
+    mutating func record(members: Int, skipped: Int, at now: ContinuousClock.Instant) {
+        guard !takesTurns(at: now) else { return }
+        score = max(score + 4 * skipped - members, 0)
+        guard score >= Self.threshold else { return }
+        score = 0
+        end = now + Self.period
+    }
+}

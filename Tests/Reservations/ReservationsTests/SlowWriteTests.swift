@@ -1,0 +1,30 @@
+import RedisLocksTesting
+import ReservationStoreConformance
+import Reservations
+import Testing
+
+@Suite("Slow writes under `locked`", .timeLimit(.minutes(5)))
+struct SlowWriteTests {
+    @Test("A write that gave up its lease and was overtaken is repeated without using up its three tries")
+    func overtaken() async throws {
+        try await withRig(MemoryHarness(), .locked) { rig in
+            let rival = try ShopChecker(rig)
+            let cart = [Line(try await rival.stock("a", 9)), Line(try await rival.stock("b", 9))]
+            let writes = Tally()
+            let crowd = try Crowd(
+                rig,
+                before: { _, _ in
+                    // The rival gets the lock only when the stalled write releases it.
+                    if writes.add() <= 4 {
+                        _ = try? await Task.detached { try await rival.hold(cart[0], by: "rival") }.value
+                    }
+                    return nil
+                }, configure: { $0.stallTime = .milliseconds(1) })
+            #expect(await crowd.answers([crowd.buy(cart, as: "ann")]) == ["held"])
+            #expect(writes.value == 5)
+            let states = try await rig.store.states(of: cart.map(\.bucket))
+            #expect(states.map(\.held) == [5, 1])
+            #expect(states[0].fence == states[1].fence)
+        }
+    }
+}

@@ -16,7 +16,7 @@ let package = Package(
             swiftSettings: [.define("WITHOUT_MODES")]),
         .executableTarget(
             name: "reservation-client",
-            dependencies: ["RedisLocks", "Reservations", "ReservationsPostgreSQL"].map {
+            dependencies: ["RedisLocks", "Reservations", "ReservationsPostgreSQL", "ReservationsSQLite"].map {
                 .product(name: $0, package: "swift-redis-locks")
             }),
     ],

@@ -1,15 +1,26 @@
+import Foundation
 import RedisLocks
 import Reservations
 import ReservationsPostgreSQL
+import ReservationsSQLite
 
-/// Buyers hold one unit after the other, each time under a new name. It prints the holds per second.
+/// Buyers make one hold after the other. It prints the holds per second, their p99 in microseconds, the percentage of calls
+/// that failed, and the peak memory in MiB.
 ///
-/// Arguments: PostgreSQL's URL, Redis' URL, a prefix for locks, the strategy, seconds, buyers, items, processes, and options: `limit` for
-/// a limit for each buyer, `confirm` to confirm each hold, and `zipf` for items of very unequal popularity.
+/// Arguments: PostgreSQL's URL or SQLite's file, Redis' URL, a prefix for locks, the strategy, seconds, buyers, items, processes,
+/// and options: `limit` for a limit for each buyer, `confirm` to confirm each hold, `zipf` for items of very unequal popularity,
+/// and `carts`, `stays` or `seats` for what a buyer asks for.
 @main
 struct Main {
     private struct Failure: Error {
         let message: String
+    }
+
+    private struct Tally {
+        var units: Int = 0
+        var failures: Int = 0
+        /// Of the purchases that succeeded.
+        var latencies: [Duration] = []
     }
 
     static func main() async throws {
@@ -30,37 +41,49 @@ struct Main {
         var configuration = ReservationService.Configuration()
         configuration.strategy = strategies.first { $0.name == words[3] } ?? .atomic
 
-        let store = try PostgreSQLReservationStore(url: words[0])
-        try await store.migrate()
+        let store = try await open(words[0])
         let service = try ReservationService(store: store, configuration: configuration)
-        let items = (0..<count).map { Bucket.counted("item \($0)") }
-        let terms = words[8...].contains("limit") ? items.map { ItemTerms($0.item, limitPerBuyer: 2) } : []
-        try await service.inventory.set(
-            items.map { StockLevel($0, capacity: 100_000_000) }, terms: terms, actor: "stock")
-
-        // By Zipf's law, the n-th item is wanted in proportion to 1 / n.
-        let demand =
-            words[8...].contains("zipf")
-            ? items.enumerated().flatMap { repeatElement($1, count: 5 * count / ($0 + 1)) } : items
+        let demand = Demand(items: count, options: Set(words[8...]))
+        let buckets = demand.stock.map(\.bucket)
+        let terms = words[8...].contains("limit") ? buckets.map { ItemTerms($0.item, limitPerBuyer: 2) } : []
+        try await service.inventory.set(demand.stock, terms: terms, actor: "stock")
         let confirms = words[8...].contains("confirm")
 
         // To open the connections, and to make the plans.
         let warmUp = try await buy(demand, from: service, buyers: min(buyers, 32), seconds: 0.3, confirms: confirms)
         try await meet(processes, at: "start", in: service)
         let start = ContinuousClock.now
-        let holds = try await buy(demand, from: service, buyers: buyers, seconds: seconds, confirms: confirms)
-        let elapsed = (ContinuousClock.now - start) / .seconds(1)
+        let tally = try await buy(demand, from: service, buyers: buyers, seconds: seconds, confirms: confirms)
+        report(tally, seconds: (ContinuousClock.now - start) / .seconds(1))
         try await service.restock(
-            .counted("answered"), by: warmUp + holds, actor: "stock", key: "\(ReservationID.make())")
+            .counted("answered"), by: warmUp.units + tally.units, actor: "stock", key: "\(ReservationID.make())")
         try await meet(processes, at: "end", in: service)
         let answered = try await service.allBuckets(of: "answered")[0].capacity
-        let stored = try await store.states(of: items).reduce(0) { $0 + $1.held + $1.sold }
+        let stored = try await store.states(of: buckets).reduce(0) { $0 + $1.held + $1.sold }
         guard stored == answered else {
-            throw Failure(message: "\(answered) holds were answered, and \(stored) are stored.")
+            throw Failure(message: "\(answered) units were answered, and \(stored) are stored.")
         }
-        print(Double(holds) / elapsed)
-        await store.close()
+        await (store as? PostgreSQLReservationStore)?.close()
+        await (store as? SQLiteReservationStore)?.close()
         await locks.shutdown()
+    }
+
+    private static func open(_ place: String) async throws -> any ReservationStore {
+        if place.hasPrefix("/") { return try await SQLiteReservationStore.open(place) }
+        let store = try PostgreSQLReservationStore(url: place)
+        try await store.migrate()
+        return store
+    }
+
+    private static func report(_ tally: Tally, seconds: Double) {
+        let holds: Int = tally.latencies.count
+        let p99: Duration = tally.latencies.sorted().dropFirst(holds * 99 / 100).first ?? .zero
+        let failed: Double = Double(tally.failures * 100) / Double(max(holds + tally.failures, 1))
+        // Linux only. The peak that getrusage reports includes the parent's memory.
+        let status: Data? = try? FileHandle(forReadingAtPath: "/proc/self/status")?.readToEnd()
+        let words: [Substring] = String(decoding: status ?? Data(), as: UTF8.self).split(whereSeparator: \.isWhitespace)
+        let kibibytes: Double = words.firstIndex(of: "VmHWM:").flatMap { Double(words[$0 + 1]) } ?? 0
+        print(Double(holds) / seconds, p99 / .microseconds(1), failed, kibibytes / 1_024)
     }
 
     /// Returns when so many processes have called it.
@@ -73,32 +96,39 @@ struct Main {
         }
     }
 
-    /// Returns the number of holds. A buyer who is told `busy` has none, and goes on.
     private static func buy(
-        _ items: [Bucket], from service: ReservationService, buyers: Int, seconds: Double, confirms: Bool
-    )
-        async throws -> Int
-    {
+        _ demand: Demand, from service: ReservationService, buyers: Int, seconds: Double, confirms: Bool
+    ) async throws -> Tally {
         let end = ContinuousClock.now + .seconds(seconds)
-        return try await withThrowingTaskGroup(of: Int.self) { group in
+        return try await withThrowingTaskGroup(of: Tally.self) { group in
             for _ in 0..<buyers {
-                group.addTask {
-                    var holds = 0
-                    while .now < end {
-                        let number = Int.random(in: 0 ... .max)
-                        do throws(ReservationError) {
-                            let hold = try await service.reserve(
-                                [Line(items[number % items.count])], for: "buyer \(number)", key: "click")
-                            holds += 1
-                            if confirms { _ = try await service.confirm(hold.id, for: hold.holder, key: "payment") }
-                        } catch {
-                            guard error.code == .busy else { throw error }
-                        }
-                    }
-                    return holds
-                }
+                group.addTask { try await buy(demand, from: service, until: end, confirms: confirms) }
             }
-            return try await group.reduce(0, +)
+            return try await group.reduce(into: Tally()) { total, tally in
+                total.units += tally.units
+                total.failures += tally.failures
+                total.latencies += tally.latencies
+            }
         }
+    }
+
+    /// One buyer, who goes on after `busy`, and stops when a hall is sold out.
+    private static func buy(
+        _ demand: Demand, from service: ReservationService, until end: ContinuousClock.Instant, confirms: Bool
+    ) async throws -> Tally {
+        var tally = Tally()
+        while case let start = ContinuousClock.now, start < end {
+            do throws(ReservationError) {
+                let hold = try await demand.buy(from: service)
+                tally.units += hold.lines.reduce(0) { $0 + $1.quantity }
+                if confirms { _ = try await service.confirm(hold.id, for: hold.holder, key: "payment") }
+                tally.latencies.append(.now - start)
+            } catch {
+                if error.code.httpStatus == 409, demand.stock[0].bucket.kind == .seat { break }
+                guard error.code.httpStatus == 503 else { throw error }
+                tally.failures += 1
+            }
+        }
+        return tally
     }
 }

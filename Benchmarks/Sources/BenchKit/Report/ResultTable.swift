@@ -23,7 +23,11 @@ struct ResultTable {
 
     /// Of the figures that only some workloads have, those that are the result itself.
     private var figures: [String] {
-        guard isSale else { return ["least_share", "longest_wait_ms", "near_holds_per_s", "far_holds_per_s"] }
+        guard isSale else {
+            return [
+                "least_share", "longest_wait_ms", "near_holds_per_s", "far_holds_per_s", "failed_percent", "peak_mib",
+            ]
+        }
         return ["buyers"] + FlashSale.outcomes + [
             "decided_in_1s_percent", "decision_p50_ms", "decision_p99_ms", "sold_out_after_s",
         ]

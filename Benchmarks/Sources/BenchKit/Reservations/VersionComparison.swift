@@ -1,7 +1,7 @@
 import Foundation
 import TestSupport
 
-/// Holds per second on PostgreSQL with two versions of the library, in alternating rounds: `--against`.
+/// Holds per second with two versions of the library, in alternating rounds: `--against`.
 ///
 /// Each round of each version has new processes of `reservation-client`, on a new schema with that version's functions.
 struct VersionComparison {
@@ -12,18 +12,56 @@ struct VersionComparison {
         var processes: Int = 1
         /// Those of `reservation-client`.
         var options: [String] = []
+        var strategies: [String] = ["atomic", "locked"]
+        var store: Store = .postgreSQL
     }
 
-    private static let situations = [
-        Situation(title: "one item, 512 buyers", buyers: 512, items: 1),
+    private enum Store {
+        case postgreSQL, sqlite
+        /// PostgreSQL behind a relay that adds 2 ms.
+        case distant
+        /// PostgreSQL, where another transaction keeps the five rarest items locked.
+        case blocked
+    }
+
+    /// The rate is the sum over all processes, the failures are their mean, and the rest is that of the worst one.
+    private struct Figures {
+        var speed: Double = 0
+        var p99: Double = 0
+        var failedPercent: Double = 0
+        var mebibytes: Double = 0
+    }
+
+    private static let situations: [Situation] = [
+        Situation(
+            title: "one item, 512 buyers", buyers: 512, items: 1,
+            strategies: ["atomic", "pessimistic", "optimistic", "locked"]),
         Situation(title: "one item with a limit, 512 buyers", buyers: 512, items: 1, options: ["limit"]),
         Situation(title: "one buyer alone", buyers: 1, items: 1),
         Situation(title: "1,000 items, 32 buyers", buyers: 32, items: 1_000),
         Situation(title: "1,000 items, 512 buyers", buyers: 512, items: 1_000),
-        Situation(title: "1,000 items, 512 buyers who confirm", buyers: 512, items: 1_000, options: ["confirm"]),
-        Situation(
-            title: "1,000 unequal items, 3 processes", buyers: 510, items: 1_000, processes: 3, options: ["zipf"]),
+        Situation(title: "1,000 items, 512 buyers, 2 ms to the store", buyers: 512, items: 1_000, store: .distant),
+        carts("1 process", processes: 1),
+        carts("4 processes", processes: 4, strategies: ["atomic", "optimistic", "locked"]),
+        carts("8 processes", processes: 8),
+        carts("16 processes", processes: 16),
+        carts("confirmed, 1 process", processes: 1, options: ["confirm"]),
+        carts("confirmed, 4 processes", processes: 4, options: ["confirm"]),
+        carts("five items blocked, 4 processes", processes: 4, store: .blocked),
+        carts("SQLite, 1 process", processes: 1, store: .sqlite),
+        Situation(title: "stays, 1 process", buyers: 512, items: 10, options: ["stays"]),
+        Situation(title: "stays, 4 processes", buyers: 512, items: 10, processes: 4, options: ["stays"]),
+        Situation(title: "best seats, 256 parties", buyers: 256, items: 1, options: ["seats"]),
     ]
+
+    private static func carts(
+        _ title: String, processes: Int, options: [String] = [], strategies: [String] = ["atomic", "locked"],
+        store: Store = .postgreSQL
+    ) -> Situation {
+        Situation(
+            title: "carts, \(title)", buyers: 512, items: 1_000, processes: processes,
+            options: ["zipf", "carts"] + options, strategies: strategies, store: store)
+    }
 
     let context: Context
 
@@ -34,37 +72,61 @@ struct VersionComparison {
         var options = PostgreSQLTestCluster.Options()
         options.isDurable = true
         return try await PostgreSQLTestCluster.with(options) { cluster in
-            try await Relay.with([Int(cluster.port)], adding: redis.delay) { ports in
-                let places = [cluster.url.replacing(":\(cluster.port)", with: ":\(ports[0])"), redis.endpoints[0].url]
-                var outcome = Outcome()
-                for situation in Self.situations {
-                    for strategy in ["atomic", "pessimistic", "optimistic", "locked"] {
+            var outcome = Outcome()
+            for situation in Self.situations {
+                let delay: Duration = redis.delay + (situation.store == .distant ? .milliseconds(2) : .zero)
+                try await Relay.with([Int(cluster.port)], adding: delay) { ports in
+                    let places = [
+                        cluster.url.replacing(":\(cluster.port)", with: ":\(ports[0])"), redis.endpoints[0].url,
+                    ]
+                    for strategy in situation.strategies {
                         outcome.rows += try await measure(strategy, situation, at: places, cluster)
                     }
                 }
-                return outcome
+            }
+            return outcome
+        }
+    }
+
+    private static func figures(of processes: Int, _ program: String, _ arguments: [String]) async throws -> Figures {
+        try await withThrowingTaskGroup(of: String.self) { group in
+            for _ in 0..<processes { group.addTask { try await Program.run(program, arguments) } }
+            return try await group.reduce(into: Figures()) { total, output in
+                let numbers: [Double] = output.split(whereSeparator: \.isWhitespace).compactMap { Double($0) }
+                guard numbers.count == 4 else { throw BenchmarkError("\(program) printed no figures: \(output)") }
+                total.speed += numbers[0]
+                total.p99 = max(total.p99, numbers[1])
+                total.failedPercent += numbers[2] / Double(processes)
+                total.mebibytes = max(total.mebibytes, numbers[3])
             }
         }
     }
 
-    /// The sum over all processes.
-    private static func speed(of processes: Int, _ program: String, _ arguments: [String]) async throws -> Double {
-        try await withThrowingTaskGroup(of: String.self) { group in
-            for _ in 0..<processes { group.addTask { try await Program.run(program, arguments) } }
-            return try await group.reduce(0) { sum, output in
-                guard let speed = Double(output.trimmingCharacters(in: .whitespacesAndNewlines)) else {
-                    throw BenchmarkError("\(program) printed no number: \(output)")
-                }
-                return sum + speed
-            }
-        }
+    /// Waits until all processes have started, and then keeps five items locked for the length of the round.
+    private static func block(_ situation: Situation, for seconds: Double, in cluster: PostgreSQLTestCluster)
+        async throws
+    {
+        guard situation.store == .blocked else { return }
+        let script: String = """
+            DO $$ BEGIN
+                FOR look IN 1..12000 LOOP
+                    PERFORM pg_sleep(0.01);
+                    COMMIT;
+                    CONTINUE WHEN to_regclass('reservations.bucket') IS NULL;
+                    EXIT WHEN (SELECT capacity FROM reservations.bucket WHERE item = 'start') = \(situation.processes);
+                END LOOP;
+                PERFORM FROM reservations.bucket WHERE item ~ '^item 99[5-9]' FOR UPDATE;
+                PERFORM pg_sleep(\(seconds));
+            END $$
+            """
+        _ = try await Program.run("\(cluster.programs)/psql", [cluster.url, "-qc", script])
     }
 
     private func measure(
         _ strategy: String, _ situation: Situation, at places: [String], _ cluster: PostgreSQLTestCluster
     ) async throws -> [ResultRow] {
         let options = context.options
-        var speeds: [[Double]] = options.builds.map { _ in [] }
+        var rounds: [[Figures]] = options.builds.map { _ in [] }
         for round in 1...options.rounds {
             context.progress.step(
                 ComparisonWorkload.name, "round \(round) of \(options.rounds), \(strategy), \(situation.title)")
@@ -76,15 +138,21 @@ struct VersionComparison {
                     + "/reservation-client"
                 let numbers = [situation.buyers / situation.processes, situation.items, situation.processes]
                 let arguments =
-                    places + [context.mark, strategy, "\(options.seconds)"] + numbers.map(String.init)
+                    [places[1], context.mark, strategy, "\(options.seconds)"] + numbers.map(String.init)
                     + situation.options
-                let speed = try await Self.speed(of: situation.processes, program, arguments)
-                speeds[index].append(speed)
+                async let blocked: Void = Self.block(situation, for: options.seconds, in: cluster)
+                let figures: Figures = try await OwnFolder.with("store") { folder in
+                    let store: String = situation.store == .sqlite ? folder + "/shop.db" : places[0]
+                    return try await Self.figures(of: situation.processes, program, [store] + arguments)
+                }
+                try await blocked
+                rounds[index].append(figures)
                 // Else the next round would pay for the vacuum of these tables.
                 _ = try await Program.run(
-                    "\(cluster.programs)/psql", [cluster.url, "-qc", "DROP SCHEMA reservations CASCADE"])
+                    "\(cluster.programs)/psql", [cluster.url, "-qc", "DROP SCHEMA IF EXISTS reservations CASCADE"])
             }
         }
+        let speeds: [[Double]] = rounds.map { $0.map(\.speed) }
         return options.builds.enumerated().map { index, build in
             var row = ResultRow(
                 workload: ComparisonWorkload.name, impl: "\(build.name), \(strategy), \(situation.title)", nodes: 1,
@@ -92,6 +160,9 @@ struct VersionComparison {
             row.unit = .hold
             row.rounds = options.rounds
             row.opsPerSecond = Spread(speeds[index])
+            row.p99 = Spread(rounds[index].map(\.p99))?.median
+            row.extra["failed_percent"] = rounds[index].reduce(0) { $0 + $1.failedPercent } / Double(options.rounds)
+            row.extra["peak_mib"] = Spread(rounds[index].map(\.mebibytes))?.median
             if index == 0 { row.set("ratio_to_against", to: Spread.ratio(of: speeds[0], to: speeds[1])) }
             return row
         }

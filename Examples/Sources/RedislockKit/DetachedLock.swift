@@ -10,6 +10,8 @@ import RedisLocks
 /// `redislock acquire` and `release`: a lock that stays held between processes.
 package struct DetachedLock: Sendable {
     private static let variable: String = "REDISLOCK_HANDLE"
+    /// How long a lease is written to the Redlock nodes that lack it.
+    private static let repairTime: Wait = .seconds(2)
 
     private let shot: OneShot
     private let key: String
@@ -31,46 +33,77 @@ package struct DetachedLock: Sendable {
         }
     }
 
-    /// Takes or resumes the lock, and prints its handle.
+    /// Takes or resumes the lock, and prints its handle. If the task is cancelled before that, a granted lock is released.
     ///
-    /// - Parameter wait: `nil` for the default, which also waits out pauses.
-    package func acquire(resuming handle: LockHandle?, ttl: Duration, wait: Duration?, holderName: String?) async
+    /// The default wait also waits out pauses.
+    package func acquire(resuming handle: LockHandle?, ttl: Duration?, wait: Duration?, holderName: String?) async
         -> OneShot.Answer
     {
-        // A reader that has gone must not end this process, which then has to release the lock.
-        signal(SIGPIPE, SIG_IGN)
-        var configuration = shot.nodes.configuration(ttl: ttl)
+        var configuration = shot.nodes.configuration(ttl: ttl ?? shot.nodes.maximumTTL)
+        let budget: Duration = wait ?? shot.nodes.defaultWait(.seconds(30), outlasting: configuration.ttl)
         configuration.maximumHold = nil
         configuration.holderName = holderName ?? ThisProcess.holderName
-        configuration.wait = .upTo(wait ?? shot.nodes.defaultWait(.seconds(30), outlasting: ttl))
+        configuration.wait = .upTo(budget)
         configuration.waitsOutPauses = wait == nil
         configuration.onPause = BackgroundLog.complain(ofPause:)
+        if let handle { return await resume(handle, configuration, hasChosenTTL: ttl != nil, until: .now + budget) }
         return await shot.withLocks(configuration) { locks in
-            if let handle { return try await detach(locks.acquire(key, resuming: handle), from: locks) }
             await EnclosingLocks().warnOfDeadlock(on: key, share: .whole, asking: locks)
             return try await detach(locks.acquire(key), from: locks)
         }
     }
 
-    package func release(_ handle: LockHandle) async -> OneShot.Answer {
-        await shot.withLocks(shot.configuration(takesLocks: true)) { locks in
-            try await locks.acquire(key, resuming: handle).release()
+    package func release(_ handle: LockHandle, wait: Duration?) async -> OneShot.Answer {
+        let ttl: Duration = shot.nodes.maximumTTL
+        let wait: Duration = wait ?? shot.nodes.defaultWait(.seconds(30), outlasting: ttl)
+        return await shot.withLocks(shot.nodes.configuration(ttl: ttl)) { locks in
+            try await locks.release(key, handle: handle, wait: .upTo(wait))
             return (.success, nil)
+        }
+    }
+
+    private func resume(
+        _ handle: LockHandle, _ configuration: RedisLocks.Configuration, hasChosenTTL: Bool,
+        until end: ContinuousClock.Instant
+    ) async -> OneShot.Answer {
+        func takeOver(on locks: RedisLocks, warning: String? = nil) async throws -> OneShot.Answer {
+            let lease: Lease = try await locks.acquire(key, resuming: handle, wait: .upTo(end - .now))
+            let answer: OneShot.Answer = try await detach(lease, from: locks)
+            return (answer.status, answer.sentence ?? warning)
+        }
+        return await shot.withLocks(configuration) { locks in
+            // The failover guard adds the clocks' skew to each key.
+            let skew: Duration = shot.nodes.hasFailoverGuard ? configuration.maximumClockSkew : .zero
+            let left: Duration = min(try await locks.remainingTime(of: key, handle: handle) - skew, .seconds(86_400))
+            guard left > configuration.ttl else { return try await takeOver(on: locks) }
+            guard !hasChosenTTL else {
+                let change: String = "from \(left.forPeople) to \(configuration.ttl.forPeople)"
+                return try await takeOver(on: locks, warning: "--ttl has shortened the lock on \(key) \(change)")
+            }
+            // The step that took the lock had at least this maximum.
+            var longer: RedisLocks.Configuration = configuration
+            longer.maximumTTL = left
+            longer.ttl = left
+            let warning: String =
+                "the lock on \(key) keeps its remaining \(left.forPeople); to prolong it, give this step the same "
+                + "--maximum-ttl as the first"
+            return await shot.withLocks(longer) { try await takeOver(on: $0, warning: warning) }
         }
     }
 
     private func detach(_ lease: Lease, from locks: RedisLocks) async throws -> OneShot.Answer {
         let handle: LockHandle
         do {
-            handle = try await lease.detach()
+            handle = try await lease.detach(wait: Self.repairTime)
         } catch {
             try? await lease.release()
             throw error
         }
-        let error = Console.print("\(Self.variable)=\(handle.secret)\nREDISLOCK_FENCING_TOKEN=\(lease.fencingToken)")
+        let lines: String = "\(Self.variable)=\(handle.secret)\nREDISLOCK_FENCING_TOKEN=\(lease.fencingToken)"
+        let error: Int32 = Task.isCancelled ? ECANCELED : Console.print(lines)
         guard error != 0 else { return (.success, nil) }
         // Nobody has the handle, so nobody else could release the lock.
-        try await locks.acquire(key, resuming: handle).release()
+        try await locks.release(key, handle: handle)
         return (
             .software,
             "the lock was released, because its handle could not be written: \(String(cString: strerror(error)))"

@@ -22,11 +22,15 @@ package struct OneShot: Sendable {
     /// Prints the state of a key.
     package func status(of key: String, asJSON: Bool) async -> Answer {
         await withLocks(configuration(takesLocks: false)) { locks in
-            let report = StatusReport(try await locks.status(of: key))
+            let status: LockStatus = try await locks.status(of: key)
+            let report = StatusReport(status)
             // Prints what it knows even if that is only why it knows nothing.
             try answer(asJSON ? try report.json() : report.text)
             guard report.exitStatus != .success else { return (.success, nil) }
             try await throwIfRefused(by: locks)
+            if status.isRefused {
+                return (.configuration, "Redis refuses to show \(key); check its user's permissions: \(report.silence)")
+            }
             return (
                 report.exitStatus,
                 "cannot determine whether \(key) is held, because too few nodes respond or vote: \(report.silence)"
@@ -71,13 +75,17 @@ package struct OneShot: Sendable {
                 )
             }
             try await locks.connect()
-            let status = try await locks.status(of: key)
+            await EnclosingLocks().warnOfDeadlock(on: key, share: .whole, asking: locks)
+            let wait: Duration = nodes.defaultWait(.seconds(30), outlasting: nodes.maximumTTL)
+            var status: LockStatus = try await locks.status(of: key)
+            if status.lastAttempt?.result == .unfinished {
+                // If that run is still under way, its end decides what there is to forget.
+                status = try await locks.withLock(key, wait: .upTo(wait)) { _ in try await locks.status(of: key) }
+            }
             var due = status.lastAttempt?.occurrence ?? status.lastRun?.occurrence
             var result = "there is no run to forget"
-            // A run that failed under --until-done was never recorded, and the run before it must stay done.
-            if status.lastAttempt?.result != .failed || due == status.lastRun?.occurrence {
-                await EnclosingLocks().warnOfDeadlock(on: key, share: .whole, asking: locks)
-                let wait: Duration = nodes.defaultWait(.seconds(30), outlasting: nodes.maximumTTL)
+            // A run that did not succeed under --until-done was never recorded, and the run before it must stay done.
+            if due == status.lastRun?.occurrence {
                 if let forgotten = try await locks.forgetLastRun(of: key, wait: .upTo(wait)) {
                     result = "the run of \(RunReport.describe(forgotten)) was forgotten"
                     due = max(forgotten, due ?? forgotten)

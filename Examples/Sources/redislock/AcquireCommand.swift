@@ -43,18 +43,13 @@ struct AcquireCommand: Operation {
         transform: duration)
     var ttl: Duration?
 
-    @Option(
-        name: [.customShort("w", allowingJoined: true), .customLong("wait"), .customLong("timeout")],
-        help: ArgumentHelp("How long to wait for the lock. The default is the same as for run.", valueName: "duration"),
-        transform: duration)
-    var wait: Duration?
+    @OptionGroup var wait: WaitOptions
 
     @Flag(
-        name: [.customShort("n"), .customLong("nonblock")],
-        help: "Do not wait for the lock. This is the same as --wait 0.")
-    var triesOnce: Bool = false
-
-    @Flag(help: "Take the lock over with the handle in REDISLOCK_HANDLE, for another --ttl. This does not wait.")
+        help: """
+            Take the lock over with the handle in REDISLOCK_HANDLE, for another --ttl. Without --ttl, the lock never \
+            gets shorter. This waits only for servers that fail.
+            """)
     var resume: Bool = false
 
     @Option(
@@ -73,18 +68,14 @@ struct AcquireCommand: Operation {
                     + "without the restart guard or the failover guard, raise --maximum-ttl. Elsewhere all clients must agree on it, and it lengthens every "
                     + "pause, so use redislock run around the job, or a separate server")
         }
-        guard wait ?? .zero <= .seconds(365 * 86_400) else {
-            throw ValidationError("--wait must be at most a year (8760h)")
-        }
-        guard !triesOnce || wait == nil else { throw ValidationError("-n and --wait cannot be combined") }
     }
 
     func prepare() throws -> Job {
         let handle = resume ? try DetachedLock.handleFromEnvironment() : nil
         let set = try nodes.nodeSet(fleet)
         let detached = DetachedLock(lock.key, on: set, logger: log.logger(for: set))
-        return Job(run: { [ttl = ttl ?? fleet.maximumTTL, wait = triesOnce ? .zero : wait, holder] in
+        return Job.cancelledBySignal { [ttl, wait = wait.limit, holder] in
             await detached.acquire(resuming: handle, ttl: ttl, wait: wait, holderName: holder)
-        })
+        }
     }
 }

@@ -78,8 +78,8 @@ struct ModeOptions: ParsableArguments {
 
     @Flag(
         help: """
-            Take over the lock that redislock acquire has left held, with the handle in REDISLOCK_HANDLE. This does not \
-            wait, and exits with 74 if the lock was lost.
+            Take over the lock that redislock acquire has left held, with the handle in REDISLOCK_HANDLE. This waits \
+            only for servers that fail, and exits with 74 if the lock was lost.
             """)
     var resume: Bool = false
 
@@ -128,7 +128,7 @@ struct ModeOptions: ParsableArguments {
     var share: LockShare { LockShare(permits: permits ?? 1, limit: shared ? nil : limit ?? 1) }
 
     func resolve(on nodes: NodeSet, wait: Duration) throws -> RunMode {
-        if resume { return .resume(try DetachedLock.handleFromEnvironment()) }
+        if resume { return .resume(try DetachedLock.handleFromEnvironment(), wait: wait) }
         if let schedule {
             return .once(PeriodicRun(schedule, guarantee: untilDone ? .untilDone : .atMostOnce, wait: wait))
         }

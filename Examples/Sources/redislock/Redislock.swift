@@ -75,6 +75,23 @@ struct Job {
     /// Whether it is done on a thread of its own, and not by Swift's pool.
     var hasOwnThread = false
 
+    /// A job that cleans up before a signal ends the process. If it succeeds in spite of the signal, so does the process.
+    static func cancelledBySignal(_ body: @escaping @Sendable () async -> OneShot.Answer) -> Job {
+        let (signals, inbox) = AsyncStream<Int32>.makeStream()
+        return Job {
+            let work: Task<OneShot.Answer, Never> = Task {
+                defer { inbox.finish() }
+                return await body()
+            }
+            guard let signal = await signals.first(where: { _ in true }) else { return await work.value }
+            work.cancel()
+            let answer: OneShot.Answer = await work.value
+            return answer.status == .success ? answer : (.signalled(signal), answer.sentence)
+        } receive: { signal, _ in
+            inbox.yield(signal)
+        }
+    }
+
     func perform() -> Never {
         let relay = receive.map { _ in SignalRelay.install() }
         // Not before: the thread is to inherit what the relay has blocked.

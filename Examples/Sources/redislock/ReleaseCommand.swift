@@ -9,11 +9,12 @@ struct ReleaseCommand: Operation {
         discussion: """
             This command reads the lock's handle from REDISLOCK_HANDLE. For an example, see
             "redislock acquire --help". If someone else holds the lock by now, they keep it.
+            The command waits only for servers that fail.
 
             EXIT STATUS
               0   The lock was held until now, and is released.
               64  The arguments or the handle are invalid.
-              69  Redis is unreachable, or too few nodes respond or vote.
+              69  Redis is unreachable, or too few nodes respond, for the whole --wait.
               70  redislock had an internal error.
               74  The lock has expired or was broken, or the handle was used before.
               78  Redis rejected the credentials, or the Redis user lacks a permission.
@@ -22,6 +23,7 @@ struct ReleaseCommand: Operation {
 
     @OptionGroup var nodes: NodeOptions
     @OptionGroup var lock: KeyOption
+    @OptionGroup var wait: WaitOptions
     @OptionGroup var fleet: FleetOptions
     @OptionGroup var log: VerboseFlag
 
@@ -29,6 +31,6 @@ struct ReleaseCommand: Operation {
         let handle = try DetachedLock.handleFromEnvironment()
         let set = try nodes.nodeSet(fleet)
         let detached = DetachedLock(lock.key, on: set, logger: log.logger(for: set))
-        return Job(run: { await detached.release(handle) })
+        return Job(run: { [wait = wait.limit] in await detached.release(handle, wait: wait) })
     }
 }

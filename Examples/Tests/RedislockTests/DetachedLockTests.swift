@@ -51,4 +51,70 @@ struct DetachedLockTests {
             #expect(try #require(Int(job.server.command("TTL", "job"))) > 6000)
         }
     }
+
+    @Test(
+        "A server that grants nothing leaves the handle valid, and still releases the lock",
+        arguments: [("0", "--replicas 0"), ("0", "--restart-guard"), ("1", "-n")])
+    func noGrants(maxmemory: String, options: String) async throws {
+        try await JobLock.with { job in
+            let handle = try variables(await job.ask("acquire")).handle
+            try job.server.command("CONFIG", "SET", "maxmemory", maxmemory)
+            let resume = "acquire --key job --resume \(options)"
+            let refused = try await ask(resume, handle, job.environment)
+            #expect(refused.status == 69 && refused.errors.contains("lock is unchanged"), "\(refused)")
+            let released = try await ask("release --key job \(options)", handle, job.environment)
+            #expect(try released.status == 0 && job.server.command("EXISTS", "job") == "0", "\(released)")
+            for line in [resume, "release --key job \(options)"] {
+                #expect(try await ask(line, handle, job.environment).status == 74)
+            }
+        }
+    }
+
+    @Test("A resume keeps asking until a frozen replica confirms")
+    func frozenReplica() async throws {
+        try await RedisTestGroup.with(.init(replicas: 1)) { group in
+            let environment = ["REDISLOCK_NODES": group.url]
+            #expect(try await ask("init --replicas 1", "", environment).status == 0)
+            let handle = try variables(await ask("acquire --key job --replicas 1", "", environment)).handle
+            let replica = group.replicas[0]
+            try replica.pause()
+            try group.master.command("CONFIG", "RESETSTAT")
+            async let resumed = ask("run --key job --replicas 1 --resume -- echo ran", handle, environment)
+            try await waitUntil("it has asked again") { try group.master.commandCounts()["wait"] ?? 0 >= 2 }
+            try replica.resume()
+            #expect(try await resumed.output == "ran\n")
+        }
+    }
+
+    @Test("A resume shortens a lock only with --ttl, and says so")
+    func neverShorter() async throws {
+        try await JobLock.with { job in
+            var handle = try variables(await job.ask("acquire --maximum-ttl 30m")).handle
+            for (options, words, isLong) in [
+                ("", "--maximum-ttl", true), ("--maximum-ttl 30m", "", true), ("--ttl 1m", "shortened", false),
+                ("", "", false),
+            ] {
+                let result = try await ask("acquire --key job --resume \(options)", handle, job.environment)
+                handle = try variables(result).handle
+                #expect(words.isEmpty ? result.errors.isEmpty : result.errors.contains(words), "\(result)")
+                #expect((try #require(Int(job.server.command("TTL", "job"))) > 1500) == isLong)
+            }
+        }
+    }
+
+    @Test("TERM releases a lock whose grant is on its way")
+    func terminated() async throws {
+        try await Quorum.with(3) { quorum in
+            // One node grants, one refuses, and the deciding one does not respond.
+            try quorum.servers[1].command("SET", "job", "somebody")
+            try quorum.servers[2].pause()
+            let isHeld = { try quorum.servers[0].command("EXISTS", "job") == "1" }
+            let arguments = ["acquire", "--key", "job", "--node-timeout", "15s"]
+            let result = try await Tool.run(arguments: arguments, environment: quorum.environment) { running, _ in
+                try await waitUntil("a node has granted it") { try isHeld() }
+                try running.send(.terminate)
+            }
+            #expect(try result.status == 143 && result.output.isEmpty && !isHeld(), "\(result)")
+        }
+    }
 }

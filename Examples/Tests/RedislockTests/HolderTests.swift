@@ -73,4 +73,24 @@ struct HolderTests {
             "run", "--node", "redis://127.0.0.1:1", "--key", "a", "--once-per", period, "--", "true")
         #expect(result.status == 64 && result.errors.contains("--occurrence"), "\(result)")
     }
+
+    @Test("forget keeps the run before one that was never recorded", arguments: ["unfinished", "failed", "succeeded"])
+    func forgetUnrecorded(result: String) async throws {
+        try await JobLock.with { job async throws in
+            #expect(try await job.run("--occurrence 1 --until-done").status == 0)
+            try job.server.command("SET", "{job}:job:{attempt}:fence", "2 0 1798675200250 \(result) a")
+            let output = try await job.ask("forget --yes").output
+            #expect(output.contains("no run to forget") && output.contains("--occurrence 2"), "\(output)")
+            #expect(try await job.run("--occurrence 1 --until-done").status == 75)
+        }
+    }
+
+    @Test("status exits with 78 if the user may not read the key")
+    func statusWithoutPermission() async throws {
+        try await JobLock.with { job in
+            try job.server.command("ACL", "SETUSER", "default", "resetkeys", "~*redis-locks*")
+            let result = try await job.ask("status")
+            #expect(result.status == 78 && result.errors.contains("NOPERM"), "\(result)")
+        }
+    }
 }

@@ -93,4 +93,17 @@ struct SilentSkipTests {
             }
         }
     }
+
+    @Test(
+        "An unfinished run explains a skip only while it holds the lock",
+        arguments: [("--holder a", false), ("--holder a --fair", false), ("--holder b", true), ("--shared", true)])
+    func crashedRun(holder: String, isWarned: Bool) async throws {
+        try await JobLock.with { job in
+            try job.server.command("SET", "{job}:job:{attempt}:fence", "2 0 1798675200250 unfinished a")
+            try await job.hold(holder) { _ in
+                let skipped = try await job.run("--occurrence 2 --until-done -n -E 0")
+                #expect(skipped.status == 0 && skipped.errors.contains("cut off") == isWarned, "\(skipped)")
+            }
+        }
+    }
 }

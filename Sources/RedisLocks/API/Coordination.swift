@@ -65,8 +65,8 @@ extension RedisLocks {
 
     /// Takes over the lock `name`, which was detached with ``Lease/detach()``. The new lease has a greater fencing token.
     ///
-    /// A handle works once, and the call does not wait. To release a detached lock, resume it and release the lease. To give it
-    /// more time, resume it and detach it again.
+    /// A handle works once, and the call does not wait. To ride out failures of the servers, use
+    /// ``acquire(_:resuming:ttl:wait:)``. To give a detached lock more time, resume it and detach it again.
     ///
     /// After a retryable error, you can try the same handle again. But a takeover that fails or is cancelled halfway releases the
     /// lock, and the next one then throws `leaseLost`.
@@ -92,6 +92,62 @@ extension RedisLocks {
     ) async throws -> Result {
         let request = try client.request(name, resuming: handle, ttl: ttl, hasBody: true)
         return try await LeaseScope(client: client, request: request, mode: release).run(isolation: isolation, body)
+    }
+
+    /// Takes over a detached lock as ``acquire(_:resuming:ttl:)`` does, but keeps asking for up to `wait` while the servers fail.
+    ///
+    /// The call never waits for another holder: a spent handle is refused at once. It also fails at once during a pause that
+    /// will outlast the lock. If it gives up, the error says whether the handle may be spent.
+    public func acquire(_ name: String, resuming handle: LockHandle, ttl: Duration? = nil, wait: Wait)
+        async throws(LockError) -> Lease
+    {
+        try await client.acquire(client.request(name, resuming: handle, ttl: ttl, wait: wait, hasBody: false))
+    }
+
+    /// Takes over a detached lock as ``acquire(_:resuming:ttl:wait:)`` does, runs `body` under it, and releases it.
+    public func withLock<Result>(
+        _ name: String,
+        resuming handle: LockHandle,
+        ttl: Duration? = nil,
+        wait: Wait,
+        release: ReleaseMode = .confirmed,
+        isolation: isolated (any Actor)? = #isolation,
+        _ body: nonisolated(nonsending) (Lease) async throws -> Result
+    ) async throws -> Result {
+        let request: LockRequest = try client.request(name, resuming: handle, ttl: ttl, wait: wait, hasBody: true)
+        return try await LeaseScope(client: client, request: request, mode: release).run(isolation: isolation, body)
+    }
+
+    /// Releases a detached lock. This needs no fencing token, so it also works during a pause and on a server that is out of memory.
+    ///
+    /// - Parameters:
+    ///   - name: The lock's name.
+    ///   - handle: The handle that ``Lease/detach(wait:)`` has returned.
+    ///   - wait: How long to wait for servers that fail. The default is ``Configuration/wait``. A cancelled task stops
+    ///     waiting, but still tries once.
+    /// - Throws: ``LockError/Code/leaseLost(_:)`` if the lock has expired or was broken, or if the handle was used before.
+    ///   After ``LockError/Code/quorumUnreachable``, the lock is unchanged. After ``LockError/Code/releaseUnconfirmed``, it may
+    ///   still be held. In both cases you can try again.
+    public func release(_ name: String, handle: LockHandle, wait: Wait? = nil) async throws(LockError) {
+        _ = try await find(name, handle, wait: wait, releases: true)
+    }
+
+    /// Returns how long the servers will keep a detached lock. This does not spend the handle.
+    ///
+    /// The parameters and errors are those of ``release(_:handle:wait:)``. The result makes no allowance for the servers' clocks,
+    /// so do not use it as a deadline for work.
+    public func remainingTime(of name: String, handle: LockHandle, wait: Wait? = nil) async throws(LockError)
+        -> Duration
+    {
+        try await find(name, handle, wait: wait, releases: false)
+    }
+
+    private func find(_ name: String, _ handle: LockHandle, wait: Wait?, releases: Bool) async throws(LockError)
+        -> Duration
+    {
+        let wait: Wait = wait ?? client.configuration.wait
+        return try await client.find(
+            client.request(name, resuming: handle, ttl: nil, wait: wait, hasBody: false), releases: releases)
     }
 
     // MARK: Leaders

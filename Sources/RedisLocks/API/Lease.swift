@@ -98,13 +98,31 @@ public struct Lease: Sendable {
     /// see ``RedisLocks/acquire(_:resuming:ttl:)``.
     ///
     /// Nobody renews a detached lock, so it must be resumed within the time that was ``remaining``. Stop your work under the lease
-    /// before you detach it. The call sends nothing to the servers.
+    /// before you detach it. The call sends nothing to the servers, so under Redlock, prefer ``detach(wait:)``.
     ///
     /// - Throws: ``LockError/Code/misconfigured`` for the lease of a body, of several names, or of a name with a queue
     ///   (``LockMode``), which all stay held. Otherwise as ``checkValid()``.
-    public func detach() async throws(LockError) -> LockHandle {
-        switch await handle.detach() {
+    public func detach() async throws(LockError) -> LockHandle { try await unwrap(handle.detach(wait: nil)) }
+
+    /// Writes the lease to the Redlock nodes that lack it, and then detaches it as ``detach()`` does.
+    ///
+    /// A contended lock is often granted by a bare majority. Without this repair, you could neither resume nor release it
+    /// once one of those nodes has died. On any other topology, the call returns at once.
+    ///
+    /// - Parameter wait: How long to try. The lease is detached even if a node still lacks it by then.
+    /// - Returns: The handle with which you resume or release the lock.
+    /// - Throws: As ``detach()``. If a repair's response was lost, the call replaces the lock's value, so that the repair cannot
+    ///   restore a spent handle. That may take another `connectTimeout`. If it fails, the call releases the lock and throws.
+    public func detach(wait: Wait) async throws(LockError) -> LockHandle { try await unwrap(handle.detach(wait: wait)) }
+
+    private func unwrap(_ result: DetachResult) throws(LockError) -> LockHandle {
+        switch result {
         case .detached(let handle): return handle
+        case .failed(let error):
+            throw LockError(
+                error.code,
+                "Too few nodes confirmed the lock \(names.quoted) while it was detached. It is released, or expires "
+                    + "within its ttl; acquire it again.", names: names, nodes: error.nodes)
         case .ended:
             try checkValid()
             throw .notHeldLease(names)

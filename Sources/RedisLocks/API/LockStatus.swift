@@ -122,6 +122,9 @@ public struct LockStatus: Sendable, Hashable {
     /// The last run under this name that has really started, even if it has failed. Version 0.3.0 and earlier
     /// ones do not record their starts, so beside them it may be missing or outdated.
     public internal(set) var lastAttempt: RunAttempt?
+    /// Whether so many nodes refuse to show the name that no majority remains, for example because the Redis user lacks a
+    /// permission. Unlike an outage, this lasts until somebody changes a setting.
+    public internal(set) var isRefused: Bool = false
     /// One entry for each node, in the order of the configuration.
     public let nodes: [Node]
 

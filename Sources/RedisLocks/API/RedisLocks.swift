@@ -203,8 +203,8 @@ public final class RedisLocks: Service, Sendable {
     /// Runs `body` under the lock `name` if that is free. Otherwise returns `nil` and does not run `body`.
     ///
     /// "Somebody" may be another task of this process that holds it or waits for it. This waits only for the nodes'
-    /// answers. Of several callers that ask at the same instant, one gets the lock, even with several nodes: see
-    /// ``Wait/upTo(_:)`` for how long that may take.
+    /// answers. Under Redlock, callers that ask at the same instant can split the vote. They then try again, as
+    /// ``Wait/upTo(_:)`` describes, but it is possible that none of them gets the lock.
     ///
     /// - Throws: as ``withLock(_:ttl:wait:release:isolation:_:)-(String,_,_,_,_,_)``, but never ``LockError/Code/waitTimedOut``.
     @discardableResult

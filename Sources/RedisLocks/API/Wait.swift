@@ -10,7 +10,7 @@ public struct Wait: Sendable, Hashable {
     /// ``RedisLocks/Configuration/connectTimeout``.
     ///
     /// With several nodes, callers that ask at the same instant may get some nodes each, and none a majority. A caller
-    /// that got some then asks up to five more times, even after `duration`, so that one of them gets the lock. Random
+    /// that got some then asks up to five more times, even after `duration`, so one of them usually gets the lock. Random
     /// pauses of at most a `nodeTimeout` lie in between; with near servers, all of it takes some 30 ms.
     public static func upTo(_ duration: Duration) -> Wait {
         Wait(budget: min(max(duration, .zero), longest))

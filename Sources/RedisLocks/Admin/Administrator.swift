@@ -59,6 +59,7 @@ struct Administrator {
         var status = LockStatus(
             name: name, nodes: nodes, lastRun: LockStatus.Run.latest(of: runs.responses.compactMap(\.lastRun)))
         status.lastAttempt = RunAttempt.latest(of: attempts.responses.compactMap(\.lastAttempt), since: status.lastRun)
+        status.isRefused = areRefusals(answers)
         return status
     }
 

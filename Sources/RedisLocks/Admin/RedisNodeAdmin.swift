@@ -71,8 +71,16 @@ struct RedisNodeAdmin {
     }
 
     func readOwner(of name: LockName, isAsking: Bool) {
-        finish(with: RedisCommand("GET", name.string), isAsking: isAsking) {
-            $0 == .null ? .free : .owner(hash: $0.string.hashValue)
+        let asking: [RedisCommand] = isAsking ? [.asking] : []
+        let commands: [RedisCommand] = ["PTTL", "GET"].flatMap { asking + [RedisCommand($0, name.string)] }
+        node.connection.submit(commands, deadline: deadline) { results in
+            guard case .success(.integer(let remaining)) = results[asking.count] else {
+                return completion(node.response(to: results[asking.count]) { _ in nil })
+            }
+            let response: NodeResponse = node.response(to: results[results.count - 1]) {
+                if case .bulk(let value) = $0 { .owner(OwnerID(bytes: value), remaining: remaining) } else { .free }
+            }
+            completion(response)
         }
     }
 
@@ -141,11 +149,25 @@ struct RedisNodeAdmin {
         func readPage() {
             let call = RedisScriptCall(Self.scanScript, keys: [], arguments: [cursor, escaped.joined() + "*"])
             read(by: call, deadline: stepDeadline, decode: addPage) { response in
-                guard response.failure == nil else { return completion(response) }
-                if cursor != "0", node.reactor.now < end { return readPage() }
-                if cursor != "0" { scan.isTruncated = true }
-                completion(.reply(.scanned(scan)))
+                switch response.failure?.outcome {
+                case nil: goOn(with: readPage)
+                // The script reads keys that it has not declared, which a server may forbid.
+                case .refused: readPlainPage()
+                default: completion(response)
+                }
             }
+        }
+        func readPlainPage() {
+            scanPage(at: cursor, matching: escaped.joined() + "*") { next, keys in
+                for case .bulk(let key) in keys { scan.add(key, isProbable: true) }
+                cursor = next
+                goOn(with: readPlainPage)
+            }
+        }
+        func goOn(with readNextPage: () -> Void) {
+            if cursor != "0", node.reactor.now < end { return readNextPage() }
+            if cursor != "0" { scan.isTruncated = true }
+            completion(.reply(.scanned(scan)))
         }
         readPage()
     }

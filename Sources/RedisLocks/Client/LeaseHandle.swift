@@ -19,8 +19,8 @@ final class LeaseHandle: Sendable {
         client.engine.runtime.reactor.execute { [client] in withExtendedLifetime(client) {} }
     }
 
-    func detach() async -> DetachResult {
-        let result = await client.detach(grant)
+    func detach(wait: Wait?) async -> DetachResult {
+        let result = await client.detach(grant, wait: wait)
         if case .detached = result { isReleased.store(true, ordering: .relaxed) }
         return result
     }

@@ -68,13 +68,19 @@ final class LockClient: Sendable {
         return engine.request(terms, wait: (wait ?? configuration.wait).budget, hasBody: hasBody, holding: held)
     }
 
-    /// A takeover waits for nobody. Its time is for asking again after a lost response.
-    func request(_ name: String, resuming handle: LockHandle, ttl: Duration?, hasBody: Bool) throws(LockError)
-        -> LockRequest
+    /// Without a wait for the servers, a takeover only has time to ask again after a lost response.
+    func request(_ name: String, resuming handle: LockHandle, ttl: Duration?, wait: Wait? = nil, hasBody: Bool)
+        throws(LockError) -> LockRequest
     {
-        var request = try request([name], ttl: ttl, wait: .upTo(configuration.connectTimeout), hasBody: hasBody)
+        var request = try request([name], ttl: ttl, wait: wait ?? .upTo(configuration.connectTimeout), hasBody: hasBody)
         request.handle = handle
+        request.waitsForServers = wait != nil
         return request
+    }
+
+    /// Returns how long the nodes would keep the detached lease that has the request's handle.
+    func find(_ request: LockRequest, releases: Bool) async throws(LockError) -> Duration {
+        try await suspend(as: request.id) { engine.find(request, releases: releases, completion: $0) }.get()
     }
 
     func acquire(_ request: LockRequest) async throws(LockError) -> Lease {
@@ -86,7 +92,8 @@ final class LockClient: Sendable {
             guard Task.isCancelled else { return Lease(handle: LeaseHandle(grant, of: self)) }
             // The lease was on its way when the task was cancelled.
             _ = await release(grant, .pipelined)
-            throw .cancelledWait(request.terms.nameStrings)
+            let error: LockError = .cancelledWait(request.terms.nameStrings)
+            throw request.handle == nil ? error : error.describingHandle(mayBeSpent: true)
         }
     }
 
@@ -102,11 +109,30 @@ final class LockClient: Sendable {
     }
 
     private func wait(for request: LockRequest) async -> AcquireResult {
-        // A pause outlasts the key of a detached lease.
         let mayWaitOut = waitsOutPauses && request.mayQueue && request.handle == nil
-        let result = mayWaitOut ? await waitOutPauses(for: request) : await waitOnce(for: request)
+        let result: AcquireResult =
+            if request.waitsForServers {
+                await findAndResume(request)
+            } else if mayWaitOut {
+                await waitOutPauses(for: request)
+            } else {
+                await waitOnce(for: request)
+            }
         observer.tell(result, of: request, on: engine.runtime.timers)
         return result
+    }
+
+    /// Reads first. An outage then leaves the handle untouched, and a spent handle is refused even during a pause.
+    @inline(never)
+    private func findAndResume(_ request: LockRequest) async -> AcquireResult {
+        var request: LockRequest = request
+        do {
+            let remaining: Duration = try await find(request, releases: false)
+            request.expiry = now + remaining
+        } catch {
+            return .failed(error)
+        }
+        return await waitOnce(for: request)
     }
 
     @inline(never)
@@ -155,7 +181,9 @@ final class LockClient: Sendable {
         }
     }
 
-    func detach(_ grant: Grant) async -> DetachResult { await suspend { engine.detach(grant, completion: $0) } }
+    func detach(_ grant: Grant, wait: Wait?) async -> DetachResult {
+        await suspend { engine.detach(grant, wait: wait?.budget, completion: $0) }
+    }
 
     /// Not cancellable, and bounded in time.
     func release(_ grant: Grant, _ mode: ReleaseMode) async -> ReleaseResult {

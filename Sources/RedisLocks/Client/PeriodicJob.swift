@@ -92,13 +92,38 @@ struct PeriodicJob {
         _ = await askAll(.lastAttempt(occurrence.name, writing: attempt), times)
     }
 
-    private func reportSkip(afterWaiting wait: Duration?, _ times: LockTimes) async {
-        let runs = await askAll(.lastRun(occurrence.name, forgetting: nil), times)?.responses ?? []
+    private func readSkip(afterWaiting wait: Duration?, _ times: LockTimes) async -> SkippedRun {
+        // A run records its success before its end, so this order never finds an end without the success.
         let attempts = await askAll(.lastAttempt(occurrence.name, writing: nil), times)?.responses ?? []
+        let runs = await askAll(.lastRun(occurrence.name, forgetting: nil), times)?.responses ?? []
         let run = LockStatus.Run.latest(of: runs.compactMap(\.lastRun))
-        let skip = SkippedRun(
+        return SkippedRun(
             name: occurrence.name.string, occurrence: occurrence.instant, period: period, wait: wait, lastRun: run,
             lastAttempt: RunAttempt.latest(of: attempts.compactMap(\.lastAttempt), since: run))
+    }
+
+    /// Whether too many nodes show that no process with the attempt's holder name has the lock.
+    private func hasLostLock(_ attempt: RunAttempt, _ times: LockTimes) async -> Bool {
+        let holdings: [NodeResponse] =
+            await askAll(.readHolder(occurrence.name, mayBeLarge: false), times)?.responses ?? []
+        let queues: [NodeResponse] = await askAll(.readQueue(occurrence.name, isTracked: false), times)?.responses ?? []
+        let denials: Int = zip(holdings, queues).count { holding, queue in
+            switch holding.holding?.kind {
+            case .plain(let name): name != attempt.holderName
+            case .tickets: queue.queue?.holders.contains { $0.name == attempt.holderName } == false
+            case nil: holding.failure == nil
+            }
+        }
+        return client.quorum.isPrevented(by: denials)
+    }
+
+    private func reportSkip(afterWaiting wait: Duration?, _ times: LockTimes) async {
+        var skip: SkippedRun = await readSkip(afterWaiting: wait, times)
+        if wait != nil, skip.reliesOnAttempt, let attempt = skip.lastAttempt, await hasLostLock(attempt, times) {
+            // The run may have ended in the meantime.
+            skip = await readSkip(afterWaiting: wait, times)
+            skip.isAttemptCutOff = skip.lastAttempt == attempt
+        }
         guard let warning = skip.warning else { return }
         client.observer.log(
             .warning, "A periodic job was skipped", ["names": [.string(skip.name)], "reason": "\(warning)"])

@@ -8,9 +8,16 @@ struct SkippedRun {
     let wait: Duration?
     let lastRun: LockStatus.Run?
     let lastAttempt: RunAttempt?
+    /// Whether the last attempt is unfinished, although its process no longer holds the lock.
+    var isAttemptCutOff: Bool = false
 
     /// A caller that waits less may have lost the race to one that has not yet recorded its start.
     private static let timeToRecord: Duration = .seconds(1)
+
+    /// Whether only an unfinished attempt speaks for the skip.
+    var reliesOnAttempt: Bool { lastAttempt?.occurrence == occurrence && lastAttempt?.result == .unfinished && !isDone }
+
+    private var isDone: Bool { lastRun?.occurrence == occurrence && lastRun?.isForgotten == false }
 
     /// What to tell the operator; `nil` if the skip is an ordinary duplicate.
     var warning: String? {
@@ -29,8 +36,9 @@ struct SkippedRun {
         let attempt = lastAttempt?.occurrence == occurrence ? lastAttempt : nil
         // An attempt without a period may be a repetition of this very schedule.
         if let other = attempt?.period, other != period { return "another schedule has the same occurrence" }
-        if lastRun?.occurrence == occurrence, lastRun?.isForgotten == false { return nil }
-        if attempt?.result == .unfinished { return nil }
+        if isDone { return nil }
+        if isAttemptCutOff { return "its last run was cut off, and its lock was held for another purpose" }
+        if reliesOnAttempt { return nil }
         guard let wait else { return "a node counts it as done, but its record could not be read" }
         guard wait >= Self.timeToRecord || lastAttempt?.result == .unfinished else { return nil }
         return "it is due, but its lock was held for another purpose"

@@ -19,6 +19,8 @@ final class AttemptDriver {
     private(set) var hasMetQueue = false
     /// Gets the answers that come after the grant.
     var onLateAnswer: (NodeResponse, Int) -> Void = { _, _ in }
+    /// Returns when to ask again as the same owner, or `nil` to let a refusal end the attempt.
+    var nextRound: ((AcquireRound.Refusal) -> Instant?)?
 
     private var terms: LockTerms
     private let context: EngineContext
@@ -34,6 +36,7 @@ final class AttemptDriver {
         self.tell = tell
         terms = waiter.terms
         round = AcquireRound(context.nodes.quorum, times: terms.times, start: context.now, budgetEnd: waiter.budgetEnd)
+        round.awaitsAllAnswers = waiter.waitsForServers
         request = AcquireRequest(terms, owner: owner ?? context.makeOwner())
         (request.block, request.isTracked) = (block, isTracked)
         request.claim = claim
@@ -70,6 +73,15 @@ final class AttemptDriver {
         send(took: round.sent - before)
     }
 
+    private func reopen(at instant: Instant) {
+        round.reopen()
+        context.reset(&timer, to: instant) { [self] in
+            round.restart(at: context.now)
+            // The back-off says nothing about how far ahead a token must be.
+            send(took: .zero)
+        }
+    }
+
     private func answered(by node: Int, with response: NodeResponse) {
         let now = context.now
         let vote = context.nodes.vote(in: response, of: node, times: terms.times)
@@ -88,6 +100,7 @@ final class AttemptDriver {
             // Tokens are positive.
             tell(.granted(tokens: max(top - request.block + 1, 1)...top, deadline: deadline))
         case .refused(let refusal):
+            if let instant = nextRound?(refusal) { return reopen(at: instant) }
             // A ticket whose attempts fail for other reasons leaves, so that it blocks nobody. It keeps its number.
             if refusal.isDueToOthers, var ticket = terms.kind.ticket, ticket.mayWait {
                 ticket.yields = true

@@ -1,3 +1,5 @@
+import Reactor
+
 /// The drivers of an engine that has been used, and what they tell one another.
 final class EngineSession {
     let context: EngineContext
@@ -5,6 +7,7 @@ final class EngineSession {
     let tickets: TicketDriver
     let leases: LeaseDriver
     let takeovers: ResumeDriver
+    let handles: HandleDriver
     let observers: LeaderWatchDriver
 
     init(_ context: EngineContext) {
@@ -13,6 +16,7 @@ final class EngineSession {
         tickets = TicketDriver(context, leases: leases)
         waiters = WaiterDriver(context, tickets: tickets, leases: leases)
         takeovers = ResumeDriver(context, leases: leases)
+        handles = HandleDriver(context)
         observers = LeaderWatchDriver(context)
         leases.onLoss = { [weak self] in self?.waiters.holderLost($0) }
         context.nodes.onReady = { [weak self] in
@@ -31,6 +35,7 @@ final class EngineSession {
 
     private var isIdle: Bool {
         waiters.isEmpty && tickets.isEmpty && leases.isEmpty && observers.isEmpty && takeovers.isEmpty
+            && handles.isEmpty
     }
 
     func admit(_ request: LockRequest, completion: @escaping (AcquireResult) -> Void) {
@@ -46,6 +51,7 @@ final class EngineSession {
         waiters.cancel(id)
         observers.cancel(id)
         takeovers.cancel(id)
+        handles.cancel(id)
     }
 
     /// Returns the result if no node is waited for; otherwise `later` gets it.
@@ -65,11 +71,42 @@ final class EngineSession {
         return result
     }
 
+    /// Repairs the lease first, because nobody does so once it is detached.
+    func detach(_ id: LockRequest.ID, repairingUntil end: Instant, completion: @escaping (DetachResult) -> Void) {
+        leases.repair(id, until: end) { [self] in
+            let rewritable: (holder: LockRequest, owner: OwnerID)? = leases.rewritable(id)
+            let result: DetachResult = detach(id)
+            guard case .detached = result, let (holder, owner) = rewritable else { return completion(result) }
+            replace(owner, of: holder, until: end, completion: completion)
+        }
+    }
+
+    /// A delayed repair would bring the handle back after its use. So the lock is resumed once, and gets another handle.
+    private func replace(
+        _ owner: OwnerID, of holder: LockRequest, until end: Instant, completion: @escaping (DetachResult) -> Void
+    ) {
+        var request: LockRequest = holder
+        request.handle = LockHandle(of: owner)
+        request.waitsForServers = true
+        request.expiry = nil
+        request.budgetEnd = context.now + context.configuration.connectTimeout
+        takeovers.admit(request) { [self] result in
+            guard case .failed(let error) = result else {
+                return detach(holder.id, repairingUntil: end, completion: completion)
+            }
+            for node in context.nodes.quorum.nodes {
+                context.releases.release(holder.terms, owner: owner, at: node, mayGrantLater: true)
+            }
+            completion(.failed(error))
+        }
+    }
+
     func close() {
         waiters.close()
         tickets.close()
         observers.close()
         takeovers.close()
+        handles.close()
         leases.close()
     }
 }

@@ -11,6 +11,7 @@ final class LeaseDriver {
         var shared: LeaseState
         var timer: TimerID?
         var onReleased: (ReleaseResult) -> Void = { _ in }
+        var onRepaired: (() -> Void)?
 
         init(_ machine: LeaseStateMachine, request: AcquireRequest, holder: LockRequest) {
             self.machine = machine
@@ -99,6 +100,24 @@ final class LeaseDriver {
         return .lost(reason)
     }
 
+    /// Calls `completion` once: when all working nodes have the lease, when the lease has ended, or at `end`.
+    func repair(_ id: LockRequest.ID, until end: Instant, completion: @escaping () -> Void) {
+        guard let lease = leases[id], lease.holder.reasonNotToDetach == nil, lease.onRepaired == nil, context.now < end
+        else { return completion() }
+        let timer: TimerID = context.runtime.timers.schedule(at: end) { lease.onRepaired.take()?() }
+        lease.onRepaired = { [context] in
+            context.runtime.timers.cancel(timer)
+            // Not within the call that has ended the lease.
+            context.runtime.turns.afterTurn(completion)
+        }
+        drive(lease) { $0.repairAll(at: $1) }
+    }
+
+    /// The lease's request and owner value, if a delayed acquire could write that value to a node a second time.
+    func rewritable(_ id: LockRequest.ID) -> (holder: LockRequest, owner: OwnerID)? {
+        leases[id].flatMap { $0.machine.repair.mayWriteTwice ? ($0.holder, $0.request.owner) : nil }
+    }
+
     /// Forgets the lease, and leaves its keys on the nodes.
     func detach(_ id: LockRequest.ID) -> DetachResult {
         guard let lease = leases[id], lease.shared.status(at: context.now) == .held else { return .ended }
@@ -136,6 +155,8 @@ final class LeaseDriver {
         let wakeUp = lease.machine.nextWakeUp
         for action in event(&lease.machine, context.now) { perform(action, for: lease) }
         if lease.timer == nil || lease.machine.nextWakeUp != wakeUp { arm(lease) }
+        guard lease.onRepaired != nil else { return }
+        if lease.machine.repair.isComplete || !lease.machine.isLive(at: context.now) { lease.onRepaired.take()?() }
     }
 
     private func lose(_ lease: Lease, _ reason: LeaseLossReason) { drive(lease) { machine, _ in machine.lose(reason) } }

@@ -21,7 +21,8 @@ package actor LockEngine {
         case acquire(LockRequest, @Sendable (AcquireResult) -> Void)
         case release(LockRequest.ID, LeaseState, began: Instant, ReleaseMode, @Sendable (ReleaseResult?) -> Void)
         case abandon(LockRequest.ID, LeaseState)
-        case detach(LockRequest.ID, @Sendable (DetachResult) -> Void)
+        case detach(LockRequest.ID, wait: Duration?, @Sendable (DetachResult) -> Void)
+        case find(LockRequest, releases: Bool, @Sendable (HandleResult) -> Void)
         case leader(
             LockName, LeaderWatchStateMachine.Question, LockRequest.ID,
             @Sendable (LeaderWatchStateMachine.Answer) -> Void)
@@ -94,9 +95,18 @@ package actor LockEngine {
         submit(.release(grant.id, grant.state, began: grant.began, mode, completion))
     }
 
-    /// Ends the lease in this process, and sends nothing.
-    package nonisolated func detach(_ grant: Grant, completion: @escaping @Sendable (DetachResult) -> Void) {
-        submit(.detach(grant.id, completion))
+    /// Ends the lease in this process. It is repaired first for up to `wait`; without that, nothing is sent.
+    package nonisolated func detach(
+        _ grant: Grant, wait: Duration? = nil, completion: @escaping @Sendable (DetachResult) -> Void
+    ) {
+        submit(.detach(grant.id, wait: wait, completion))
+    }
+
+    /// Finds the detached lease that has the request's handle, and may release it. `completion` is called exactly once.
+    package nonisolated func find(
+        _ request: LockRequest, releases: Bool, completion: @escaping @Sendable (HandleResult) -> Void
+    ) {
+        submit(.find(request, releases: releases, completion))
     }
 
     /// The holder threw its lease away: release it, and say so, for that is a mistake in the program.
@@ -130,9 +140,13 @@ package actor LockEngine {
                 report(.leaseAbandoned(names: lease.names.map(\.string)))
             }
             _ = session?.release(id) { _ in }
-        case .detach(let id, let completion):
-            let result = session?.detach(id) ?? .ended
-            turns.afterTurn { completion(result) }
+        case .detach(let id, let wait, let completion):
+            let answer = { (result: DetachResult) in turns.afterTurn { completion(result) } }
+            guard let session, let wait else { return answer(session?.detach(id) ?? .ended) }
+            session.detach(id, repairingUntil: runtime.timers.now + wait, completion: answer)
+        case .find(let request, let releases, let completion):
+            guard let session = open() else { return completion(.failure(.closedClient(request.terms.nameStrings))) }
+            session.handles.admit(request, releases: releases) { result in turns.afterTurn { completion(result) } }
         case .leader(let name, let question, let id, let completion):
             guard let session = open() else { return completion(.failure(.closedClient([name.string]))) }
             session.observers.add(id, name, question) { answer in turns.afterTurn { completion(answer) } }

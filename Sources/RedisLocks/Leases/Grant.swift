@@ -39,4 +39,9 @@ package enum DetachResult: Sendable {
     case ended
     /// It is still held. The reason completes "The lease cannot be detached, because ...".
     case refused(reason: String)
+    /// The lock could not be kept, and was released.
+    case failed(LockError)
 }
+
+/// How long the nodes would keep the detached lease that was found.
+package typealias HandleResult = Result<Duration, LockError>

@@ -25,7 +25,23 @@ struct LeaseRepair {
     /// For each node that did not answer an acquire: whether it may have carried it out.
     private var unanswered: [Int: NodeFailure.Effect] = [:]
 
+    /// Whether a node was sent the lease again although an earlier acquire may still reach it.
+    private(set) var mayWriteTwice: Bool = false
+    /// While the holder waits to detach the lease, the nodes that are known neither to have it nor to be out of order.
+    private var awaited: NodeSet = []
+
     var isUnderWay: Bool { !underWay.isEmpty }
+    var isComplete: Bool { awaited.isEmpty }
+    private var isNeeded: Bool { !missing.isEmpty || !awaited.isEmpty }
+
+    /// Renews at once, and then repeatedly, until all nodes are accounted for.
+    mutating func expectAll(of quorum: Quorum, at now: Instant) {
+        awaited = NodeSet(quorum.nodes)
+        nextRenewal = now
+    }
+
+    /// The node has the lease, or cannot take it now.
+    mutating func stopExpecting(_ node: Int) { awaited.remove(node) }
 
     /// The nodes that no acquire has reached, so that there is nothing to release.
     var unreached: NodeSet { NodeSet(unanswered.compactMap { $0.value == .notApplied ? $0.key : nil }) }
@@ -36,6 +52,7 @@ struct LeaseRepair {
     /// The node has not voted for the lease.
     mutating func missed(_ node: Int, _ outcome: NodeReport.Outcome, effect: NodeFailure.Effect?) {
         if let effect { unanswered[node] = effect }
+        if mayGrantLater(node), underWay.contains(node) { mayWriteTwice = true }
         switch outcome {
         // It may well grant the same a moment later.
         case .heldByOther, .timedOut, .unreachable: missing.insert(node)
@@ -44,7 +61,8 @@ struct LeaseRepair {
     }
 
     mutating func plan(_ times: LockTimes, at now: Instant, using generator: inout some RandomNumberGenerator) {
-        guard nextRenewal == nil, !missing.isEmpty, earlyRenewals < Self.mostEarlyRenewals else { return }
+        if !isComplete { earlyRenewals = min(earlyRenewals, Self.mostEarlyRenewals - 1) }
+        guard nextRenewal == nil, isNeeded, earlyRenewals < Self.mostEarlyRenewals else { return }
         let base = min(Self.delay, times.renewalInterval / 4) * (1 << earlyRenewals)
         nextRenewal = now + base * Double.random(in: 0.5...1.5, using: &generator)
     }
@@ -53,7 +71,7 @@ struct LeaseRepair {
     mutating func takeRenewal(at now: Instant) -> Bool {
         guard let due = nextRenewal, now >= due else { return false }
         nextRenewal = nil
-        guard !missing.isEmpty else { return false }
+        guard isNeeded else { return false }
         earlyRenewals += 1
         return true
     }
@@ -89,6 +107,7 @@ struct LeaseRepair {
     mutating func begin(at node: Int) -> Bool {
         guard !underWay.contains(node) else { return false }
         underWay.insert(node)
+        if mayGrantLater(node) { mayWriteTwice = true }
         unanswered[node] = nil
         return true
     }
@@ -97,6 +116,9 @@ struct LeaseRepair {
     mutating func answered(by node: Int, with response: NodeResponse) -> Bool {
         underWay.remove(node)
         if response.failure?.effect == .ambiguous { unanswered[node] = .ambiguous }
+        // Another client's key may be gone in a moment.
+        if case .heldByOther = response.acquireOutcome { return false }
+        stopExpecting(node)
         guard response.acquireOutcome == .won else { return false }
         defer { missing.remove(node) }
         return !missing.contains(node)

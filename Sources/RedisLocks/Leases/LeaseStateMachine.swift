@@ -50,7 +50,7 @@ struct LeaseStateMachine {
     private var renewal = 0
     private var failures = 0
     private var hasWarned = false
-    private var repair = LeaseRepair()
+    private(set) var repair = LeaseRepair()
 
     /// A lease that `round` has just won, with a block of tokens.
     init(
@@ -135,6 +135,7 @@ struct LeaseStateMachine {
         renewal: Int, by node: Int, with response: NodeResponse, isSteady: Bool, at now: Instant,
         using generator: inout some RandomNumberGenerator
     ) -> [Action] {
+        if response != .reply(.notOurs) { repair.stopExpecting(node) }
         guard renewal == self.renewal, isLive(at: now) else { return [] }
         guard case .renewing(var round) = state else {
             // A node that was slow to say no to a renewal that succeeded.
@@ -183,6 +184,13 @@ struct LeaseStateMachine {
     }
 
     // MARK: Repair
+
+    /// Its holder waits for all nodes to have it.
+    mutating func repairAll(at now: Instant) -> [Action] {
+        guard quorum.size > 1, !hasEnded else { return [] }
+        repair.expectAll(of: quorum, at: now)
+        return timerFired(at: now)
+    }
 
     private mutating func beginRepair(at nodes: [Int]) -> [Action] {
         nodes.filter { repair.begin(at: $0) }.map(Action.repair)

@@ -19,7 +19,7 @@ package enum NodeRequest: Sendable, Equatable {
     indirect case occurrence(Occurrence)
     /// Reads whether a name is a lock of ours, and its holder's name. A key that a scan has found may have any size.
     case readHolder(LockName, mayBeLarge: Bool)
-    /// Reads a hash of whatever value a name has, to tell whether it changes hands.
+    /// Reads whatever value a name has, and when it expires.
     case readOwner(LockName)
     /// Reads the record of a periodic job. If that is of the occurrence to forget, it is set back.
     case lastRun(LockName, forgetting: Int64?)

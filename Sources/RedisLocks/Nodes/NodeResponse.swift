@@ -7,7 +7,7 @@ package enum NodeResponse: Sendable, Equatable {
 
     var queue: LockStatus.Queue? { if case .reply(.queue(let queue)) = self { queue } else { nil } }
     var holding: Holding? { if case .reply(.holding(let holding)) = self { holding } else { nil } }
-    var ownerHash: Int? { if case .reply(.owner(let hash)) = self { hash } else { nil } }
+    var ownerHash: Int? { if case .reply(.owner(let owner, _)) = self { owner.hashValue } else { nil } }
     var lastRun: LockStatus.Run? { if case .reply(.lastRun(let run)) = self { run } else { nil } }
     var lastAttempt: RunAttempt? { if case .reply(.lastAttempt(let attempt)) = self { attempt } else { nil } }
     var scan: KeyScan? { if case .reply(.scanned(let scan)) = self { scan } else { nil } }
@@ -49,8 +49,8 @@ package enum NodeReply: Sendable, Equatable {
     case occurrence(Occurrence.Verdict)
     /// What `readHolder` saw; `nil` if the key is no lock of ours.
     indirect case holding(Holding?)
-    /// What `readOwner` saw of a name that is held. Otherwise it answers `free`.
-    case owner(hash: Int)
+    /// What `readOwner` saw of a name that is held, with its PTTL. Otherwise it answers `free`.
+    indirect case owner(OwnerID, remaining: Int64)
     /// `nil` without a record.
     indirect case lastRun(LockStatus.Run?)
     /// `nil` if none is recorded, and in reply to a write.

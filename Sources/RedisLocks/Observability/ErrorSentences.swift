@@ -8,11 +8,35 @@ extension LockError {
         LockError(.cancelled, "The task was cancelled while it waited for the lock \(names.quoted).", names: names)
     }
 
-    static func spentHandle(_ names: [String]) -> LockError {
+    static func spentHandle(_ names: [String], isRelease: Bool = false) -> LockError {
         LockError(
             .leaseLost(.taken),
-            "The lock \(names.quoted) cannot be resumed: it has expired or was broken, or its handle was used before or "
-                + "belongs to another lock. Others may hold it now.", names: names)
+            "The lock \(names.quoted) cannot be \(isRelease ? "released" : "resumed"): it has expired or was broken, the "
+                + "servers have lost it, or its handle was used before or belongs to another lock. Others may hold it now.",
+            names: names)
+    }
+
+    static func undecided(_ round: HandleRound, _ names: [String], _ reports: [NodeReport]) -> LockError {
+        if round.isRefused { return .refusedByNodes(reports, names: names) }
+        guard round.isDeletion else {
+            let sentence: String =
+                "Too few nodes answered to find the lock \(names.quoted); check that they run and can be reached."
+            return LockError(.quorumUnreachable, sentence, names: names, nodes: reports)
+                .describingHandle(mayBeSpent: false)
+        }
+        return LockError(
+            .releaseUnconfirmed,
+            "The release of \(names.quoted) was not confirmed. If the lock is still held, you can release it with the "
+                + "same handle, or it expires within its ttl.", names: names, nodes: reports)
+    }
+
+    /// Adds what has become of the detached lock.
+    func describingHandle(mayBeSpent: Bool) -> LockError {
+        let sentence: String =
+            mayBeSpent
+            ? "The handle may be spent. In that case the lock is released, or expires within its ttl."
+            : "The lock is unchanged, and you can use its handle until the lock expires."
+        return LockError(code, "\(message) \(sentence)", names: names, nodes: nodes)
     }
 
     static func tooManyWaiters(_ names: [String], _ limit: Int) -> LockError {

@@ -19,6 +19,14 @@ package struct OwnerID: Hashable, Sendable {
         bytes = holderName == nil ? digits : digits + HolderName.suffix(for: holderName)
     }
 
+    /// The value of a key, whoever has written it.
+    package init(bytes: [UInt8]) { self.bytes = bytes }
+
+    /// Claims recognize a holder by its first eight digits. A takeover keeps them, so that it does not count as overtaking a waiter.
+    func succeeding(_ handle: LockHandle) -> OwnerID {
+        OwnerID(bytes: Array(handle.secret.utf8.prefix(8)) + bytes.dropFirst(8))
+    }
+
     package var holderName: String? { HolderName.read(from: bytes.dropFirst(Self.length)) }
 }
 

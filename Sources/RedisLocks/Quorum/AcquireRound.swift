@@ -8,7 +8,7 @@ import Reactor
 package struct AcquireRound {
     package enum State: Equatable {
         case voting
-        /// A lone node's answer was lost, and it will be asked again.
+        /// The nodes will be asked again, because a lone node's answer was lost, or because the attempt was reopened.
         case awaitingResend
         /// Nodes that were not waited for may still answer.
         case granted
@@ -69,6 +69,8 @@ package struct AcquireRound {
     /// From then on a refusal ends the wait, and even a hopeless attempt waits for late answers: they may show that the
     /// holder is not the obstacle, or that the vote was split between several waiters, and is worth another try.
     package var budgetEnd: Instant?
+    /// Whether even a hopeless round waits for all answers, to learn whether anything was written.
+    var awaitsAllAnswers: Bool = false
     /// How many times the nodes were asked before the present request.
     package private(set) var number = 0
     /// How many of these were because others had been given the token, or a later one.
@@ -132,6 +134,15 @@ package struct AcquireRound {
         votes = Array(repeating: .pending, count: quorum.size)
     }
 
+    /// Takes a refusal back before anything was released, so that ``restart(at:)`` can follow.
+    mutating func reopen() {
+        precondition(state == .failed, "An attempt that is \(state) is reopened.")
+        state = .awaitingResend
+        tokenRounds = 0
+        // Their answers will be ignored, so these nodes need a release if the attempt is abandoned.
+        for node in quorum.nodes where effect(at: node) == .ambiguous { votes[node] = .lost(.timedOut, .ambiguous) }
+    }
+
     /// Ends an attempt that was refused, or whose waiter has left. Returns where to release now.
     ///
     /// A node that is away is released only if its answer shows that the request reached it: otherwise it would get a
@@ -152,6 +163,9 @@ package struct AcquireRound {
     }
 
     // MARK: What is known
+
+    /// Whether any node may have our owner value.
+    var mayHaveWritten: Bool { !mayHold.isEmpty }
 
     /// What came of each node; `nil` of one that has not answered.
     package var outcomes: [NodeReport.Outcome?] {
@@ -213,6 +227,7 @@ package struct AcquireRound {
         if quorum.isReached(by: won) { return grant(at: now) }
         if quorum.isReached(by: won + pending) { return .wait }
         if quorum.isReached(by: won + passed + pending) { return askForLaterTokens() }
+        if awaitsAllAnswers, pending > 0 { return .wait }
         let refusal = reasonForTooFewVotes()
         if case .contended = refusal, let budgetEnd, now >= budgetEnd, pending > 0, won + passed == 0 { return .wait }
         return refuse(refusal)

@@ -11,7 +11,7 @@ package struct LockRequest: Sendable {
     let held: [LockName]
     var started: Instant
     /// When the wait is over.
-    let budgetEnd: Instant
+    var budgetEnd: Instant
     /// Whether a body runs under the lease, which is given time to end at shutdown.
     let hasBody: Bool
     /// Whether it prolongs a wait that began at `started`, and ended during a pause.
@@ -21,6 +21,10 @@ package struct LockRequest: Sendable {
     var onPosition: (@Sendable (Int) -> Void)?
     /// Set if it takes over a detached lease, instead of waiting for the name.
     package var handle: LockHandle?
+    /// Whether that takeover keeps asking while the servers fail.
+    package var waitsForServers: Bool = false
+    /// When the detached lease expires, if that is known.
+    var expiry: Instant?
 
     var reasonNotToDetach: String? {
         if hasBody { return "its body would go on working without the lock; take the lock with `acquire` instead" }

@@ -40,7 +40,10 @@ extension InMemoryRedis {
         case .readHolder(let name, _):
             .reply(.holding(holding(of: name, at: now)))
         case .readOwner(let name):
-            .reply(try get(name.bytes, at: now).map { .owner(hash: $0.hashValue) } ?? .free)
+            .reply(
+                try get(name.bytes, at: now).map {
+                    .owner(OwnerID(bytes: $0), remaining: remaining(name.bytes, at: now))
+                } ?? .free)
         case .lastRun(let name, let occurrence):
             .reply(.lastRun(try lastRun(of: name, forgetting: occurrence, at: now)))
         case .lastAttempt(let name, let attempt):

@@ -43,4 +43,33 @@ struct DetachTests {
             #expect(try server.command("STRLEN", "x") == "\(handle.count)")
         }
     }
+
+    @Test("A handle releases its lock once", arguments: ModeFleet.Topology.allCases)
+    func release(_ topology: ModeFleet.Topology) async throws {
+        try await ModeFleet.with(topology, ModeFleet.configuration.with { $0.holderName = "web-3" }) { fleet in
+            let first = try await fleet.hold("x", as: .exclusive).detach(wait: .seconds(20))
+            let second = try await fleet.second.acquire("x", resuming: first, wait: .zero).detach(wait: .seconds(20))
+            let error = await #expect(throws: LockError.self) { try await fleet.first.release("x", handle: first) }
+            #expect(error?.code == .leaseLost(.taken))
+            try await fleet.first.release("x", handle: second)
+            try await fleet.waitUntilNothingIsLeft()
+        }
+    }
+
+    @Test("Resuming a lock does not count as overtaking its oldest waiter")
+    func claim() async throws {
+        try await RedisTestServer.with { server in
+            let keys = ["x", Keyspace.sequenceKey, "{x}:fence", "claim"]
+            let arguments = [String(repeating: "a", count: 40), "0", "60000", "1", "0", "", "0", "0"]
+            let turn = ["EVAL", LockScripts.turn, "4"] + keys + arguments + ["1", "0", "100", "600000"]
+            try await RedisLocks.with(.node(server.url), configuration: .patient) { locks in
+                let handle = try await locks.acquire("x").detach()
+                _ = try server.send(turn)
+                let lease = try await locks.acquire("x", resuming: handle)
+                _ = try server.send(turn)
+                #expect(try server.command("GET", "claim").split(separator: " ")[3] == "0")
+                try await lease.release()
+            }
+        }
+    }
 }

@@ -169,4 +169,19 @@ struct HolderTests {
         let configuration = RedisLocks.Configuration().with { $0.holderName = String(repeating: "é", count: 129) }
         #expect(throws: LockError.self) { try RedisLocks(.node("redis://127.0.0.1:1"), configuration: configuration) }
     }
+
+    @Test("A list uses plain commands if the server refuses its script")
+    func listWithoutScript() async throws {
+        try await RedisTestServer.with { server in
+            try server.command("EVAL", "for i = 1, 2000 do redis.call('SET', 'cache' .. i, i, 'EX', 600) end", "0")
+            try await FaultProxy.with(to: server.port) { proxy in
+                proxy.set(.requests, .replace("redis.call('SCAN'", with: "redis.call('NONE'"))
+                try await RedisLocks.with(.node(proxy.url), configuration: .patient) { locks in
+                    let list = try await locks.withLock("x") { _ in try await locks.heldLocks() }
+                    #expect(list.locks.map(\.name) == ["x"] && list.failures.isEmpty)
+                }
+                #expect(proxy.seen.requests.contains { $0.arguments[0] == "SCAN" })
+            }
+        }
+    }
 }

@@ -44,14 +44,16 @@ extension Mutant {
         case .admissionUnheard: [.sleeper]
         case .ticketPolls: [.polling]
         case .ticketLeftBehind: [.keyAfterRelease]
+        case .handleNotReplaced: [.resumedTwice]
+        case .resumeAsksOnce: [.lostInVain]
         }
     }
 
-    /// Whether it shows only where tasks take tickets.
+    /// Whether it shows only where tasks take tickets and detach leases.
     package var needsModes: Bool {
         switch self {
         case .ownLimitOnly, .shortGate, .lastTicketFirst, .attemptIgnored, .semaphoreUnderRedlock, .admissionUnheard,
-            .placeForgotten, .ticketPolls, .ticketLeftBehind:
+            .placeForgotten, .ticketPolls, .ticketLeftBehind, .handleNotReplaced, .resumeAsksOnce:
             true
         default: false
         }

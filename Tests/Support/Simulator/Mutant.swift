@@ -101,6 +101,13 @@ package enum Mutant: String, CaseIterable, Sendable {
     /// A waiter that is cancelled lets its ticket expire.
     case ticketLeftBehind
 
+    // MARK: Detached leases
+
+    /// The handle is a value that a delayed repair may write again.
+    case handleNotReplaced
+    /// A resume that may wait gives up after its first round.
+    case resumeAsksOnce
+
     // MARK: The failover guard's rule 1
 
     /// A grant counts although no replica has confirmed it.

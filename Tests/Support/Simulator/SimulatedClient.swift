@@ -110,12 +110,13 @@ final class SimulatedClient: TimerScheduler, TurnScheduler, @unchecked Sendable 
 
     /// Asks the engine as a task does. Returns what cancels the request.
     func acquire(
-        _ terms: LockTerms, wait: Duration, hasBody: Bool = false, resuming handle: LockHandle? = nil,
+        _ terms: LockTerms, wait: Duration, hasBody: Bool = false, resuming use: HandleChecker.Use? = nil,
         completion: @escaping @Sendable (AcquireResult) -> Void
     ) -> LockRequest.ID {
         guard let engine else { preconditionFailure("\(label) has no engine.") }
         var request = engine.request(terms, wait: wait, hasBody: hasBody)
-        request.handle = handle
+        request.handle = use?.handle
+        request.waitsForServers = use?.patience != nil
         engine.acquire(request, completion: completion)
         return request.id
     }

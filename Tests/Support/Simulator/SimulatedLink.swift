@@ -73,7 +73,13 @@ final class SimulatedLink: LockNode, @unchecked Sendable {
         client.noteSent(request)
         if server.index == 0 { client.noteExtension(request, by: nil) }
         let named = wakeChannel.map { request.naming(channel: $0.name) } ?? request
-        transmit(SimulatedMessage(self, slot, generation, connection, named), departure)
+        let message = SimulatedMessage(self, slot, generation, connection, named)
+        guard world.plan.hasModes, world.handleChecker.send(message), world.mayFail(.delay, perMille: 400) else {
+            return transmit(message, departure)
+        }
+        // Everything on the next connection overtakes it.
+        transmit(message, departure + world.longDelay())
+        breakConnection(forHowLong: departure - world.now, arrives: true)
     }
 
     private func open(_ completion: @escaping (NodeResponse, ClockReading?) -> Void) -> Int32 {

@@ -16,6 +16,7 @@ final class SimulatedMessage {
     /// The script is part of it.
     var isWhole = false
     var isUnknownScript = false
+    var isRepair = false
 
     init(_ link: SimulatedLink, _ slot: Int32, _ generation: UInt32, _ connection: Int32, _ request: NodeRequest) {
         self.link = link

@@ -39,7 +39,7 @@ final class SimulatedTask: @unchecked Sendable {
     private var deadline: Int64 = 0
     private var raw: RawAttempt?
     private var isLast = false
-    private var handle: LockHandle?
+    private var use: HandleChecker.Use?
 
     init(client: SimulatedClient, index: Int) {
         self.client = client
@@ -91,9 +91,29 @@ final class SimulatedTask: @unchecked Sendable {
         let isHasty = world.plan.isTokenStorm || client.random.chance(150)
         let wait = isHasty ? 0 : client.random.between(0, world.plan.catalogue.maximumTTL)
         if !client.plan.isRaw, let (name, handle) = world.handles.next() {
-            return ask([name], terms: client.random.pick(world.plan.terms), wait: wait, resuming: handle)
+            return deliver(handle, of: name, wait: wait)
         }
         ask(world.randomNames(&client.random), terms: client.random.pick(world.plan.terms), wait: wait)
+    }
+
+    private func deliver(_ handle: LockHandle, of name: LockName, wait: Int64) {
+        let terms = client.random.pick(world.plan.terms).with(names: [name])
+        let isRelease = client.random.chance(350)
+        // A resume gives the lock its own ttl, and the clocks may run fast.
+        let patience = world.now + min(wait, terms.times.ttl.nanoseconds) * 9 / 10
+        let use = world.handleChecker.begin(
+            with: handle, isRelease: isRelease, patience: isRelease || client.random.chance(700) ? patience : nil)
+        guard isRelease, let engine = client.engine else { return ask([name], terms: terms, wait: wait, resuming: use) }
+        phase = .releasing
+        var request = engine.request(terms, wait: .nanoseconds(wait), hasBody: false)
+        request.handle = handle
+        engine.find(request, releases: true) { [self] result in
+            switch result {
+            case .success: world.handleChecker.succeed(use)
+            case .failure(let error): world.handleChecker.fail(use, with: error)
+            }
+            rest()
+        }
     }
 
     /// One more at the end, when all faults are gone: whoever asks long enough must get it.
@@ -105,11 +125,11 @@ final class SimulatedTask: @unchecked Sendable {
 
     var isDone: Bool { phase == .done || phase == .idle }
 
-    private func ask(_ names: [LockName], terms: LockTerms, wait: Int64, resuming handle: LockHandle? = nil) {
-        self.handle = handle
+    private func ask(_ names: [LockName], terms: LockTerms, wait: Int64, resuming use: HandleChecker.Use? = nil) {
+        self.use = use
         var terms = terms
         terms = terms.with(names: names)
-        if world.plan.hasModes, !client.plan.isRaw, handle == nil {
+        if world.plan.hasModes, !client.plan.isRaw, use == nil {
             terms = terms.with(client.random.pick(LockMode.mixed), nodes: world.servers.count)
         }
         self.terms = terms
@@ -125,7 +145,7 @@ final class SimulatedTask: @unchecked Sendable {
         let hasBody = client.random.chance(500)
         let completion: @Sendable (AcquireResult) -> Void = { [self] in answered($0, id) }
         waiter = client.acquire(
-            terms, wait: .nanoseconds(wait), hasBody: hasBody, resuming: handle, completion: completion)
+            terms, wait: .nanoseconds(wait), hasBody: hasBody, resuming: use, completion: completion)
         if phase == .asking, !isLast, world.plan.faults.has(.cancellation), client.random.chance(200) {
             let moment = world.now + client.random.between(0, 20 * world.plan.latency)
             world.push(.cancel, at: moment, client.index, Int32(index), 0, UInt32(id))
@@ -143,12 +163,12 @@ final class SimulatedTask: @unchecked Sendable {
         guard id == operation else { return }
         switch result {
         case .failed(let error):
-            if error.code == .leaseLost(.taken) { world.sometimes.note(.handleRefused) }
+            if let use { world.handleChecker.fail(use, with: error) }
             world.refused(id, error, isLast: isLast)
             rest()
         case .granted(let grant):
             world.granted(grant)
-            if let handle { world.resumed(handle, by: id) }
+            if let use { world.handleChecker.succeed(use) }
             client.noteLease(grant, of: id)
             self.grant = grant
             hold(grant.state)
@@ -166,6 +186,7 @@ final class SimulatedTask: @unchecked Sendable {
         lease = state
         token = state.token
         owner = grant.flatMap(client.owner)
+        if world.plan.hasModes, let owner { world.handleChecker.grant(to: owner) }
         deadline = SimulationTime.nanoseconds(state.deadline)
         world.grant(operation, token: token, deadline: client.clock.instant(of: deadline))
         checkDeadline(isNew: true)
@@ -275,9 +296,14 @@ final class SimulatedTask: @unchecked Sendable {
         }
         guard let grant else { return }
         guard world.plan.hasModes, !world.isHealed, client.random.chance(600) else { return release(grant, of: id) }
-        client.engine?.detach(grant) { [self, name = names[0]] result in
+        let wait: Duration? =
+            client.random.chance(700)
+            ? .nanoseconds(client.random.between(0, world.plan.catalogue.maximumTTL / 2)) : nil
+        client.engine?.detach(grant, wait: wait) { [self, name = names[0]] result in
             guard case .detached(let handle) = result else { return release(grant, of: id) }
             world.handles.post(handle, of: name)
+            world.handleChecker.detach(
+                handle, of: name, deadline: client.clock.instant(of: deadline), isRepaired: wait != nil)
             if id == operation { rest() }
         }
     }

@@ -66,16 +66,6 @@ extension Simulation {
         history.operations[id].leaseInvoked = leaseInvoked
     }
 
-    func resumed(_ handle: LockHandle, by id: Int) {
-        sometimes.note(.resumed)
-        // A server that has lost its latest writes may have the handle again.
-        guard handles.isResumedTwice(handle), plan.world == .sound, !servers.contains(where: \.hasForgotten) else {
-            return
-        }
-        violations.append(
-            Violation(.resumedTwice, "Operation \(id) got the lock with a used handle.", operations: [id]))
-    }
-
     func renew(_ id: Int, deadline: Int64) {
         history.operations[id].deadline = deadline
     }

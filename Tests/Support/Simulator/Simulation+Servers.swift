@@ -24,7 +24,7 @@ extension Simulation {
             server.scripts |= bit
         }
         if case .acquire(let request) = message.request, request.top > 0 { raiseTokens(before: request, server) }
-        if case .acquire(let request) = message.request { handles.executed(request) }
+        if plan.hasModes { handleChecker.receive(message, at: server) }
         register(message, at: server)
         lookForRepetition(message, at: server)
         let response = server.execute(message.request, at: now)

@@ -28,6 +28,7 @@ package final class Simulation: @unchecked Sendable {
 
     var history = LockHistory()
     var handles: SimulatedHandles = SimulatedHandles()
+    private(set) lazy var handleChecker: HandleChecker = HandleChecker(self)
     var violations: [Violation] = []
     var sometimes = SometimesCounts()
     private(set) var eventCount = 0

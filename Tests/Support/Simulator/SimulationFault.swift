@@ -130,6 +130,10 @@ package enum Sometimes: Int, CaseIterable, Sendable {
     case handedOff
     /// A detached lease was taken over, or its handle was refused.
     case resumed, handleRefused
+    /// A detached lease was released by its handle, or such a release ran beside a resume.
+    case releasedByHandle, releaseRacesResume
+    /// The release of a failed resume arrived late, or a repair arrived after the handle was used.
+    case lateReleaseOfResume, repairAfterUse
     /// A client was told of a change.
     case told
     /// Tasks waited for a name of somebody else's in a world without other faults.
@@ -153,7 +157,10 @@ package enum Sometimes: Int, CaseIterable, Sendable {
     case line
 
     package var needsModes: Bool {
-        [.woken, .wakeUpLost, .yielded, .plainTicket, .line, .resumed, .handleRefused].contains(self)
+        [
+            .woken, .wakeUpLost, .yielded, .plainTicket, .line, .resumed, .handleRefused, .releasedByHandle,
+            .releaseRacesResume, .lateReleaseOfResume, .repairAfterUse,
+        ].contains(self)
     }
 }
 

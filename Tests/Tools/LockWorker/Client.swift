@@ -9,6 +9,8 @@ struct Client {
     let names: [String]
     let nodes: LockNodes
     let isRedlock: Bool
+    /// The torture of a Cluster only moves slots, which loses no lock.
+    let keepsEveryKey: Bool
     let configuration: RedisLocks.Configuration
     let recorder: HistoryRecorder
     let wait: Wait
@@ -21,6 +23,7 @@ struct Client {
         let isDurable = arguments.isSet("durable")
         let urls = arguments.all("node")
         isRedlock = urls.count > 1
+        keepsEveryKey = urls.contains { $0.hasPrefix("redis+cluster:") }
         nodes =
             urls.count == 1
             ? .node(urls[0], isDurable: isDurable) : .redlock(urls.map { LockNodes.Node($0, isDurable: isDurable) })

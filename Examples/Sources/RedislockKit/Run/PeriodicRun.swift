@@ -64,7 +64,8 @@ package struct PeriodicRun: Sendable {
         case (.alreadyDone, .every): "\(key) has already run in the current --once-per period"
         case (.alreadyDone, .occurrence(let instant)):
             "\(key) has already run for --occurrence \(instant), or a later one"
-        case (.runningElsewhere, _): "\(key) was still running elsewhere after a --wait of \(wait.forPeople)"
+        case (.runningElsewhere, _):
+            "the lock on \(key) was still held after a --wait of \(wait.forPeople), so the job may be running elsewhere"
         }
     }
 

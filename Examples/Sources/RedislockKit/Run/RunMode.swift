@@ -5,7 +5,7 @@ import RedisLocks
 package enum RunMode: Sendable {
     case lock(LockMode)
     case once(PeriodicRun)
-    case resume(LockHandle)
+    case resume(LockHandle, wait: Duration)
 
     /// Tells `answer` once what came of it. May return only when the grant has been released.
     func acquire(
@@ -15,7 +15,8 @@ package enum RunMode: Sendable {
         do {
             switch self {
             case .once(let run): return await run.acquire(key, from: locks, answer: answer)
-            case .resume(let handle): lease = try await locks.acquire(key, resuming: handle)
+            case .resume(let handle, let wait):
+                lease = try await locks.acquire(key, resuming: handle, wait: .upTo(wait))
             case .lock(let mode):
                 lease = try await locks.acquire(key, as: mode) { position in
                     logger.info("Waiting in the queue.", metadata: ["position": "\(position)"])

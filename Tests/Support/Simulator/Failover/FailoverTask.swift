@@ -56,12 +56,14 @@ final class FailoverTask: @unchecked Sendable {
         let terms =
             habit.modes.isEmpty || delivery != nil
             ? self.terms : self.terms.with(loop.random.pick(habit.modes), nodes: 1)
+        var request = engine.request(terms, wait: .nanoseconds(draw(habit.wait)), hasBody: false)
+        request.handle = delivery?.handle
+        request.waitsForServers = delivery != nil && loop.random.chance(700)
+        if delivery != nil, loop.random.chance(300) { return engine.find(request, releases: true) { _ in self.rest() } }
         operation = log.history.operations.count
         log.history.operations.append(
             LockOperation(id: operation, client: label, names: terms.nameStrings, invoked: loop.now))
         log.history.operations[operation].share = terms.share
-        var request = engine.request(terms, wait: .nanoseconds(draw(habit.wait)), hasBody: false)
-        request.handle = delivery?.handle
         engine.acquire(request) { [self] result in
             log.history.operations[operation].returned = loop.now
             switch result {

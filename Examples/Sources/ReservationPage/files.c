@@ -108,6 +108,9 @@ static const struct reservation_page_file files[] = {
     {"orders.js", (const unsigned char[]){
 #embed "Page/orders.js"
         , 0}},
+    {"places.js", (const unsigned char[]){
+#embed "Page/places.js"
+        , 0}},
     {"poster.js", (const unsigned char[]){
 #embed "Page/poster.js"
         , 0}},

@@ -103,6 +103,13 @@ struct ImportCommand: AsyncParsableCommand {
     )
     var skipUntracked = false
 
+    @Flag(
+        help: """
+            Import the rows as they are, even if they look like totals, merged cells, sold seats, or a row with an odd \
+            and an even side.
+            """)
+    var asWritten: Bool = false
+
     private var titles: [StockColumn: String] {
         Dictionary(columns.map { ($0.column, $0.title) }) { first, _ in first }
     }
@@ -129,7 +136,7 @@ struct ImportCommand: AsyncParsableCommand {
             let stock = try StockFile(
                 bytes(), encoding: encoding, dateOrder: dateOrder, timeZone: timeZone, columns: titles,
                 item: item?.trimmingCharacters(in: .whitespaces).precomposedStringWithCanonicalMapping,
-                skipsUntracked: skipUntracked, progress: tell)
+                skipsUntracked: skipUntracked, asWritten: asWritten, progress: tell)
             for note in stock.notes { tell(note) }
             Console.print(try await apply(stock).joined(separator: "\n"))
         } catch let refusal as ImportRefusal {

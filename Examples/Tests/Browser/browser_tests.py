@@ -17,6 +17,7 @@ from network_tests import BadNetwork
 from operator_tests import Operating, OperatorDesk
 from order_tests import OperatorOrders
 from service import ADMIN
+from place_tests import EndedSales, Places
 from stock_tests import ConfirmedByTheShop, OwnStock
 from tab_tests import SeveralTabs
 from theatre_tests import SecondSearch, Theatre, TimedSale
@@ -24,7 +25,8 @@ from wait_tests import WaitingForARelease
 
 __all__ = [
     "ActsOfOthers", "BadNetwork", "ConfirmedByTheShop", "Hotel", "LargeHall", "LateConfirmation", "ManyItems", "OneCart",
-    "Operating", "OperatorDesk", "OperatorOrders", "OwnStock", "SecondSearch", "SeveralTabs", "Theatre", "TimedSale", "WaitingForARelease",
+    "Operating", "OperatorDesk", "OperatorOrders", "OwnStock", "EndedSales", "Places",
+    "SecondSearch", "SeveralTabs", "Theatre", "TimedSale", "WaitingForARelease",
     "WaitingInLine",
 ]
 

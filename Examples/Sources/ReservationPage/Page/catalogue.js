@@ -1,6 +1,7 @@
 // What the shop offers, by which rules, and what buyers call it.
 import { ask, askIfChanged } from './api.js';
 import { entries, later } from './goods.js';
+import { isLayoutKnown, listed, placeOf, readLayouts } from './places.js';
 import { language, t } from './words.js';
 
 /** @typedef {import('./goods.js').Line} Line */
@@ -11,8 +12,6 @@ export let shop = { demo: false, buyersConfirm: false, cartLines: 0, items: [] }
 export const strategies = new Map();
 /** @type {Map<string, string>} Of closed items too: what was bought keeps its name. */
 const titles = new Map();
-/** @type {Map<string, Map<string, string>>} By item and label: the seats whose labels do not say where they are. */
-const places = new Map();
 const dates = new Intl.DateTimeFormat(language, { dateStyle: 'medium', timeZone: 'UTC' });
 
 /** Asks the service, and tells whether anything has changed. */
@@ -32,42 +31,14 @@ export async function readShop() {
  */
 export async function learnTitles(lines) {
   const unknown = [...new Set(lines.map(line => line.item))].filter(item => !titles.has(item));
-  const halls = [...new Set(lines.filter(line => line.seat).map(line => line.item))].filter(item => !places.has(item));
-  const path = (/** @type {string} */ item) => `/v1/items/${encodeURIComponent(item)}`;
   await Promise.allSettled([
-    ...unknown.map(async item => titles.set(item, (await ask('GET', path(item))).label)),
-    ...halls.map(async item => learnLayout(item, await ask('GET', `${path(item)}/layout`))),
+    ...unknown.map(async item => titles.set(item, (await ask('GET', `/v1/items/${encodeURIComponent(item)}`)).label)),
+    readLayouts(lines.filter(line => !isLayoutKnown(line))),
   ]);
 }
 
-/** @type {(text: string) => string} Without what differs between the spellings of a seat's place. */
-const wordsOf = text => (text.toLowerCase().match(/\d+|\p{L}+/gu) ?? [])
-  .filter(word => !['section', 'row', 'seat'].includes(word)).map(word => word.replace(/^0+(?=\d)/, '')).join(' ');
-
-/**
- * @param {string} item
- * @param {import('./layout.js').Layout} layout
- */
-export function learnLayout(item, { sections }) {
-  /** @type {Map<string, string>} */
-  const names = new Map();
-  for (const section of sections) {
-    for (const row of section.rows) {
-      for (const { seat, number } of row.seats) {
-        if (wordsOf(seat) !== wordsOf(`${section.name} ${row.name} ${number}`)) names.set(seat, t.place(section.name, row.name, number));
-      }
-    }
-  }
-  places.set(item, names);
-}
-
-/**
- * A seat keeps its label for ever, which may be a serial number or the name of a former section.
- * @param {string} item
- * @param {string} label
- * @returns {string}
- */
-export function seatName(item, label) { return places.get(item)?.get(label) ?? t.seat(label); }
+/** @type {(item: string, seat: string) => string} */
+export const seatName = (item, seat) => placeOf({ item, seat })?.name ?? t.seat(seat);
 
 /** @param {Line} line */
 export function isQueued(line) { return shop.items.some(item => item.id === line.item && item.queued); }
@@ -99,5 +70,5 @@ export function name(lines) {
     const [what, detail] = describe(entry);
     return entry[0].night ? `${what} (${detail})` : what;
   });
-  return names.length > 4 ? t.andMore(names.slice(0, 3).join(', '), names.length - 3) : names.join(', ');
+  return names.length > 4 ? t.andMore(listed(names.slice(0, 3)), names.length - 3) : listed(names);
 }

@@ -1,6 +1,7 @@
 // Says why a wish was refused, in the service's words, and offers the one thing that helps.
 import { name } from './catalogue.js';
 import { byId } from './dom.js';
+import { placeName, sentenceOf } from './places.js';
 import { notice, unsay } from './say.js';
 import { clock, t } from './words.js';
 
@@ -25,7 +26,7 @@ import { clock, t } from './words.js';
  */
 export function explain(refusal, lines, again) {
   // Asking again and again must not fill a phone's screen with messages.
-  notice(refusal.message, { id: `refused ${JSON.stringify(lines)}`, ...offer(refusal.problem, lines, again) });
+  notice(sentenceOf(refusal), { id: `refused ${JSON.stringify(lines)}`, ...offer(refusal.problem, lines, again) });
 }
 
 /**
@@ -61,7 +62,7 @@ function otherSeats({ conflicts = [], alternatives = [] }, lines, again) {
   const rest = lines.filter(line => !conflicts.some(taken => taken.item === line.item && taken.seat === line.seat));
   if (rest.length) return { label: t.takeRest, action: () => again(rest) };
   const [other] = alternatives;
-  return other ? { label: t.instead(other.seat), action: () => again([{ ...other, quantity: 1 }]) } : { label: t.chooseAnother };
+  return other ? { label: t.instead(placeName(other)), action: () => again([{ ...other, quantity: 1 }]) } : { label: t.chooseAnother };
 }
 
 /** @type {typeof offer} */

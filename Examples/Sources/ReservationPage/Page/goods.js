@@ -1,5 +1,6 @@
 // What the service speaks of, and sums of lines.
 import { naturally } from './labels.js';
+import { placeOf } from './places.js';
 
 /** @typedef {{id: string, kind: 'seat' | 'night' | 'counted', label: string, queued: boolean, limit?: number, opensAt?: string, closesAt?: string}} Item */
 /** @typedef {{item: string, count: number, section?: string, allowApart?: boolean, avoidSingles?: boolean}} Best A request for the best seats. */
@@ -68,7 +69,8 @@ export function daysBetween(from, to) { return (Date.parse(to) - Date.parse(from
 export function entries(lines) {
   /** @type {Line[][]} */
   const found = [];
-  const sorted = total(lines).sort((a, b) => naturally(keyOf(a), keyOf(b)));
+  const order = (/** @type {Line} */ line) => keyOf({ ...line, seat: placeOf(line)?.words ?? line.seat });
+  const sorted = total(lines).sort((a, b) => naturally(order(a), order(b)));
   for (const [place, line] of sorted.entries()) {
     const last = sorted[place - 1];
     const goesOn = last?.night && last.item === line.item && last.quantity === line.quantity && later(last.night, 1) === line.night;

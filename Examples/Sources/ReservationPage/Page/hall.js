@@ -1,13 +1,14 @@
 // An item with seats: what state each is in, and what a click on it means.
 import { askIfChanged } from './api.js';
 import { BestSeats } from './best.js';
-import { learnLayout, seatName } from './catalogue.js';
+import { seatName } from './catalogue.js';
 import { button, enable, make } from './dom.js';
 import { freeOf } from './goods.js';
 import { news, owned } from './holds.js';
 import { partsOf } from './layout.js';
 import { SeatMap } from './map.js';
 import { hasEnded, isOnSale } from './opening.js';
+import { learnLayout } from './places.js';
 import { asked, hold, remove } from './reserve.js';
 import { t } from './words.js';
 
@@ -29,9 +30,9 @@ export class Hall {
     this.layout = { sections: [] };
     /** Settles when the seats are drawn. */
     this.drawing = Promise.resolve();
-    this.best = new BestSeats(item);
+    this.best = new BestSeats(item, label => freeOf(this.levels.get(label)) > 0);
     this.left = make('p', { class: 'muted left' });
-    this.map = new SeatMap(item.label, label => this.choose(label), () => this.paint());
+    this.map = new SeatMap(item, label => this.choose(label), () => this.paint());
     this.lineUp = button('', () => {
       const lines = this.lines(...this.picked);
       this.picked.clear();

@@ -1,6 +1,7 @@
 // The drawing of a hall, one section at a time, and the way through it by the overview, by keys and by search.
 import { button, enable, field, make, setText } from './dom.js';
 import { widthOf } from './layout.js';
+import { placeName, wordsOf } from './places.js';
 import { t } from './words.js';
 
 /** @typedef {import('./layout.js').Part} Part */
@@ -12,16 +13,15 @@ const NARROW = 44;
 
 /** @type {<Value>(values: Value[], place: number) => Value} */
 const nearest = (values, place) => values[Math.max(0, Math.min(values.length - 1, place))];
-/** @type {(label: string) => string} Without case and punctuation, but `1-12` stays apart from `11-2`. */
-const plain = label => label.toLowerCase().match(/\d+|\p{L}+/gu)?.join(' ') ?? label;
 
 export class SeatMap {
   /**
-   * @param {string} title
+   * @param {import('./goods.js').Item} item
    * @param {(label: string) => void} onChoice
    * @param {() => void} onDrawn called when there are new buttons to paint
    */
-  constructor(title, onChoice, onDrawn) {
+  constructor(item, onChoice, onDrawn) {
+    this.item = item.id;
     this.onDrawn = onDrawn;
     /** @type {Part[]} */
     this.parts = [];
@@ -30,7 +30,7 @@ export class SeatMap {
     this.buttons = new Map();
     /** The seat that the Tab key reaches; from there, arrow keys go on. */
     this.roving = '';
-    this.map = make('div', { class: 'map', role: 'group', 'aria-label': title, 'aria-describedby': 'map-help' });
+    this.map = make('div', { class: 'map', role: 'group', 'aria-label': item.label, 'aria-describedby': 'map-help' });
     this.overview = make('div', { class: 'sections', role: 'group', 'aria-label': t.sections, hidden: '' });
     this.search = make('input', { type: 'search', enterkeyhint: 'search' });
     this.tools = make('form', { class: 'row', hidden: '' }, field(t.findSeat, this.search));
@@ -130,11 +130,15 @@ export class SeatMap {
   }
 
   find() {
-    const wanted = plain(this.search.value);
-    const labels = this.parts.flatMap(part => part.labels);
-    const found = labels.find(label => plain(label) === wanted) ?? labels.find(label => plain(label).includes(wanted));
-    if (found) return this.focus(found);
-    this.search.setCustomValidity(t.noSuchSeat(labels[0]));
+    const wanted = wordsOf(this.search.value);
+    const seats = this.parts.flatMap(part => part.labels).map(seat => {
+      const name = placeName({ item: this.item, seat });
+      return { seat, name, words: wordsOf(name) };
+    });
+    const found = seats.find(({ words }) => words === wanted) ?? seats.find(({ words }) => ` ${words} `.includes(` ${wanted} `))
+      ?? seats.find(({ seat, words }) => words.includes(wanted) || wordsOf(seat) === wanted);
+    if (found) return this.focus(found.seat);
+    this.search.setCustomValidity(t.noSuchSeat(seats[0].name));
     this.search.reportValidity();
   }
 

@@ -5,6 +5,7 @@ import { admin } from './operator-common.js';
 import { withReason } from './operator-dialog.js';
 import { name } from './operator-lines.js';
 import { phrase, t } from './operator-words.js';
+import { labelFor, placeName } from './places.js';
 
 /** @typedef {import('./operator-orders.js').Reservation} Reservation */
 
@@ -32,7 +33,9 @@ export function cancel({ id, lines }) {
 }
 
 /** @param {Reservation} sale */
-export function giveBack({ id, lines }) {
+export function giveBack(sale) {
+  const { id } = sale;
+  const lines = entries(sale.lines).flat();
   const inputs = lines.map(({ quantity }) => make('input', { type: 'number', min: '0', max: `${quantity}`, value: `${quantity}`, required: '' }));
   const chosen = () => lines.map((line, index) => ({ ...line, quantity: inputs[index].valueAsNumber })).filter(line => line.quantity > 0);
   // One key for all tries. Not randomUUID, which a page without TLS lacks.
@@ -57,10 +60,10 @@ export function exchange({ id, lines }) {
   const parts = entries(lines).map(entry => {
     const [{ seat, night }] = entry;
     const kind = { type: night ? 'date' : 'text', autocomplete: 'off', spellcheck: 'false' };
-    return { entry, input: seat || night ? make('input', { ...kind, value: seat ?? night ?? '', required: '' }) : null };
+    return { entry, input: seat || night ? make('input', { ...kind, value: night ?? placeName(entry[0]), required: '' }) : null };
   });
-  const chosen = () => parts.flatMap(({ entry, input }) => entry.map((line, days) => !input ? line
-    : line.seat ? { ...line, seat: input.value.trim() } : { ...line, night: later(input.value, days) }));
+  const chosen = () => parts.flatMap(({ entry, input }) => entry.map((line, days) => !input || input.value === input.defaultValue ? line
+    : line.seat ? { ...line, seat: labelFor(input.value.trim(), line) } : { ...line, night: later(input.value, days) }));
   const key = crypto.getRandomValues(new Uint32Array(4)).join('-');
   const question = {
     title: t.exchangeUnits, subject: id, help: t.exchangeHelp,

@@ -2,6 +2,7 @@
 import { ask, Refusal } from './api.js';
 import { make } from './dom.js';
 import { refusals, t } from './operator-words.js';
+import { sentenceOf } from './places.js';
 import { language } from './words.js';
 
 export const session = { token: '' };
@@ -37,7 +38,7 @@ export async function download(path, name) {
  * The service words some refusals for buyers; the operator gets other sentences for those.
  * @param {any} error of a request
  */
-export const explain = error => error instanceof Refusal ? refusals[error.problem.code] ?? String(error.message) : t.noAnswer;
+export const explain = error => error instanceof Refusal ? refusals[error.problem.code] ?? sentenceOf(error) : t.noAnswer;
 
 /** Has the page read the catalogue and the stock without waiting for its next turn. */
 export function lookSoon() { document.dispatchEvent(new Event('outdated')); }

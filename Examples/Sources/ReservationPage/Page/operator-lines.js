@@ -2,6 +2,7 @@
 import { day } from './catalogue.js';
 import { entries, later } from './goods.js';
 import { labelOf } from './operator-catalogue.js';
+import { listed, placeName } from './places.js';
 import { t } from './words.js';
 
 /**
@@ -9,9 +10,9 @@ import { t } from './words.js';
  * @param {import('./goods.js').Line[]} lines
  */
 export function name(lines) {
-  return entries(lines).map((entry, place, all) => {
+  return listed(entries(lines).map((entry, place, all) => {
     const [{ item, seat, night, quantity }] = entry;
-    if (seat) return all[place - 1]?.[0].item === item ? seat : `${labelOf(item)} · ${seat}`;
+    if (seat) return all[place - 1]?.[0].item === item ? placeName(entry[0]) : `${labelOf(item)} · ${placeName(entry[0])}`;
     return `${labelOf(item)} × ${quantity}` + (night ? ` (${t.stay(day(night), day(later(night, entry.length)), entry.length)})` : '');
-  }).join(', ');
+  }));
 }

@@ -2,10 +2,11 @@
 import { button, make } from './dom.js';
 import { total } from './goods.js';
 import { cancel, confirm, exchange, giveBack } from './operator-actions.js';
-import { explain } from './operator-common.js';
+import { explain, session } from './operator-common.js';
 import { name } from './operator-lines.js';
 import { wholeOrder } from './operator-orders.js';
 import { phrase, states, t } from './operator-words.js';
+import { readLayouts } from './places.js';
 import { language } from './words.js';
 
 /** @typedef {import('./operator-orders.js').Order} Order */
@@ -35,7 +36,9 @@ function history(order) {
     if (!details.open || list.hasChildNodes()) return;
     problem.textContent = '';
     try {
-      list.replaceChildren(...steps(await wholeOrder(order)));
+      const whole = await wholeOrder(order);
+      await readLayouts(whole.flatMap(({ lines }) => lines), session.token);
+      list.replaceChildren(...steps(whole));
     } catch (error) {
       problem.textContent = explain(error);
     }

@@ -2,10 +2,11 @@
 import { Refusal } from './api.js';
 import { byId } from './dom.js';
 import { itemNamed, itemsMatching } from './operator-catalogue.js';
-import { download, explain } from './operator-common.js';
+import { download, explain, session } from './operator-common.js';
 import { entry } from './operator-reservation.js';
 import { findOrders } from './operator-orders.js';
 import { phrase, states, t } from './operator-words.js';
+import { readLayouts } from './places.js';
 
 /**
  * @typedef {object} Place
@@ -55,6 +56,7 @@ async function show(place, news) {
   byId('search-error').textContent = '';
   try {
     const page = await findOrders(filtersOf(place.fields), place.earlier.at(-1)?.next);
+    await readLayouts(page.orders.flat().flatMap(({ lines }) => lines), session.token);
     if (turn !== latest) return;
     paint(place, page);
     const [before, count] = [place.earlier.reduce((sum, { count }) => sum + count, 0), page.orders.length];

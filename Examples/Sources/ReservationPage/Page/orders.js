@@ -1,5 +1,5 @@
 // "My reservations": what the buyer has booked or returned, with the numbers by which the shop finds them.
-import { name, shop, titleOf } from './catalogue.js';
+import { describe, name, shop } from './catalogue.js';
 import { arrange, byId, enable, keepingFocus, make } from './dom.js';
 import { entryElement } from './entry.js';
 import { entries } from './goods.js';
@@ -27,7 +27,7 @@ function orderElement({ id, state, lines, reference }) {
 }
 
 /** @param {Reservation} order */
-function looksOf({ id, state, lines }) { return [id, state, shop.buyersConfirm, ...lines.map(line => titleOf(line.item))].join(); }
+function looksOf({ id, state, lines }) { return [id, state, shop.buyersConfirm, ...entries(lines).map(describe)].join(); }
 
 function paint() {
   const orders = reservations('confirmed', 'returned').sort((a, b) => b.createdAt.localeCompare(a.createdAt));

@@ -18,7 +18,8 @@ import { clock, t } from './words.js';
  * @property {'add' | 'remove' | 'return'} kind
  * @property {Line[]} lines
  * @property {import('./goods.js').Best} [best] instead of lines to add
- * @property {Line[]} [released] the earlier best seats, if they were given up to stay within a limit
+ * @property {boolean} [fitsWithOwn] whether the hall has a block for `best` if the earlier best seats count as free
+ * @property {Line[]} [released] the earlier best seats, if they were given up to make room
  * @property {string} [order] the reservation of which something is returned
  * @property {Request} [request] what was sent for it, and not answered
  */
@@ -59,13 +60,13 @@ export function hold(lines) { begin({ kind: 'add', lines }); }
  * The new seats replace those that the last search has found, as soon as they are held.
  * @param {import('./goods.js').Best} best
  */
-export function holdBest(best) { begin({ kind: 'add', lines: [], best }); }
+export function holdBest(best, fitsWithOwn = false) { begin({ kind: 'add', lines: [], best, fitsWithOwn }); }
 
 /**
  * The seats of the last search that are still in the cart.
  * @param {string} item
  */
-function foundBefore(item) {
+export function foundBefore(item) {
   const seats = read('sessionStorage', `best ${item}`) ?? [];
   return owned(item, 'held').filter(line => seats.includes(line.seat));
 }
@@ -77,13 +78,15 @@ function foundBefore(item) {
  */
 function refuseBest(wish, best, refusal) {
   const earlier = foundBefore(best.item);
-  // A block is free, but the earlier seats count towards the limit, so they go first. After another refusal they are held again.
-  if (refusal.problem.code === 'buyer-limit' && earlier.length && !wish.released) {
+  const { code } = refusal.problem;
+  const areInTheWay = code === 'buyer-limit' || code === 'no-seats-together' && wish.fitsWithOwn;
+  // The earlier seats go first. After another refusal they are held again.
+  if (areInTheWay && earlier.length && !wish.released) {
     remove(earlier);
     return begin({ kind: 'add', lines: [], best, released: earlier });
   }
   if (wish.released) hold(wish.released);
-  explainBest(refusal, best, holdBest);
+  explainBest(refusal, best, next => holdBest(next, wish.fitsWithOwn));
 }
 
 /**

@@ -15,6 +15,9 @@ import { t } from './words.js';
 const PAGE = 10;
 const VIEWS = { seat: Hall, night: Room, counted: Counter };
 
+/** @type {(item: Item) => number} What is on sale comes first, and ended sales last. */
+const rank = item => isOnSale(item) ? 0 : hasEnded(item) ? 2 : 1;
+
 export class Shelf {
   /** @param {(isConnected: boolean) => void} onConnection */
   constructor(onConnection) {
@@ -23,6 +26,7 @@ export class Shelf {
     this.cards = new Map();
     this.page = 0;
     this.followed = '';
+    this.knowsTime = false;
     this.stop = () => {};
     this.search = /** @type {HTMLInputElement} */ (byId('search'));
     this.previous = button(t.previous, () => this.show(this.page - 1));
@@ -54,7 +58,7 @@ export class Shelf {
     const isLarge = shop.items.length > PAGE;
     const wanted = isLarge ? this.search.value.trim().toLowerCase() : '';
     const found = shop.items.filter(item => item.label.toLowerCase().includes(wanted));
-    if (!shop.demo) found.sort((a, b) => naturally(a.label, b.label));
+    if (!shop.demo) found.sort((a, b) => rank(a) - rank(b) || naturally(a.label, b.label));
     const pages = Math.max(1, Math.ceil(found.length / PAGE));
     this.page = Math.min(page, pages - 1);
     byId('finder').hidden = !isLarge;
@@ -109,5 +113,9 @@ export class Shelf {
     // The demonstration's drops have no stock before a load test, and its theatre may have none.
     shown.card.hidden = shop.demo && stock.capacity === 0;
     if (!isWhole) compareWith(stock);
+    if (this.knowsTime) return;
+    // The first order went by the buyer's clock.
+    this.knowsTime = true;
+    this.show();
   }
 }

@@ -114,4 +114,13 @@ struct StocktakeTests {
         try await shop.load(limited, columns: [.item: "sku", .capacity: "qty", .limit: ""])
         #expect(try await shop.service.inventory.items().map(\.terms.limitPerBuyer) == [nil])
     }
+
+    @Test("A refused repetition also shows the counts that would rise")
+    func risingCounts() async throws {
+        let text = "item,on_hand\n" + (1...60).map { "cap\($0),1\n" }.joined() + "mug,5"
+        let shop = try await TestShop(text)
+        try await shop.load(text.replacing(",1", with: ",2"))
+        try await shop.buy(2, of: "mug")
+        #expect(try await shop.causes(text).contains { $0.contains("mug now has 3") && $0.contains("put 2 on sale") })
+    }
 }

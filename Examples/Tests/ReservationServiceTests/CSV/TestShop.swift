@@ -17,16 +17,16 @@ struct TestShop {
     @discardableResult
     func load(
         _ text: String, columns: [StockColumn: String] = [:], options: StockImport.Options = .init(),
-        item: String? = nil, dryRun: Bool = false
+        item: String? = nil, asWritten: Bool = false, dryRun: Bool = false
     ) async throws -> [String] {
         try await StockImport(
-            StockFile(Array(text.utf8), timeZone: timeZone, columns: columns, item: item), into: store, options: options
+            StockFile(Array(text.utf8), timeZone: timeZone, columns: columns, item: item, asWritten: asWritten), into: store, options: options
         ).run(
             dryRun: dryRun)
     }
 
-    func causes(_ text: String, columns: [StockColumn: String] = [:]) async throws -> [String] {
-        try await #require(throws: ImportRefusal.self) { try await load(text, columns: columns) }.lines
+    func causes(_ text: String, columns: [StockColumn: String] = [:], item: String? = nil) async throws -> [String] {
+        try await #require(throws: ImportRefusal.self) { try await load(text, columns: columns, item: item) }.lines
     }
 
     func buy(_ quantity: Int, of item: String, confirms: Bool = true) async throws {

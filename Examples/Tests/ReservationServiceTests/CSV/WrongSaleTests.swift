@@ -13,6 +13,7 @@ struct WrongSaleTests {
             ("clsoes", .closes),
             ("saleEnd", .closes), ("On sale until", .closes), ("limitPerBuyer", .limit), ("postion", .position),
             ("Seat position", .position), ("rnak", .rank), ("Section no.", .section), ("Row order", .rowOrder),
+("salestart", .opens), ("Sale start (KST)", .opens), ("max_sale_qty", .limit), ("Start of sale", .opens), ("SALEENDDATE", .closes), ("maxTickets", .limit), ("maxtickets", .limit), ("Max. per household", .limit),
         ])
     func nearMiss(title: String, column: StockColumn) async throws {
         let shop = try await TestShop()
@@ -29,6 +30,7 @@ struct WrongSaleTests {
             ("open", "yes"), ("closed", "0"), ("Opening", "19:30"), ("Start", "2031-03-04 19:30"), ("On sale", "TRUE"),
             ("Doors open", "2031-03-04 19:00"), ("releaseDate", "2031-03-04"), ("maxWeight", "2"), ("postion", "2"),
             ("Date sale price starts", "2031-03-04"), ("opnes", ""),
+("Opening Stock", "120.00"), ("Closing Balance", "45000"), ("Open PO", "4500012345"), ("Ovens", "2"), ("Open Sales", "45000.00"), ("maxPercent", "20"), ("SetCode", "M21"), ("Opening", "45000"), ("Age limit", "18"), ("Max", "n/a"), ("Day", "Monday"), ("productName", "Cap"),
         ])
     func otherMeaning(title: String, cell: String) async throws {
         #expect(try await TestShop().load("item,capacity,\(title)\ncap,1,\(cell)").last?.hasPrefix("Imported") == true)
@@ -44,13 +46,13 @@ struct WrongSaleTests {
     @Test(
         "Odd and even numbers that are kept apart need positions",
         arguments: [
-            [[11, 9, 7, 5, 3, 1, 2, 4, 6]], [[5, 3, 1, 2, 4, 6]], [[1, 3, 2, 4]], [[1, 2, 3, 4, 5, 6, 7, 9, 11]],
-            [[1, 3, 5]],
-            [[106, 104, 102]], [[5, 3, 1, 101, 102, 103, 2, 4, 6]], [[1, 3], [1, 3]],
+            [[11, 9, 7, 5, 3, 1, 2, 4, 6]], [[5, 3, 1, 2, 4, 6]], [[1, 3, 2, 4]], [[5, 3, 1, 101, 102, 103, 2, 4, 6]],
+[[7, 5, 3, 1, 2, 4, 6], [1, 2, 4, 5, 3]],
         ])
     func oddAndEven(rows: [[Int]]) async throws {
         let shop = try await TestShop()
         #expect(try await shop.causes(hall(rows)).map { $0.contains("add the column position") } == [true])
+        try await TestShop().load(hall(rows), asWritten: true)
         try await shop.load(hall(rows, hasPositions: true))
         #expect(try await shop.load(hall(rows).replacing("position", with: "note")).count == 1)
     }
@@ -61,6 +63,12 @@ struct WrongSaleTests {
             ("item,seat\ng,A3\ng,A1\ng,A2\ng,A4", "odd and even"),
             ("item,capacity,openAt\ng,1,47911.42", "--column opens="),
             ("item,row,seat,row_order\ng,A,1,9\ng,A,2,0", "different values"),
+            ("item,capacity,stayDate\ng,1,2031-03-04", "--column night=stayDate"),
+            ("item,capacity,on hand\ng,9,\nh,9,4", "--column on_hand= to ignore"),
+            ("item,Section,Row,Seat ID,Seat No\ng,Stalls,A,x,1", "--column 'seat=Seat No'"),
+            ("item,section,row,seat,seat_id\ng,Stalls,A,1,x\ng,,A,2,y", "merged cells"),
+            ("item,section,row,seat,row_order\ng,Stalls,A,1,0\ng,,A,2,", "merged cells"),
+            ("item,seat,capacity,status\ng,A1,0,Sold\ng,A2,1,Sold", "row 3: the column \"status\""),
         ])
     func otherInputs(file: String, cause: String) async throws {
         #expect(try await TestShop().causes(file).map { $0.contains(cause) } == [true])
@@ -92,6 +100,9 @@ struct WrongSaleTests {
     func merged(rows: String, place: String) async throws {
         let causes = try await TestShop().causes("item,section,row,seat\n" + rows)
         #expect(causes.contains { $0.hasPrefix(place) && $0.contains("merged cells") }, "\(causes)")
+        let shop = try await TestShop()
+        try await shop.load("item,section,row,seat\n" + rows, asWritten: true)
+        for target in [shop, try await TestShop()] { try await target.load(shop.exportedStock()) }
     }
 
     @Test("Sorting an export changes nothing, and another order of the rows is reported")
@@ -140,5 +151,34 @@ struct WrongSaleTests {
         }
         await #expect(throws: ImportRefusal.self) { try await shop.load("item,seat\ng,A1", item: "sunday") }
         #expect(try await shop.load("item,seat\ng,A1", columns: [.item: ""], item: "sunday").first == "sunday (new)")
+    }
+
+    @Test("Numbers that only skip get a warning", arguments: [[1, 2, 3, 4, 5, 6, 7, 8, 10, 12], [105, 103, 101]])
+    func skippedNumbers(numbers: [Int]) async throws {
+        for file in [hall([numbers]), "item,seat\n" + numbers.map { "g,Room \($0)\n" }.joined()] {
+            #expect(try await TestShop().load(file).contains { $0.contains("warning") && $0.contains("position") })
+        }
+        #expect(try await !TestShop(hall([[1, 2, 3, 5, 7]])).load(hall([[4, 6, 8]])).joined().contains("warning"))
+    }
+
+    @Test("A row of totals is no seat", arguments: ["Total,,3", "Total Stalls,,3", "Total,1,3", "Stalls total,,3", "Stalls,Subtotal:,3", ",,Total seats"])
+    func totals(last: String) async throws {
+        let file = "section,row,seat\nStalls,A,1\nStalls,A,2\nStalls,A,3\n\(last)"
+        #expect(try await TestShop().causes(file, item: "g").map { $0.contains("row of totals") } == [true])
+        #expect(try await TestShop().load(file, item: "g", asWritten: true).last?.contains("4 new") == true)
+    }
+
+    @Test(
+        "A list of seats is refused only if it shows a seat that is not free",
+        arguments: [
+            ("status", "Available", "Sold"), ("available", "1", "0"), ("isAvailable", "TRUE", "FALSE"), ("qty", "1", "0"),
+            ("Sold?", "", "x"), ("In stock", "1.00", "0.00"), ("status", "F", "sold"), ("Seat status", "A", "booked"),
+        ])
+    func soldSeats(title: String, free: String, taken: String) async throws {
+        let file = "item,seat,\(title)\ng,A1,\(free)\n"
+        let shop = try await TestShop(file)
+        let causes = try await shop.causes(file + "g,A2,\(taken)")
+        #expect(causes.count == 1 && causes[0].contains("--column capacity= to ignore"), "\(causes)")
+        try await shop.load(file + "g,A2,\(taken)", columns: [.capacity: ""])
     }
 }

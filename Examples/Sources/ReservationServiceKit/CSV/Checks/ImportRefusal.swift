@@ -5,6 +5,9 @@ package struct ImportRefusal: Error {
     private var first: [(row: Int, text: String)] = []
     private var count = 0
 
+    /// Whether the caller has passed `--as-written`.
+    var takesRowsAsWritten: Bool = false
+
     init() {}
 
     /// About the file as a whole.
@@ -18,6 +21,11 @@ package struct ImportRefusal: Error {
         count += 1
         guard count <= Self.shown else { return }
         first.append((row, "row \(row)\(column.map { ", column \($0)" } ?? ""): \(sentence)"))
+    }
+
+    /// Adds a cause that is only likely, unless the caller has overruled such causes.
+    mutating func addGuess(row: Int, _ column: StockColumn?, _ sentence: String) {
+        if !takesRowsAsWritten { add(row: row, column, "\(sentence). If the file is correct, pass --as-written") }
     }
 
     var isEmpty: Bool { first.isEmpty }

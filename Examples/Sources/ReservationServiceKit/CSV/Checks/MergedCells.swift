@@ -1,30 +1,65 @@
-/// Finds sections and rows that are named only in their first row, which is how a spreadsheet saves merged cells.
-enum MergedCells {
-    static func check(_ table: StockTable, refusal: inout ImportRefusal) {
-        guard table.header.has(.section) || table.header.has(.row) else { return }
-        let seats = table.rows.filter { !table[$0, .seat].isEmpty }
-        let items = Dictionary(grouping: seats) { table[$0, .item] }.values.sorted { $0[0].number < $1[0].number }
-        for rows in items {
-            for column in [StockColumn.section, .row] {
-                guard let row = firstMerged(column, among: rows, in: table) else { continue }
-                refusal.add(
-                    row: row.number, column,
-                    "the cell is empty, and the \(column) above it is named only in its first row, which is how merged cells are "
-                        + "saved: unmerge them, and name the \(column) of every seat")
-            }
+import Reservations
+
+/// Finds sections and rows that are named only for their first seat, which is how a spreadsheet saves merged cells.
+struct MergedCells {
+    private typealias Words = SeatAddress.Words
+
+    private struct Entry {
+        let row: StockRow
+        /// Its section, its row and its number.
+        let identity: [Words]
+    }
+
+    private let entries: [Entry]
+    private let stored: [Seat]
+
+    /// - Parameters:
+    ///   - rows: those of one item, with their labels.
+    ///   - stored: that item's seats.
+    init(_ rows: [StockRow], stored: [Seat]) {
+        self.stored = stored
+        let seats: [StockRow] = rows.contains { $0.seating != nil } ? rows.filter { $0.bucket.kind == .seat } : []
+        entries = seats.map { row in
+            let address: SeatAddress = row.seating?.address ?? SeatAddress(section: "", row: "", seat: row.bucket.label)
+            return Entry(row: row, identity: address.identity)
         }
     }
 
-    private static func firstMerged(_ column: StockColumn, among rows: [StockTable.Row], in table: StockTable)
-        -> StockTable.Row?
-    {
-        guard !table[rows[0], column].isEmpty else { return nil }
-        return rows.indices.dropFirst().first { index in
-            let name = table[rows[index - 1], column]
-            let isNamedOnce = !name.isEmpty && (index == 1 || table[rows[index - 2], column] != name)
-            // An export has the stored labels, and another section may have no rows.
-            return isNamedOnce && table[rows[index], column].isEmpty && table[rows[index], .seatID].isEmpty
-                && ["", table[rows[index - 1], .section]].contains(table[rows[index], .section])
-        }.map { rows[$0] }
+    func check(refusal: inout ImportRefusal) {
+        for (level, column) in [StockColumn.section, .row].enumerated() {
+            guard let row = firstMerged(at: level) else { continue }
+            refusal.addGuess(
+                row: row.number, column,
+                "the cell is empty, and the \(column) above it is named only in its first row, which is how merged cells are "
+                    + "saved: unmerge them, and name the \(column) of every seat")
+        }
+    }
+
+    /// The evidence is a seat that is alone in its row of the hall, above unnamed seats that continue that row.
+    private func firstMerged(at level: Int) -> StockRow? {
+        let unnamed: Set<[Words]> = Set(entries.lazy.map(\.identity).filter { $0[level].isEmpty })
+        guard !unnamed.isEmpty, !entries[0].identity[level].isEmpty else { return nil }
+        let sizes: [ArraySlice<Words>: Int] = Dictionary(entries.map { ($0.identity.prefix(2), 1) }, uniquingKeysWith: +)
+        let isNamedInStore: [String: Bool] = stored.reduce(into: [:]) { names, seat in
+            names[seat.label] = (level == 0 ? seat.location?.section : seat.location?.row)?.isEmpty == false
+        }
+        var above: Entry = entries[0]
+        for entry in entries {
+            guard entry.identity[level].isEmpty else {
+                above = entry
+                continue
+            }
+            var twin: [Words] = above.identity
+            twin[level] = []
+            guard sizes[above.identity.prefix(2)] == 1, !unnamed.contains(twin),
+                [[], above.identity[1 - level]].contains(entry.identity[1 - level])
+            else { continue }
+            // An export shows that these are two rows of the hall, and so does a store that has them.
+            let isStoredApart: Bool =
+                isNamedInStore[above.row.bucket.label] == true && isNamedInStore[entry.row.bucket.label] == false
+            let lacksOrder: Bool = entry.row.seating != nil && entry.row.seating?.rowOrder == nil
+            if !isStoredApart, lacksOrder || above.row.seating?.rowOrder == entry.row.seating?.rowOrder { return entry.row }
+        }
+        return nil
     }
 }

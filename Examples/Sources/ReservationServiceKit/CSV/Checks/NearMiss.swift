@@ -1,82 +1,62 @@
-/// An ignored column that was probably meant to decide what is sold, or when: `opensAt`, `opnes`, `postion`.
+import Reservations
+
+/// Finds ignored columns that were meant to decide what is sold, or when: `opensAt`, `limt`, `on hand`.
+///
+/// A column is refused if its title names one of ours and its cells fit. If the title only mentions ours, it gets a warning.
 struct NearMiss {
-    private static let fillers: Set<Substring> = [
-        "at", "on", "time", "date", "utc", "no", "nr", "number", "name", "id",
-    ]
-    private static let sales: Set<Substring> = [
-        "sale", "sales", "onsale", "presale", "booking", "bookings", "판매", "예매",
-    ]
+    let table: StockTable
+    private var header: StockHeader { table.header }
 
-    private let title: String
-    /// The title with spaces in place of camel case.
-    private let spaced: String
-    private let words: [Substring]
-    /// The first cells that are filled.
-    private let cells: [String]
-
-    static func causes(in table: StockTable) -> [String] {
-        let header = table.header
-        let candidates = header.titles.indices.filter { !header.positions.values.contains($0) }.map { position in
-            let cells = table.rows.lazy.compactMap { $0.cells.dropFirst(position).first }.filter { !$0.isEmpty }
-            return NearMiss(header.titles[position], cells: Array(cells.prefix(10)))
+    /// Returns the warnings.
+    func check(refusal: inout ImportRefusal) -> [String] {
+        var warnings: [String] = []
+        for column in missingColumns {
+            let found: [Title] = header.unread.filter { position, title in
+                (title.names(column) || title.mentions(column)) && fits(position, title, as: column)
+            }.map(\.title)
+            // A wrong name sells nothing wrongly, and whoever has mapped the capacity has chosen among the counts.
+            let matters: Bool = column != .name && !(column == .onHand && header.isMapped(.capacity))
+            if matters, let title = found.first(where: { $0.names(column) }) {
+                refusal.add(row: table.headerRow, StockHeader.unknown(title.text, resembling: column))
+            } else if let title = found.first {
+                warnings.append("Warning: \(StockHeader.unknown(title.text, resembling: column)).")
+            }
         }
-        // Without a layout, seats are sold by their labels, and no column of a layout is missing.
-        let hasLayout = header.has(.section) || header.has(.row)
-        let columns: [StockColumn] =
-            [.opens, .closes, .limit, .seat] + (hasLayout ? [.section, .row, .position, .rank, .rowOrder] : [])
-        return columns.filter { header.lacks($0) && header.overlooked($0) == nil }.compactMap { column in
-            candidates.first { $0.isMeant(for: column) }.map { StockHeader.unknown($0.title, resembling: column) }
-        }
+        return warnings
     }
 
-    private init(_ title: String, cells: [String]) {
-        self.title = title
-        self.cells = cells
-        spaced = zip(" " + title, title).map { $0.isLowercase && $1.isUppercase ? " \($1)" : "\($1)" }.joined()
-        words = CellText.folded(spaced).split { !$0.isLetter }
+    private var missingColumns: [StockColumn] {
+        // Without a layout, seats are sold by their labels.
+        let layout: [StockColumn] =
+            header.has(.section) || header.has(.row) ? [.section, .row, .position, .rank, .rowOrder] : []
+        return ([.name, .seat, .night, .onHand, .limit, .strategy, .opens, .closes] + layout).filter(header.lacks)
     }
 
-    private func isMeant(for column: StockColumn) -> Bool {
-        guard !cells.isEmpty, !words.contains(where: StockColumn.otherSubjects.contains) else { return false }
+    private func fits(_ position: Int, _ title: Title, as column: StockColumn) -> Bool {
+        var rows: [StockTable.Row] = table.rows.filter { !$0[position].isEmpty }
+        // A date beside a seat is that of the show.
+        if column == .night || column == .onHand { rows.removeAll { !table[$0, .seat].isEmpty } }
+        let cells: Set<String> = Set(rows.map { $0[position] })
         switch column {
-        case .opens:
-            let isOnSale =
-                words.joined().hasPrefix("onsale") && !words.contains { ["until", "to", "end", "ends"].contains($0) }
-            return isOnSale && hasTimes
-                || namesTime(
-                    of: column, ["open", "opened", "opening", "오픈"],
-                    afterSale: ["start", "starts", "begin", "begins", "from", "시작"])
-        case .closes:
-            return namesTime(
-                of: column, ["close", "closed", "closing", "마감"],
-                afterSale: ["end", "ends", "until", "to", "deadline", "종료"])
-        case .position, .rank:
-            let isNamed = spells(column, beside: ["seat"]) || column == .position && words == ["pos"]
-            return isNamed && cells.contains(where: CellText.isDigits)
-        case .rowOrder: return words.joined() == "roworder" && cells.contains(where: CellText.isDigits)
-        case .section, .row: return spells(column, beside: ["seat"])
-        default: return spaced != title && column.resembles(spaced)
+        case .opens, .closes, .night:
+            // Spreadsheets and programs also write times as serial numbers.
+            return most(of: cells) { TimeReader.isTime($0) || title.namesTime && $0.prefix(while: \.isNumber).count > 4 }
+        case .limit: return most(of: cells.subtracting(["0", "-1"]), are: Self.isWholeNumber)
+        case .onHand, .position, .rank, .rowOrder: return most(of: cells, are: Self.isWholeNumber)
+        case .strategy: return cells.contains { StrategyName(rawValue: CellText.likeness($0)) != nil }
+        case .seat: return !rows.isEmpty && rows.allSatisfy { Int(table[$0, .capacity] + table[$0, .onHand]) ?? 1 <= 1 }
+        default: return !cells.isEmpty
         }
     }
 
-    /// A common word counts only if its cells are times, because `open` may be a flag, and `start` may be that of the show.
-    private func namesTime(of column: StockColumn, _ common: Set<Substring>, afterSale others: Set<Substring>) -> Bool {
-        guard !words.contains("doors") else { return false }
-        let stems = words.map { $0.count > 5 && $0.hasSuffix("at") ? $0.dropLast(2) : $0 }
-        let isAboutSale = words.contains(where: Self.sales.contains) && words.contains(where: others.contains)
-        guard stems.contains(where: common.contains) || isAboutSale else { return spells(column, beside: Self.sales) }
-        // After a title such as `openAt`, even a serial number of a spreadsheet is a time.
-        return hasTimes || words.count > 1 && cells.contains { $0.count(where: \.isNumber) > 4 && !$0.contains("-") }
+    /// Judges a sample of the cells that have a digit. It does not depend on the order of the rows.
+    private func most(of cells: Set<String>, are fitting: (String) -> Bool) -> Bool {
+        let sorted: [String] = cells.filter { $0.contains(where: \.isNumber) }.sorted()
+        let sample: [String] = stride(from: 0, to: sorted.count, by: sorted.count / 20 + 1).map { sorted[$0] }
+        return !sample.isEmpty && sample.count(where: fitting) * 2 >= sample.count
     }
 
-    private var hasTimes: Bool { cells.contains(where: TimeReader.isTime) }
-
-    /// Whether the title is the column's own, apart from filler words and a typing error.
-    private func spells(_ column: StockColumn, beside others: Set<Substring>) -> Bool {
-        let telling = words.filter { !Self.fillers.contains($0) && !others.contains($0) }
-        guard telling.count == 1, let word = telling.first, word.first == column.rawValue.first else { return false }
-        // In a short word, two changes make another word.
-        guard column.rawValue.count > 4 else { return word.sorted() == column.rawValue.sorted() }
-        return word.count < 12 && word.difference(from: column.rawValue).count <= 2
+    private static func isWholeNumber(_ cell: String) -> Bool {
+        NumberReader.readings(of: cell).values.contains { Int(exactly: $0) != nil }
     }
 }

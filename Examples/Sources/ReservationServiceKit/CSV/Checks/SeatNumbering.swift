@@ -1,13 +1,28 @@
 import Reservations
 
 /// Finds rows whose seat numbers do not tell which seats are neighbours, because odd and even numbers are kept apart.
-enum SeatNumbering {
+struct SeatNumbering {
     /// A seat for which the file has no position.
     struct Entry {
         let row: Int
         let address: SeatAddress
         /// Whether the store has no position for it either.
         let isNew: Bool
+    }
+
+    /// The seats of one row, in the order of the file.
+    private typealias Line = [(index: Int, number: Int, entry: Entry)]
+
+    /// The rows with new seats.
+    private let lines: [Line]
+
+    init(_ entries: [Entry]) {
+        let seats: Line = entries.enumerated().compactMap { index, entry in
+            Int(entry.address.number).map { (index, $0, entry) }
+        }
+        // A block in the middle often has numbers from 101 on, between sides with odd and even numbers.
+        lines = Dictionary(grouping: seats) { $0.entry.address.identity.prefix(2) + [["\($0.number / 100)"]] }.values
+            .filter { $0.contains(where: \.entry.isNew) }.sorted { $0[0].index < $1[0].index }
     }
 
     /// For a new hall without a layout, whose rows and numbers the library takes from the labels.
@@ -19,36 +34,49 @@ enum SeatNumbering {
         }
     }
 
-    static func check(_ entries: [Entry], refusal: inout ImportRefusal) {
-        let seats = entries.compactMap { entry in Int(entry.address.number).map { (entry: entry, number: $0) } }
-        let sections = Dictionary(grouping: seats) { $0.entry.address.identity[0] }.values
-        for section in sections.sorted(by: { $0[0].entry.row < $1[0].entry.row }) {
-            let hasOneParity = section.count > 3 && Set(section.map { $0.number % 2 }).count == 1
-            // A block in the middle often has numbers from 101 on, between sides with odd and even numbers.
-            let lines = Dictionary(grouping: section) { $0.entry.address.identity[1] + ["\($0.number / 100)"] }.values
-            let doubtful = lines.filter {
-                $0.contains(where: \.entry.isNew) && isAlternating($0.map(\.number), hasOneParity: hasOneParity)
-            }
-            guard let line = doubtful.min(by: { $0[0].entry.row < $1[0].entry.row }) else { continue }
-            let numbers =
-                line.prefix(12).map { "\($0.number)" }.joined(separator: " ") + (line.count > 12 ? " ..." : "")
-            refusal.add(
-                row: line[0].entry.row, .seat,
-                "the seats of this row are numbered \(numbers), with odd and even numbers apart, so the numbers do not "
-                    + "tell which seats are neighbours: add the column position, with each seat's place from the left, "
-                    + "and the column row if it is missing")
+    /// Refuses a row that is listed side by side, as in 7 5 3 1 2 4 6.
+    func check(refusal: inout ImportRefusal) {
+        let unsorted: [Line] = lines.filter { line in
+            !Self.isMonotonic(line.map(\.number)) && !Self.isMonotonic(line.map { "\($0.number)" })
+        }
+        let twoSided: [Line] = unsorted.filter(Self.hasTwoSides)
+        // In a file without any order, a short row may look like that by chance.
+        guard let line = twoSided.first(where: { $0.count > 6 || twoSided.count * 2 > unsorted.count }) else { return }
+        refusal.addGuess(
+            row: line[0].entry.row, .seat,
+            "the seats of this row are numbered \(Self.list(line.map(\.number))), with odd and even numbers apart, so the "
+                + "numbers do not tell which seats are neighbours: add the column position, with each seat's place from the "
+                + "left, and the column row if it is missing")
+    }
+
+    /// For a new row that skips every other number. It may have gaps, or be one side of the hall.
+    func warning(stored: [Seat]) -> String? {
+        let skipping: [Line] = lines.filter { line in
+            let last: [Int] = line.map(\.number).sorted().suffix(3)
+            return last == [last[0], last[0] &+ 2, last[0] &+ 4] || Self.hasTwoSides(line)
+        }
+        guard !skipping.isEmpty else { return nil }
+        let known: Set<ArraySlice<SeatAddress.Words>> = Set(
+            stored.compactMap(\.location).map { SeatAddress($0).identity.prefix(2) })
+        return skipping.first { !known.contains($0[0].entry.address.identity.prefix(2)) }.map { line in
+            "warning: the seats from row \(line[0].entry.row) on are numbered \(Self.list(line.map(\.number))), and only "
+                + "consecutive numbers are neighbours: if odd and even numbers are kept apart, fill the columns row and position"
         }
     }
 
-    /// - Parameters:
-    ///   - numbers: those of one row, in the order of the file.
-    ///   - hasOneParity: whether the whole section has only odd or only even numbers.
-    private static func isAlternating(_ numbers: [Int], hasOneParity: Bool) -> Bool {
-        let sorted = numbers.sorted()
-        let steps = zip(sorted, sorted.dropFirst()).map { $1 - $0 }
-        // In a sorted file, only the longer side of the row shows it: 1 2 3 4 5 6 7 9 11.
-        if steps.suffix(2) == [2, 2] || hasOneParity && steps.contains(2) { return true }
-        let sides = zip(numbers, numbers.dropFirst()).count { $0 % 2 != $1 % 2 } + 1
-        return numbers.count > 3 && sides == 2 && numbers != sorted && numbers != sorted.reversed()
+    private static func hasTwoSides(_ line: Line) -> Bool {
+        [0, 1].allSatisfy { parity in
+            let side: Line = line.filter { $0.number % 2 == parity }
+            let isUnbroken: Bool = side.count > 1 && side[side.count - 1].index - side[0].index == side.count - 1
+            return isUnbroken && isMonotonic(side.map(\.number))
+        }
+    }
+
+    private static func isMonotonic(_ values: [some Comparable]) -> Bool {
+        values == values.sorted() || values == values.sorted(by: >)
+    }
+
+    private static func list(_ numbers: [Int]) -> String {
+        numbers.prefix(12).map(String.init).joined(separator: " ") + (numbers.count > 12 ? " ..." : "")
     }
 }

@@ -88,22 +88,23 @@ struct ItemUpdate {
             "the count is below the \(held) held in carts for \(item.id): \(Self.holdsAdvice)")
     }
 
-    /// The file's count and the store's, if the file's is lower.
-    var reduction: (count: Int, onHand: Int)? {
-        guard case .onHand(let count) = item.rows.first?.units, let state = stored[.counted(item.id)] else {
-            return nil
-        }
-        return count < state.capacity - state.sold ? (count, state.capacity - state.sold) : nil
+    /// By how much the file's count is above the store's.
+    var countChange: Int {
+        guard case .onHand(let count) = item.rows.first?.units, let state = stored[.counted(item.id)] else { return 0 }
+        return count - (state.capacity - state.sold)
     }
 
     /// To skip a repeated count that is lower than the stock could sell units that do not exist.
-    func checkRepeatedCount(refusal: inout ImportRefusal) {
-        guard let reduction else { return }
+    func refuseRepeatedCount(refusal: inout ImportRefusal) {
+        guard case .onHand(let count) = item.rows.first?.units else { return }
+        let advice: String =
+            countChange > 0
+            ? "--count-again would raise it, and put \(countChange) on sale that may have been sold since"
+            : "if all counts of the file are correct today, pass --count-again, and otherwise import today's counts"
         refusal.add(
             row: item.firstRow, .onHand,
-            "the same counts were imported before, but \(item.id) now has \(reduction.onHand) on hand, and not "
-                + "\(reduction.count): if these counts are correct today, pass --count-again, and otherwise import today's counts"
-        )
+            "the same counts were imported before, but \(item.id) now has \(count - countChange) on hand, and not "
+                + "\(count): \(advice)")
     }
 
     func check(refusal: inout ImportRefusal) {

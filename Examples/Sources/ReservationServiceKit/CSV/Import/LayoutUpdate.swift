@@ -6,7 +6,8 @@ struct LayoutUpdate {
 
     /// Only those that are new or different.
     private(set) var locations: [Bucket: SeatLocation] = [:]
-    private var numbered: [SeatNumbering.Entry] = []
+    private var numbering: SeatNumbering = SeatNumbering([])
+    private let seats: [Seat]
     /// A row of the file whose `row_order` differs from that of the other seats in its row of the hall.
     private var contradiction: Int?
     /// How many stored locations change.
@@ -20,8 +21,9 @@ struct LayoutUpdate {
 
     /// - Parameter listsAllSeats: of those that are on sale.
     init(_ rows: [StockRow], header: StockHeader, stored seats: [Seat], listsAllSeats: Bool) {
+        self.seats = seats
         guard rows.contains(where: { $0.seating != nil }) else {
-            if seats.isEmpty, rows.first?.bucket.kind == .seat { numbered = SeatNumbering.entries(ofLabels: rows) }
+            if seats.isEmpty, rows.first?.bucket.kind == .seat { numbering = SeatNumbering(SeatNumbering.entries(ofLabels: rows)) }
             return
         }
         let stored = Dictionary(seats.compactMap { seat in seat.location.map { (seat.label, $0) } }) { first, _ in first
@@ -50,6 +52,7 @@ struct LayoutUpdate {
             // A program may have stored different values in one row, and their export must still import.
             if first.order != order, isChanged || first.isChanged { contradiction = contradiction ?? row.number }
         }
+        var numbered: [SeatNumbering.Entry] = []
         var nextOrder = (known.values.map(\.order) + given.values.map(\.order)).max().map { $0 + 1 } ?? 0
         for row in rows {
             guard let seating = row.seating else { continue }
@@ -82,14 +85,15 @@ struct LayoutUpdate {
             changed += 1
             changes += Self.changes(of: row.bucket.label, from: old, to: location)
         }
+        numbering = SeatNumbering(numbered)
         var seen: Set<String> = []
         changes = changes.filter { seen.insert($0).inserted }
     }
 
     func check(refusal: inout ImportRefusal) {
-        SeatNumbering.check(numbered, refusal: &refusal)
+        numbering.check(refusal: &refusal)
         guard let contradiction else { return }
-        refusal.add(
+        refusal.addGuess(
             row: contradiction, .rowOrder, "the seats of one row have different values: give all of them the same")
     }
 
@@ -115,6 +119,7 @@ struct LayoutUpdate {
             lines.append("layout: places \(Self.count(locations.count, "seat")) in \(Self.count(rows, "row"))")
         }
         lines += changes
+        if let warning = numbering.warning(stored: seats) { lines.append(warning) }
         if unplaced > 0 {
             lines.append(
                 "layout: cannot place \(Self.count(unplaced, "seat")) without a seat number: add the column position")

@@ -28,10 +28,9 @@ struct ListedItem {
                     row: row.number, kind.column, "\(row.bucket) is already in row \(earlier): remove one of the rows")
                 continue
             }
-            if kind == .seat, !seats.isStored(seat),
-                let flaw = row.doubts[.seat] ?? seats.flaw(of: seat, row: row.number)
-            {
-                refusal.add(row: row.number, .seat, flaw)
+            if kind == .seat, !seats.isStored(seat) {
+                if let doubt = row.doubts[.seat] { refusal.addGuess(row: row.number, .seat, doubt) }
+                if let flaw = seats.flaw(of: seat, row: row.number) { refusal.add(row: row.number, .seat, flaw) }
             }
             firstRows[row.bucket] = row.number
             rows.append(row)

@@ -71,9 +71,10 @@ package struct StockImport {
         let groups = Dictionary(grouping: file.rows) { items.id(in: $0.bucket.item) }
         for (id, rows) in groups.sorted(by: { $0.value[0].number < $1.value[0].number }) {
             let isStored = items.isStored(id)
-            if !isStored, let flaw = rows[0].doubts[.item] ?? items.flaw(of: id, row: rows[0].number) {
-                refusal.add(row: rows[0].number, .item, flaw)
+            if !isStored, let doubt = rows[0].doubts[.item], rows.allSatisfy({ $0.doubts[.item] != nil }) {
+                refusal.addGuess(row: rows[0].number, .item, doubt)
             }
+            if let flaw = items.flaw(of: id, row: rows[0].number) { refusal.add(row: rows[0].number, .item, flaw) }
             let buckets = isStored ? try await service.allBuckets(of: id) : []
             let seats = buckets.contains { $0.bucket.kind == .seat } ? try await service.inventory.seats(of: id) : []
             // The demonstration's own seats are withdrawn by the first import.
@@ -82,6 +83,7 @@ package struct StockImport {
             let onSale = Set(buckets.filter { $0.capacity > 0 }.map(\.bucket.label)).subtracting(withdrawn ?? [])
             let matcher = SeatMatcher(stored: seats, onSale: onSale, allowsSimilar: options.allowsSimilarIDs)
             let labelled = matcher.label(rows, refusal: &refusal)
+            MergedCells(labelled, stored: seats).check(refusal: &refusal)
             let item = ListedItem(
                 id, listed: labelled, stored: buckets, allowsSimilarIDs: options.allowsSimilarIDs, refusal: &refusal)
             let update = ItemUpdate(
@@ -92,8 +94,11 @@ package struct StockImport {
         if !hasSwept, updates.contains(where: \.isBelowHolds), try await service.sweep() > 0 {
             return try await compare(hasSwept: true)
         }
-        if updates.contains(where: { $0.reduction != nil }), try await skipsCounts(of: ImportPlan(updates)) {
-            for update in updates { update.checkRepeatedCount(refusal: &refusal) }
+        let falling: [ItemUpdate] = updates.filter { $0.countChange < 0 }
+        if let first = falling.first, try await skipsCounts(of: ImportPlan(updates)) {
+            // A long refusal is cut off, and must still show the counts that would put sold units on sale.
+            let rising: [ItemUpdate] = updates.filter { $0.countChange > 0 }
+            for update in [first] + rising + falling.dropFirst() { update.refuseRepeatedCount(refusal: &refusal) }
         } else {
             for update in updates { update.checkCount(refusal: &refusal) }
         }

@@ -19,10 +19,11 @@ package struct StockFile {
     ///   - columns: for each column, the title under which the file has it; an empty title if it has no such column.
     ///   - item: the item of all rows, for a file without that column.
     ///   - skipsUntracked: whether rows without an item or a count are skipped, and negative counts are read as 0.
+    ///   - asWritten: whether rows are imported although they look like totals, merged cells or the like.
     package init(
         _ bytes: [UInt8], encoding: String? = nil, dateOrder: DateOrder? = nil, timeZone: (any TimeZoneRules)? = nil,
         columns: [StockColumn: String] = [:], item: String? = nil, skipsUntracked: Bool = false,
-        progress: (String) -> Void = { _ in }
+        asWritten: Bool = false, progress: (String) -> Void = { _ in }
     ) throws(ImportRefusal) {
         guard bytes.count <= Self.maximumBytes else {
             throw ImportRefusal("the file is larger than \(Self.maximumBytes >> 20) MiB: split it into several files")
@@ -32,12 +33,14 @@ package struct StockFile {
         let reader = StockRowReader(table, dateOrder: dateOrder, timeZone: timeZone)
         header = table.header
         refusal = table.refusal
+        refusal.takesRowsAsWritten = asWritten
         let ignored = table.header.ignored.map(CellText.quoted)
         let ignoredNote =
             ignored.isEmpty
             ? nil : "Ignored the column\(ignored.count == 1 ? "" : "s") \(ignored.joined(separator: ", "))."
         notes = [saved.note, ignoredNote].compactMap(\.self) + reader.notes
-        MergedCells.check(table, refusal: &refusal)
+        notes += NearMiss(table: table).check(refusal: &refusal)
+        notes += UnavailableSeats(table: table).check(refusal: &refusal)
         for (done, cells) in table.rows.enumerated() {
             if done > 0, done.isMultiple(of: Self.progressStep) {
                 progress("Checked \(done) of \(table.rows.count) rows")

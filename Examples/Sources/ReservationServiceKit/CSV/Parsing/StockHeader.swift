@@ -36,13 +36,22 @@ struct StockHeader {
     /// Whether the file lacks the column, and the caller has not said anything about it.
     func lacks(_ column: StockColumn) -> Bool { !has(column) && mapping[column] == nil }
 
-    var ignored: [String] {
-        titles.indices.filter { !titles[$0].isEmpty && !positions.values.contains($0) }.map { titles[$0] }
+    func isMapped(_ column: StockColumn) -> Bool { mapping[column] != nil }
+
+    var unread: [(position: Int, title: Title)] {
+        titles.indices.filter { !titles[$0].isEmpty && !positions.values.contains($0) }.map { ($0, Title(titles[$0])) }
     }
+
+    var ignored: [String] { unread.map(\.title.text) }
 
     /// How much this row looks like the header. It is 0 if no title suggests a column.
     var score: Int {
-        positions.count * 2 + [StockColumn.item, .capacity].count { !has($0) && ignored.contains(where: $0.resembles) }
+        positions.count * 2 + [StockColumn.item, .capacity, .seat, .row].count { !has($0) && !candidates(for: $0).isEmpty }
+    }
+
+    /// A title with a question mark is that of a flag: `In stock?`.
+    private func candidates(for column: StockColumn) -> [String] {
+        unread.filter { $0.title.names(column) && !$0.title.text.contains("?") }.map(\.title.text)
     }
 
     /// Whether the rows can be judged.
@@ -69,11 +78,13 @@ struct StockHeader {
         } else if !namesItem, !unmatched.contains(.item) {
             causes.append(missing(.item, or: nil) + ", or --item ID if all rows belong to one item")
         }
-        if !hasUnits, !has(.seat), !unmatched.contains(.capacity), !unmatched.contains(.onHand) {
-            causes.append(missing(.capacity, or: .onHand))
+        if !hasUnits, !has(.seat), Set(unmatched).isDisjoint(with: [.capacity, .onHand, .seat]) {
+            let hasOnlyRows: Bool = !candidates(for: .row).isEmpty && candidates(for: .capacity).isEmpty
+            let listsSeats: Bool = hasOnlyRows || !candidates(for: .seat).isEmpty
+            causes.append(listsSeats ? missing(.seat, or: nil) : missing(.capacity, or: .onHand))
         }
         if let last = causes.popLast() { causes.append("\(last). \(titleList)") }
-        for cause in causes + StockColumn.allCases.compactMap(overlooked) { refusal.add(row: row, cause) }
+        for cause in causes { refusal.add(row: row, cause) }
     }
 
     var titleList: String {
@@ -84,33 +95,16 @@ struct StockHeader {
 
     /// A title such as `qty` may mean either column, so it is never guessed.
     private func missing(_ column: StockColumn, or alternative: StockColumn?) -> String {
-        let candidates = ignored.filter(column.resembles)
+        let candidates: [String] = candidates(for: column)
         // Beside "Available", a column "On hand" includes the units that are sold and not yet shipped.
-        let title = candidates.first { CellText.folded($0).contains("available") } ?? candidates.first ?? "TITLE"
+        let available: String? = candidates.first { CellText.folded($0).contains("available") }
+        let number: String? = candidates.first { column == .seat && !CellText.folded($0).hasSuffix("id") }
+        let title: String = available ?? number ?? candidates.first ?? "TITLE"
         let options = [alternative, column].compactMap(\.self).map {
             "\(Self.option($0, title)) if that column \($0.meaning)"
         }
         return
             "the column \"\(column)\"\(alternative.map { " or \"\($0)\"" } ?? "") is missing: pass \(options.joined(separator: ", or "))"
-    }
-
-    /// To ignore `limt` would sell without a limit. ``NearMiss`` finds the titles for which the cells matter.
-    func overlooked(_ column: StockColumn) -> String? {
-        guard lacks(column) else { return nil }
-        let isForeign = mapping.values.contains { !$0.isEmpty } || item != nil || !isUsable
-        switch column {
-        case .item, .onHand, .section, .row, .position, .rank, .seatID, .rowOrder: return nil
-        // A seat whose quantity is 0 must not go on sale.
-        case .capacity: guard has(.seat), !hasUnits else { return nil }
-        // A date beside seats is that of the show.
-        case .night: guard !has(.seat) || hasUnits else { return nil }
-        case .name: guard !isForeign else { return nil }
-        case .seat, .limit, .strategy, .opens, .closes: break
-        }
-        // Among the dozens of columns of another program's export, some mention ours by chance.
-        let isWide = isForeign && ignored.count > 20
-        guard let title = ignored.first(where: isWide ? column.resembles : column.isMentioned) else { return nil }
-        return Self.unknown(title, resembling: column)
     }
 
     static func unknown(_ title: String, resembling column: StockColumn) -> String {
@@ -129,9 +123,12 @@ struct StockHeader {
     /// Whether a separator in a cell seems to have pushed the others to the right.
     func isOverrun(by cells: [String]) -> Bool {
         let width = (titles.lastIndex { !$0.isEmpty } ?? 0) + 1
-        if cells.dropFirst(width).contains(where: { !$0.isEmpty }) { return true }
-        // 1,500 without quotes, where the cell that it pushed out is empty.
-        return cells.count > titles.count
+        return cells.dropFirst(width).contains { !$0.isEmpty }
+    }
+
+    /// Whether the row seems to have 1,500 without quotes, where the cell that it pushed out is empty.
+    func hasSplitNumber(in cells: [String]) -> Bool {
+        cells.count > titles.count
             && [positions[.capacity], positions[.onHand]].compactMap(\.self).contains {
                 cells[$0 + 1].count == 3 && CellText.isDigits(cells[$0 + 1])
             }

@@ -49,11 +49,9 @@ extension Bucket.Kind {
 
 /// Judges each row by itself.
 struct StockRowReader {
-    private static let totals: Set = ["total", "totals", "subtotal", "grand total", "sum", "합계", "총계", "소계", "총합계"]
     private static let errorValues: Set = [
         "#N/A", "#REF!", "#VALUE!", "#NAME?", "#DIV/0!", "#NUM!", "#NULL!", "#ERROR!",
     ]
-    private static let placeholders: Set = ["-", "–", "—", "n/a", "null", "none", "nan", "\\n"]
     private static let nameLength = 256
     private static let largest = Bucket.counted("any").maximumCapacity
 
@@ -107,6 +105,10 @@ struct StockRowReader {
             )
             return nil
         }
+        if table.header.hasSplitNumber(in: row.cells) {
+            refusal.addGuess(
+                row: row.number, nil, "the row has more cells than the header: put quotes around a number such as 1,500")
+        }
         var values: [StockColumn: String] = [:]
         var flawed: Set<StockColumn> = []
         for column in columns {
@@ -130,7 +132,7 @@ struct StockRowReader {
         return StockRow(
             number: row.number, bucket: bucket ?? .counted(item),
             units: flawed.isDisjoint(with: [.capacity, .onHand]) ? units : nil,
-            terms: values.filter { StockRow.termColumns.contains($0.key) }, doubts: doubts(about: row),
+            terms: values.filter { StockRow.termColumns.contains($0.key) }, doubts: RowDoubts.find(in: row, of: table),
             seating: Self.seating(values))
     }
 
@@ -141,19 +143,6 @@ struct StockRowReader {
                 section: values[.section] ?? "", row: values[.row] ?? "", seat: SpreadsheetText.unprotecting(seat)),
             position: values[.position].flatMap { Int($0) }, rank: values[.rank].flatMap { Int($0) },
             rowOrder: values[.rowOrder].flatMap { Int($0) }, id: values[.seatID])
-    }
-
-    private func doubts(about row: StockTable.Row) -> [StockColumn: String] {
-        var doubts: [StockColumn: String] = [:]
-        let item = table[row, .item]
-        if table[row, .name].isEmpty, Self.totals.contains(String(item.lowercased().prefix { $0 != ":" })) {
-            doubts[.item] =
-                CellFlaw(item, "looks like a row of totals: remove it, or give it a name if it is an item").sentence
-        }
-        if case let seat = table[row, .seat], Self.placeholders.contains(seat.lowercased()) {
-            doubts[.seat] = CellFlaw(seat, "is not a seat label: leave the cell empty").sentence
-        }
-        return doubts
     }
 
     /// In its usual spelling; `nil` for a cell that may be empty, and is.
@@ -170,15 +159,6 @@ struct StockRowReader {
         }
         switch column {
         case .item: return try identifier(cell) { .counted($0) }
-        case .seat:
-            let unitsPosition = table.header.positions[.capacity] ?? table.header.positions[.onHand] ?? 0
-            if CellText.isDigits(cell), unitsPosition >= row.cells.count {
-                throw CellFlaw(
-                    cell,
-                    "may be a capacity in the wrong column, because the row has fewer cells than the header: "
-                        + "add the missing cells")
-            }
-            return try identifier(cell) { .seat("any", $0) }
         case .night:
             if isSeat {
                 throw CellFlaw("a row can have a seat or a night, but not both: use a separate item for each show")
@@ -206,7 +186,7 @@ struct StockRowReader {
         case .limit: return String(try limits.read(cell, in: 1...Self.largest))
         case .opens, .closes: return try times.read(cell, allowsDay: column == .opens)
         case .section, .row: return SpreadsheetText.unprotecting(try identifier(cell) { .seat("any", $0) })
-        case .seatID: return try identifier(cell) { .seat("any", $0) }
+        case .seat, .seatID: return try identifier(cell) { .seat("any", $0) }
         case .position: return String(try positions.read(cell, in: 0...100_000))
         case .rank: return String(try ranks.read(cell, in: 0...1_000_000_000))
         case .rowOrder: return String(try rowOrders.read(cell, in: 0...1_000_000))

@@ -6,6 +6,8 @@ struct StockTable {
         /// As a spreadsheet counts.
         let number: Int
         let cells: [String]
+
+        subscript(position: Int) -> String { position < cells.count ? cells[position] : "" }
     }
 
     /// How far down the header is looked for.
@@ -13,6 +15,7 @@ struct StockTable {
 
     let separator: Character
     let header: StockHeader
+    let headerRow: Int
     private(set) var rows: [Row] = []
     /// What is wrong with the header and with quotes.
     private(set) var refusal = ImportRefusal()
@@ -30,7 +33,7 @@ struct StockTable {
         separator = Character(Unicode.Scalar(start.separator))
         header = start.header
         var above = CSVReader(bytes[..<start.offset], separator: start.separator)
-        let headerRow = AnyIterator { above.next() }.count { _ in true } + 1
+        headerRow = AnyIterator { above.next() }.count { _ in true } + 1
         header.check(row: headerRow, refusal: &refusal)
         guard header.isUsable else { throw refusal }
         if lines >= StockFile.progressStep { progress("Reading \(lines) lines") }
@@ -47,13 +50,12 @@ struct StockTable {
             guard rows.count <= Inventory.maximumLevels else { throw tooLong }
         }
         if rows.isEmpty, refusal.isEmpty { throw ImportRefusal(row: headerRow, "there are no rows below this header") }
-        for cause in NearMiss.causes(in: self) { refusal.add(row: headerRow, cause) }
     }
 
     /// Empty also where the file has no such column.
     subscript(row: Row, column: StockColumn) -> String {
         guard let position = header.positions[column] else { return column == .item ? header.item ?? "" : "" }
-        return position < row.cells.count ? row.cells[position] : ""
+        return row[position]
     }
 
     func values(of column: StockColumn) -> Set<String> {
@@ -84,6 +86,7 @@ struct StockTable {
     ) throws(ImportRefusal) -> (offset: Int, separator: UInt8, header: StockHeader) {
         let top = bytes.prefix(65_536)
         var best: (offset: Int, separator: UInt8, header: StockHeader)?
+        var bestRank: (score: Int, width: Int) = (0, 0)
         for line in top.split(whereSeparator: { $0 == 0x0A || $0 == 0x0D }).prefix(headerRows) {
             for separator in ",;\t|".utf8 {
                 var reader = CSVReader(top[line.startIndex...], separator: separator)
@@ -91,16 +94,18 @@ struct StockTable {
                 let header = StockHeader(record.cells, mapping: mapping, item: item)
                 if header.positions.count > 1, header.namesItem { return (line.startIndex, separator, header) }
                 // Without any known title, the first of the widest rows is shown.
-                if (header.score, header.titles.count) > (best?.header.score ?? 0, best?.header.titles.count ?? 0) {
+                let rank: (score: Int, width: Int) = (header.score, header.titles.count)
+                if rank > bestRank {
+                    bestRank = rank
                     best = (line.startIndex, separator, header)
                 }
             }
         }
-        if let best, best.header.score > 0 || !mapping.isEmpty { return best }
+        if let best, bestRank.score > 0 || !mapping.isEmpty { return best }
         throw ImportRefusal(
             "none of the first \(headerRows) rows is a header with known columns (\(StockHeader.advice)). Add "
-                + "a header, or map your own titles: pass --column item=TITLE, and either --column on_hand=TITLE for "
-                + "the units that are not sold yet or --column capacity=TITLE for all units. "
+                + "a header, or map your own titles: pass --column item=TITLE, and either --column seat=TITLE for "
+                + "seats, --column on_hand=TITLE for the units that are not sold yet, or --column capacity=TITLE for all units. "
                 + "\(best?.header.titleList ?? "")")
     }
 }

@@ -205,11 +205,15 @@ public final class PostgreSQLReservationStore: ReservationStore, Service {
     /// - Throws: `StoreError.Code.busy` if other transactions are still in the way after
     ///   ``Configuration/migrationTimeout``. The message names them, and nothing has been changed.
     ///   `StoreError.Code.misconfigured` if the login is refused, if a right is missing, if a new schema's database is
-    ///   not in UTF8, or if this library cannot use the schema's version. `StoreError.Code.unavailable` if the server
-    ///   is unreachable.
-    public func migrate() async throws(StoreError) {
+    ///   not in UTF8, if this library cannot use the schema's version, if a sequence is behind its table, or if row-level
+    ///   security hides a table. `StoreError.Code.unavailable` if the server is unreachable.
+    public func migrate() async throws(StoreError) { try await migrate(isExplicit: false) }
+
+    /// An explicit migration adopts a schema without rows, and fails if this user cannot upgrade. It is for the example service.
+    @_spi(ReservationService)
+    public func migrate(isExplicit: Bool) async throws(StoreError) {
         try await asking { () async throws(DatabaseError) in
-            try await Migration.run(by: client, configuration)
+            try await Migration.run(by: client, configuration, isExplicit: isExplicit)
         }
         batches.didMigrate()
         await SearchIndexes(client: client, configuration: configuration).buildMissing()
@@ -220,7 +224,8 @@ public final class PostgreSQLReservationStore: ReservationStore, Service {
     /// Call this at every start in place of ``migrate()`` if your own migration tool runs ``migrationScript(schema:)``.
     /// If the indexes for searches are missing, the method only logs a warning.
     ///
-    /// - Throws: `StoreError.Code.misconfigured` if the schema is missing, older than this library, or too new for it.
+    /// - Throws: `StoreError.Code.misconfigured` if the schema is missing, older than this library, or too new for it,
+    ///   if a sequence is behind its table, or if row-level security hides a table.
     ///   The message says what to do. `StoreError.Code.unavailable` if the server is unreachable.
     public func verifySchema() async throws(StoreError) {
         try await asking { () async throws(DatabaseError) in
@@ -233,6 +238,22 @@ public final class PostgreSQLReservationStore: ReservationStore, Service {
         SearchIndexes(client: client, configuration: configuration)
             .warnOfMissing(
                 because: "Call `migrate()` once as the schema's owner, which builds them while sales continue.")
+    }
+
+    /// Throws if row-level security hides a table, in a schema of any version. It is for the example service.
+    @_spi(ReservationService)
+    public func requireVisibleRows() async throws(StoreError) {
+        try await checkTables { (tables) async throws(DatabaseError) in try await tables.requireVisibleRows() }
+    }
+
+    func checkTables<Answer: Sendable>(_ check: @Sendable (TableChecks) async throws(DatabaseError) -> Answer)
+        async throws(StoreError) -> Answer
+    {
+        try await asking { () async throws(DatabaseError) in
+            try await client.withTransaction { [configuration] (transaction) async throws(DatabaseError) in
+                try await check(TableChecks(transaction: transaction, configuration: configuration))
+            }
+        }
     }
 
     /// Returns one SQL statement that creates the schema or brings it up to date, for a migration tool of your own.

@@ -148,7 +148,12 @@ extension PostgreSQLReservationStore {
             Statement("COMMIT"),
         ]
         let results: [Rows]
+        let sequenceProblem: String?
         do throws(StoreError) {
+            sequenceProblem = try await checkTables { (tables) async throws(DatabaseError) in
+                try await tables.requireVisibleRows()
+                return try await tables.sequenceProblem()
+            }
             results = try await asking { () async throws(DatabaseError) in
                 try await client.run(statements, mayCommit: false, timeout: timeout + .seconds(1))
             }
@@ -159,7 +164,7 @@ extension PostgreSQLReservationStore {
         guard results.count == statements.count, let buckets = results[3][0, 0].flatMap({ Int($0) }),
             let reservations = results[3][0, 1].flatMap({ Int($0) })
         else { throw .nonsense }
-        var findings: [AuditReport.Finding] = []
+        var findings: [AuditReport.Finding] = sequenceProblem.map { [AuditReport.Finding(.ledger, $0)] } ?? []
         for row in 0..<results[2].count {
             guard let rule = results[2][row, 0].flatMap(AuditReport.Finding.Rule.init), let detail = results[2][row, 1]
             else { throw .nonsense }

@@ -10,6 +10,7 @@ part_swiftpm() {
 
 part_programs() {
     $phase service examples openapi.json limited 600 scripts/test.d/openapi.sh
+    $timed_phase service examples 'the migration under Alembic' limited 600 scripts/test.d/alembic.sh
     $timed_phase service examples 'the pages in a browser' limited 1200 scripts/test.d/browser.sh
     $timed_phase locks,cli examples 'beside redis-py' limited 900 Tests/Locks/Interop/run
     $timed_phase locks,cli examples 'rolling restarts' run_tests "${debug_examples[@]}" --filter "^RedislockTests\..*$torture"

@@ -53,8 +53,7 @@ struct MigrateCommand: AsyncParsableCommand {
             guard Console.print(script) == 0 else { throw Failure(.software, "the script could not be written") }
             return
         }
-        let store = try await StoreChoice.openAndMigrate(store.value, schema: store.schema)
-        await store.close()
+        try await StoreChoice.migrate(store.value, schema: store.schema)
         Console.print("The schema is up to date.")
     }
 }

@@ -97,6 +97,7 @@ extension StoreOption {
     func with<Value>(createsFile: Bool, _ body: (any ReservationStore) async throws -> Value) async throws -> Value {
         let store = try await open(createsFile: createsFile)
         do {
+            try await StoreChoice.requireVisibleRows(in: store)
             let value = try await body(store)
             await store.close()
             return value

@@ -63,6 +63,9 @@ struct ImportCommand: AsyncParsableCommand {
     @Flag(help: "Report what would change, and change nothing.")
     var dryRun = false
 
+    @Flag(help: "Only check the PostgreSQL schema, because your own tool migrates it. See migrate --print.")
+    var noMigrate: Bool = false
+
     @Option(help: "Whether the day (dmy) or the month (mdy) comes first in dates such as 03/04/2031.")
     var dateOrder: DateOrder?
 
@@ -163,7 +166,9 @@ struct ImportCommand: AsyncParsableCommand {
     private func apply(_ stock: StockFile) async throws -> [String] {
         let options = StockImport.Options(allowsSimilarIDs: allowsSimilarIDs, countsAgain: countAgain)
         do {
-            if try await isStoreNew() {
+            if noMigrate {
+                try await StoreChoice.openAndVerify(store.value, schema: store.schema).close()
+            } else if try await isStoreNew() {
                 // Before the store is made, so that a refused file leaves none behind.
                 let rehearsal = try StockImport(stock, into: InMemoryReservationStore(), options: options)
                 if dryRun {
@@ -173,7 +178,7 @@ struct ImportCommand: AsyncParsableCommand {
                 try await rehearsal.check()
             }
             return try await store.with(createsFile: !dryRun) { target in
-                if !dryRun { try await target.migrate() }
+                if !dryRun, !noMigrate { try await target.migrate() }
                 return try await StockImport(stock, into: target, options: options).run(dryRun: dryRun, progress: tell)
             }
         } catch  where !(error is ImportRefusal) {

@@ -70,4 +70,52 @@ struct OwnDatabaseTests {
             #expect(offer.catalogue.item("cap") == nil)
         }
     }
+
+    /// Runs a script in an empty folder, with a new database.
+    private func shell(_ script: String) async throws -> String {
+        let database = try await TestService.makeDatabase()
+        let programs = try await PostgreSQLTestCluster.shared.value.programs
+        return try await withTemporaryDirectory { folder in
+            let preamble = """
+                cd '\(folder)'; exec 2>&1; PATH='\(programs)':$PATH; export RESERVATION_STORE='\(database)'
+                sql() { psql -Xq -v ON_ERROR_STOP=1 -o /dev/null "$RESERVATION_STORE" "$@"; }
+                try() { printf 'item,capacity\\ncap,1' | '\(Program.path)' "$@"; echo "[$1 $?]"; }
+
+                """
+            return try await Subprocess.run(.name("sh"), arguments: ["-c", preamble + script], output: .string(limit: 1 << 16))
+                .standardOutput
+        }
+    }
+
+    @Test("The commands handle a dump without data, an older schema and row-level security")
+    func commands() async throws {
+        let output = try await shell(
+            """
+            try import - --no-migrate; try import -
+            pg_dump -s -n reservations "$RESERVATION_STORE" >dump.sql; sql -c 'DROP SCHEMA reservations CASCADE' -f dump.sql
+            try import -; try migrate; try import - --no-migrate
+            sql -c "CREATE ROLE clerk$$ LOGIN IN ROLE pg_read_all_data" -c 'DROP FUNCTION reservations.function_revision'
+            clerk=$(echo "$RESERVATION_STORE" | sed "s|//[^@]*@|//clerk$$@|")
+            try import - --no-migrate; try migrate --store "$clerk"; try export --store "$clerk"
+            sql -c 'ALTER TABLE reservations.reservation ENABLE ROW LEVEL SECURITY'
+            try export --store "$clerk"; try audit --store "$clerk"
+            """)
+        let statuses = output.matches(of: #/\[\w+ (\d+)\]/#).map(\.1).joined(separator: " ")
+        #expect(statuses == "78 0 78 0 0 78 78 0 78 78", "\(output)")
+        #expect(output.contains("was not upgraded") && output.contains("Row-level security"))
+    }
+
+    /// The part `programs` of `scripts/test --full` installs Alembic.
+    @Test("Alembic runs the printed script", .enabled(if: ProcessInfo.processInfo.environment["ALEMBIC"] != nil))
+    func alembic() async throws {
+        let output = try await shell(
+            """
+            '\(Program.path)' migrate --print >store.sql; "$ALEMBIC" init steps
+            sed "s|^sqlalchemy.url.*|sqlalchemy.url = postgresql+psycopg2:${RESERVATION_STORE#*:}|" alembic.ini >shop.ini
+            printf '%s\\n' 'from alembic import op' 'revision, down_revision = "a", None' \\
+                'def upgrade(): op.execute(open("store.sql").read())' >steps/versions/a.py
+            "$ALEMBIC" -c shop.ini upgrade head 2>&1 | tail -c 2000; try import - --no-migrate
+            """)
+        #expect(output.hasSuffix("[import 0]\n"), "\(output)")
+    }
 }

@@ -55,6 +55,9 @@ public struct Inventory: Sendable {
                 () async throws(StoreError) in
                 try await store.setStock(levels, terms: terms, actor: actor, dryRun: dryRun)
             }
+            if retry.wasInDoubt, !dryRun, outcome.refusal != nil {
+                throw retry.inconclusive(because: "More units are held or sold now than these capacities allow.")
+            }
             switch outcome {
             case .done(let changes):
                 caller.telemetry.done("set-stock", since: start)
@@ -108,6 +111,9 @@ public struct Inventory: Sendable {
             let (outcome, retry) = try await write(terms, refusal: \StocktakeOutcome.refusal) {
                 () async throws(StoreError) in
                 try await store.count(stocktake)
+            }
+            if retry.wasInDoubt, !dryRun, !levels.isEmpty, case .belowCommitments = outcome {
+                throw retry.inconclusive(because: "More units are held or sold now than these capacities allow.")
             }
             switch outcome {
             case .done(let result):

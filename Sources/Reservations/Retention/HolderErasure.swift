@@ -16,6 +16,8 @@ public enum ErasureOutcome: Sendable, Hashable {
 
 /// Replaces a holder by a pseudonym.
 struct HolderEraser {
+    static let pseudonymPrefix: String = "erased-"
+
     let caller: StoreCaller
 
     func erase(_ holder: String) async throws(ReservationError) -> HolderErasure {
@@ -24,7 +26,7 @@ struct HolderEraser {
         let store = try caller.store(as: (any OrderStore).self)
         // Chosen once, so that a repetition after a lost answer counts the same reservations.
         let digits = (0..<24).map { _ in String(Int.random(in: 0..<16), radix: 16) }.joined()
-        let pseudonym = String("erased-\(digits)".prefix(limits.textLength))
+        let pseudonym = String((Self.pseudonymPrefix + digits).prefix(limits.textLength))
         return try await caller.withDeadline("erase", isLimited: false) { () async throws(ReservationError) in
             let start = ContinuousClock.now
             var retry = caller.makeRetry()
@@ -35,6 +37,7 @@ struct HolderEraser {
             case .erased(let reservations):
                 caller.telemetry.done("erase", since: start)
                 return HolderErasure(pseudonym: pseudonym, reservations: reservations)
+            case .active where retry.wasInDoubt: throw retry.inconclusive(because: "The holder is active now.")
             case .active(let holds, let waiting):
                 throw ReservationError(
                     .holderActive(holds: holds, waiting: waiting),

@@ -65,6 +65,13 @@ final class Reserver: Sendable {
         }
         caller.telemetry.claimed(claim, result, by: strategy, since: start)
         let outcome = try result.outcome.mapError(retry.explain).get()
+        if retry.wasInDoubt, outcome.refusal != nil {
+            // An erasure of the holder forgets the key.
+            let made: Reservation? = try await retry.call { () async throws(StoreError) in
+                try await caller.store.reservation(claim.id, holder: nil)
+            }
+            if made != nil { throw retry.inconclusive(because: "Its reservation \(claim.id) exists.") }
+        }
         soldOut.note(outcome)
         return (outcome, result.attempts)
     }

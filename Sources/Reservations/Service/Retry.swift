@@ -47,6 +47,11 @@ struct Retry {
         ReservationError(error, attempts: attempts, doubt: remainingDoubt)
     }
 
+    /// Replaces a refusal that does not prove that an earlier attempt had no effect.
+    func inconclusive(because reason: String) -> ReservationError {
+        explain(StoreError(.unavailable, "An attempt got no response, and may have taken effect. \(reason)", effect: .unknown))
+    }
+
     /// Returns an answer that is final, or an error whose effect is that of all tries. `attempt` must be safe to repeat.
     mutating func run<Try: Attempt>(
         refusal: (Try.Outcome) -> Refusal?, _ attempt: (Grouping) async -> Try
@@ -87,7 +92,7 @@ struct Retry {
         }
     }
 
-    private static let unsettled: StoreError = StoreError(
+    static let unsettled: StoreError = StoreError(
         .unavailable,
         "An earlier attempt got no response, and may still take effect. Repeat the call with the same arguments.")
 

@@ -12,6 +12,7 @@ public struct AuditReport: Sendable, Hashable, Codable {
             /// A bucket's `sold` count differs from the sum of its lines in confirmed reservations.
             case soldByLines
             /// A bucket's `capacity`, `held` or `sold` count differs from the sum of its ledger entries.
+            /// On PostgreSQL, this rule also reports a sequence that is behind its table.
             case ledger
             /// A bucket has more units held and sold than its capacity, or one of those counts is negative.
             case oversell

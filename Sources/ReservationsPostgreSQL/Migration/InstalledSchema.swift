@@ -5,6 +5,7 @@ struct InstalledSchema {
 
     private var schema: String { configuration.schema }
     private var quoted: String { ClientConfiguration.quoted(schema) }
+    var tables: TableChecks { TableChecks(transaction: transaction, configuration: configuration) }
 
     /// `nil` without a table of versions, and 0 if that is empty. Throws for a version that this program cannot use or upgrade.
     func version() async throws(DatabaseError) -> Int? {
@@ -14,6 +15,7 @@ struct InstalledSchema {
         guard let isOurs else { return nil }
         // Other migration tools have tables of this name, too.
         guard isOurs == "t" else { throw DatabaseError(.refused, SchemaProblem.unrecordedTables) }
+        try await tables.requireVisibleRows()
         let latest = try await transaction.run(
             "SELECT version, usable_from FROM \(quoted).schema_version ORDER BY version DESC LIMIT 1")
         guard let version = latest[0, 0].flatMap({ Int($0) }) else { return 0 }
@@ -39,6 +41,7 @@ struct InstalledSchema {
         let flaw: String
         if let version {
             if version >= SchemaSource.latestVersion, try await revision() ?? 0 >= SchemaSource.revision {
+                try await tables.requireCurrentSequences()
                 return try await warnOfPublicFunctions()
             }
             flaw = "is older than this program"

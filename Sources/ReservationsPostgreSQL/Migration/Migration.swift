@@ -12,12 +12,14 @@ struct Migration {
 
     private let transaction: Transaction
     private let configuration: PostgreSQLReservationStore.Configuration
+    /// Whether an operator has asked for it, as opposed to a program that starts.
+    private let isExplicit: Bool
     private var schema: String { configuration.schema }
     private var logger: Logger { configuration.logger }
     private var installed: InstalledSchema { InstalledSchema(transaction: transaction, configuration: configuration) }
 
     /// Lets go and tries again while others have a table that it needs.
-    static func run(by client: PostgreSQLClient, _ configuration: PostgreSQLReservationStore.Configuration)
+    static func run(by client: PostgreSQLClient, _ configuration: PostgreSQLReservationStore.Configuration, isExplicit: Bool)
         async throws(DatabaseError)
     {
         let deadline = ContinuousClock.now + configuration.migrationTimeout
@@ -28,7 +30,7 @@ struct Migration {
                     timeout: configuration.migrationStatementTimeout + .seconds(5)
                 ) {
                     (transaction) async throws(DatabaseError) in
-                    try await Migration(transaction: transaction, configuration: configuration).run()
+                    try await Migration(transaction: transaction, configuration: configuration, isExplicit: isExplicit).run()
                 }
                 guard !found.isEmpty else { return }
                 blockers.report(found)
@@ -58,7 +60,11 @@ struct Migration {
             Statement("SELECT pg_advisory_xact_lock(hashtextextended($1, 5090))", [schema]),
             Self.shortLockTimeout,
         ])
-        let version = try await installed.version()
+        var version: Int? = try await installed.version()
+        if version == 0, isExplicit {
+            _ = try await transaction.run([Adoption.statement])
+            version = try await installed.version()
+        }
         try await checkEncoding(isNew: version ?? 0 == 0)
         guard let version, version > 0 else {
             if version == nil { try await createVersionTable() }
@@ -66,6 +72,7 @@ struct Migration {
             _ = try await transaction.run(SearchIndexes.forEmptyTables)
             return []
         }
+        try await installed.tables.requireCurrentSequences()
         try await installed.warnOfPublicFunctions()
         // Steps come with a revision, and need the same rights.
         guard version <= SchemaSource.latestVersion, try await replacesFunctions() else { return [] }
@@ -128,6 +135,10 @@ struct Migration {
         guard revision ?? 0 < SchemaSource.revision else { return false }
         let isOwner = "pg_has_role(p.proowner, 'USAGE') AND has_schema_privilege(n.oid, 'CREATE')"
         if try await installed.ofFunction("resolve", isOwner) != "f" { return true }
+        guard !isExplicit else {
+            throw DatabaseError(
+                .refused, "The schema was not upgraded, because this user may not replace its functions: migrate as their owner.")
+        }
         // Programs migrate at each start, also as users who may only sell. They go on with what was released, and not with drafts.
         let refusesSecondPayment = "p.prosrc LIKE '%p_key IS NOT NULL AND outcome = ''repeated''%'"
         if revision == nil, try await installed.ofFunction("resolve", refusesSecondPayment) != "t" {

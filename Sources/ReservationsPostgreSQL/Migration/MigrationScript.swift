@@ -54,6 +54,8 @@ struct MigrationScript {
                 EXECUTE format('CREATE TABLE %I.schema_version \(SchemaSource.versionColumns)', target);
             ELSIF NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = to_regclass('schema_version') AND attname = 'usable_from') THEN
                 \(Self.raise(SchemaProblem.unrecordedTables));
+            ELSIF NOT EXISTS (SELECT FROM schema_version) THEN
+                \(Self.execute([Adoption.statement]))
             END IF;
             SELECT v.version, v.usable_from INTO installed, usable FROM schema_version v ORDER BY v.version DESC LIMIT 1;
             installed := coalesce(installed, 0);

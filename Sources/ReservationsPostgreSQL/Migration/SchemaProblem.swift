@@ -15,8 +15,14 @@ enum SchemaProblem {
             + "version of the program."
     }
 
+    static func rowSecurity(on tables: String) -> String {
+        "Row-level security hides rows of \(tables) from this role: disable it there, or give this role a policy "
+            + "FOR ALL USING (true) on each table, or the attribute BYPASSRLS."
+    }
+
     static let unrecordedTables: String =
-        "The schema has tables that its table schema_version does not account for. If you have restored a dump without data, "
-        + "also restore the rows of schema_version, or drop the schema and migrate again. If the tables are your own, rename "
-        + "them, or give the store a schema of its own."
+        "The schema has tables that its table schema_version does not account for. If a restore is under way, wait for it. "
+        + "After a dump without data, run `reservation-service migrate` or its script, which adopt a complete schema of "
+        + "0.2.0 or later with empty tables. Otherwise restore the rows of schema_version. If the tables are your own, "
+        + "rename them, or give the store a schema of its own."
 }

@@ -24,7 +24,23 @@ package enum SchemaSource {
 
     /// Raise it with every step, and every change of a function. Older programs go on calling them: one with other parameters or answers gets a new name.
     /// A function that is no longer needed is not dropped at once: a call that is under way during the migration may still use it.
-    package static let revision = 10
+    package static let revision = 11
+
+    /// Each version's first revision, which tells the version of a schema without rows. Add one with each step.
+    static let firstRevisions: KeyValuePairs<Int, Int> = [7: 3, 8: 6, 9: 9]
+
+    static let tables: [String] = ["schema_version"] + names(after: #/CREATE TABLE (\w+)/#, upTo: latestVersion)
+
+    /// The names of what the steps create.
+    static func objects(upTo version: Int) -> [String] {
+        names(after: #/(?:CREATE TABLE|CREATE VIEW|INDEX|TRIGGER|CONSTRAINT|ADD COLUMN) (\w+)/#, upTo: version)
+            + names(after: #/CREATE TABLE (\w+)/#, upTo: version).map { "\($0)_pkey" }
+            + ["ledger_reservation_id_fkey", "reservation_line_reservation_id_fkey"]
+    }
+
+    private static func names(after pattern: Regex<(Substring, Substring)>, upTo version: Int) -> [String] {
+        steps.prefix(version - firstVersion + 1).flatMap { $0.matches(of: pattern).map { String($0.1) } }
+    }
 
     /// Needed by the steps.
     package static let triggerFunctions = text(redis_locks_postgresql_triggers)

@@ -138,7 +138,7 @@ BEGIN
         INTO ids, free, fences, versions
         FROM (SELECT * FROM bucket x WHERE x.id = ANY (wanted) ORDER BY x.id FOR NO KEY UPDATE SKIP LOCKED) b;
         FOR m IN 1..cardinality(p_holders) LOOP
-            IF outcomes[m] IS NULL AND NOT array_remove(p_buckets[p_firsts[m]:p_lasts[m]], NULL) <@ coalesce(ids, '{}') THEN
+            IF outcomes[m] IS NULL AND NOT array_remove(p_buckets[p_firsts[m] : p_lasts[m]], NULL) <@ coalesce(ids, '{}') THEN
                 outcomes[m] := 'again';
             END IF;
         END LOOP;

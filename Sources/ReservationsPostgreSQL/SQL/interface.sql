@@ -40,6 +40,14 @@ BEGIN
 END
 $$;
 
+-- `Shortage.mayBeCovered` for all these shortages: whether only expired holds that await the sweep may be in the way.
+CREATE OR REPLACE FUNCTION awaits_sweep(p_shortages jsonb) RETURNS boolean LANGUAGE sql IMMUTABLE STRICT AS $$
+    SELECT bool_and((n.held > n.live AND n.unsold - n.live >= least(n.requested, 1000)) IS TRUE)
+    FROM jsonb_array_elements(p_shortages) s, LATERAL (
+        SELECT (s->'counts'->>0)::bigint - (s->'counts'->>2)::bigint AS unsold, (s->'counts'->>1)::bigint AS held,
+            (s->>'own')::bigint + (s->>'others')::bigint AS live, (s->>'requested')::bigint AS requested) n
+$$;
+
 -- Takes all locks in the store's order (requests, the holder, reservations, buckets), lets `resolve` decide, and raises a refusal.
 CREATE OR REPLACE FUNCTION resolve_or_raise(p_kind text, p_ids uuid[], p_holder text, p_key text, p_rehold boolean)
     RETURNS TABLE (id uuid, state text, is_repetition boolean) LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan AS $$
@@ -54,6 +62,7 @@ DECLARE
     targets uuid[];
     result record;
     answer jsonb;
+    is_premature boolean;
     refusal text;
 BEGIN
     IF cardinality(ids) NOT BETWEEN 1 AND 50 OR (SELECT count(DISTINCT p) FROM unnest(purchases) p) < cardinality(ids) THEN
@@ -102,9 +111,12 @@ BEGIN
             targets[n], p_holder, p_kind, CASE WHEN p_rehold THEN late_id(targets[n]) END, p_holder,
             p_holder, keys[n], p_kind, fingerprints[n]);
         answer := result.answer;
+        -- To end those holds here would lock their other items until the caller commits.
+        is_premature := awaits_sweep(CASE result.outcome WHEN 'short' THEN answer END);
         refusal := CASE
             WHEN result.outcome IN ('done', 'repeated') THEN NULL
             WHEN result.outcome = 'notFound' THEN 'RS101 does not exist, or belongs to another holder'
+            WHEN is_premature THEN '55P03 needs the units of an expired hold that is not swept yet: try again'
             WHEN result.outcome = 'short' THEN 'RS108 has expired, and its units cannot be sold again'
             WHEN result.outcome <> 'conflict' THEN 'XX000 has the unexpected outcome ' || result.outcome
             WHEN answer->>'state' = 'expired' THEN 'RS102 was not confirmed in time'

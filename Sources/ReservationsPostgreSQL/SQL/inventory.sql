@@ -94,7 +94,7 @@ DECLARE
 BEGIN
     -- One at a time: two that make the same buckets or terms in different orders would wait for each other.
     IF NOT p_dry_run THEN
-        PERFORM pg_advisory_xact_lock(hashtextextended(current_schema() || ':stock', 5093));
+        PERFORM pg_advisory_xact_lock(hashtextextended(current_schema() || ':' || 'stock', 5093));
     END IF;
     SELECT array_agg(b.id ORDER BY l.place), array_agg(b.id) FILTER (WHERE b.capacity <> l.capacity) INTO ids, changing
     FROM unnest(p_items, p_labels, p_nights, p_capacities) WITH ORDINALITY AS l(item, label, night, capacity, place)
@@ -159,7 +159,7 @@ DECLARE
     changes record;
 BEGIN
     IF NOT p_dry_run THEN
-        PERFORM pg_advisory_xact_lock(hashtextextended(current_schema() || ':stock', 5093));
+        PERFORM pg_advisory_xact_lock(hashtextextended(current_schema() || ':' || 'stock', 5093));
         -- With the buckets that `set_stock` will lock, to keep the order of ids.
         ids := ARRAY(
             SELECT x.id
@@ -174,7 +174,7 @@ BEGIN
     SELECT array_agg(b.capacity ORDER BY l.place) AS before, array_agg(b.held + b.sold ORDER BY l.place) AS commitments,
         array_agg(CASE WHEN v_known IS NULL THEN coalesce(b.sold, 0) + l.units ELSE coalesce(b.capacity, 0) END ORDER BY l.place) AS capacities
     INTO counted
-    FROM unnest(p_items[:p_counts], p_capacities[:p_counts]) WITH ORDINALITY AS l(item, units, place)
+    FROM unnest(p_items[1:p_counts], p_capacities[1:p_counts]) WITH ORDINALITY AS l(item, units, place)
     LEFT JOIN LATERAL (SELECT * FROM bucket x WHERE x.item = l.item AND x.label = '' AND x.night = '' OFFSET 0) b ON true;
     RETURN QUERY SELECT c.place, c.was, c.committed, c.wanted, v_known
     FROM unnest(counted.before, counted.commitments, counted.capacities) WITH ORDINALITY AS c(was, committed, wanted, place);

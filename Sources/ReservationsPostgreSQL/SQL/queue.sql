@@ -16,7 +16,7 @@ $$;
 CREATE OR REPLACE FUNCTION prepare_partitions(p_count int) RETURNS bigint[] LANGUAGE plpgsql AS $$
 BEGIN
     IF NOT EXISTS (SELECT FROM queue_partition) THEN
-        PERFORM pg_advisory_xact_lock(hashtextextended(current_schema() || ':partitions', 5092));
+        PERFORM pg_advisory_xact_lock(hashtextextended(current_schema() || ':' || 'partitions', 5092));
         IF NOT EXISTS (SELECT FROM queue_partition) THEN
             INSERT INTO queue_partition (partition) SELECT generate_series(0, p_count - 1);
             INSERT INTO queue_intake (partition) SELECT generate_series(0, p_count - 1);

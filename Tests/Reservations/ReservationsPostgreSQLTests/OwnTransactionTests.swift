@@ -162,4 +162,40 @@ struct OwnTransactionTests {
             #expect(await own.answer(pay("first")) == "P0001")
         }
     }
+
+    @Test("A late payment is not refused while only an expired hold is in its way")
+    func unsweptHold() async throws {
+        try await OwnShop.with { own in
+            let line = Line(try await own.shop.seats(1)[0])
+            let late = try await own.shop.hold(line)
+            try await own.shop.outlive(late)
+            try await own.shop.outlive(own.shop.hold(line, by: "bob"))
+            let payment = own.sql("confirm", [late.id], "'ann', 'k', true")
+            #expect(await own.answer(payment) == "55P03")
+            _ = try await own.store.expire(nil, limit: 10)
+            try await own.shop.service.inventory.close("hall", actor: "test")
+            #expect(await own.answer(payment) == "RS108")
+            try await own.shop.service.inventory.reopen("hall", actor: "test")
+            #expect(await own.answer(payment).hasSuffix("confirmed f"))
+        }
+    }
+
+    @Test("The manual's statements show and return what an order has after two exchanges")
+    func exchanged() async throws {
+        try await OwnShop.with { own in
+            let seats = try await own.shop.seats(3)
+            let first = try await own.shop.hold(Line(seats[0]))
+            try await own.order(first)
+            var last = first
+            for seat in seats.dropFirst() {
+                last = try await own.shop.service.orders.exchange(last.id, to: [Line(seat)], for: "ann", key: seat.label)
+            }
+            try await own.order(own.shop.hold(Line(seats[0]), by: "bob"))
+            let sold = { try await own.run(recipe: "FROM orders o")?.map { "\($0[1] ?? "") \($0[3] ?? "")" }.sorted() }
+            #expect(try await sold() == ["ann 10002", "bob 10000"])
+            #expect(try await own.run(recipe: "WHERE o.buyer", ["ann"])?.map { $0[3] } == ["10002"])
+            try await own.run(recipe: "return_reservations(ARRAY", ["\(first.id)", "ann"])
+            #expect(try await sold() == ["bob 10000"])
+        }
+    }
 }

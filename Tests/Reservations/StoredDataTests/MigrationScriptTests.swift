@@ -98,7 +98,10 @@ struct MigrationScriptTests {
     @Test(
         "Tables that no migration has made, and versions that do not fit, are refused with their cause",
         arguments: [
-            ("DELETE FROM schema_version", "dump without data"),
+            ("DELETE FROM schema_version; INSERT INTO queue_intake VALUES (0)", "dump without data"),
+            ("DELETE FROM schema_version; DROP INDEX seat_taken_once", "complete schema"),
+            ("DELETE FROM schema_version; DROP TRIGGER line_stays ON reservation_line", "complete schema"),
+            ("DELETE FROM schema_version; CREATE OR REPLACE FUNCTION function_revision() RETURNS int RETURN 999", "account for"),
             ("ALTER TABLE schema_version DROP usable_from", "your own"),
             ("INSERT INTO schema_version VALUES (1000, 999)", "newer version"),
             ("UPDATE schema_version SET version = version - 5", "DROP SCHEMA"),
@@ -106,7 +109,7 @@ struct MigrationScriptTests {
     func refusals(change: String, words: String) async throws {
         try await withDatabase(nil) { database in
             try await database.migrate()
-            _ = try await database.select(change)
+            for statement in change.split(separator: ";") { _ = try await database.select(String(statement)) }
             let byCall = await #expect(throws: StoreError.self) { try await database.migrate() }
             let byScript = await #expect(throws: DatabaseError.self) {
                 try await database.select(PostgreSQLReservationStore.migrationScript())
@@ -115,5 +118,24 @@ struct MigrationScriptTests {
                 #expect(message?.contains(words) == true, "\(message ?? "no error")")
             }
         }
+    }
+
+    @Test("It adopts a schema without rows, which migrate() refuses", arguments: origins.filter { $0?.description != "postgresql-6" })
+    func adoption(_ fixture: Fixture?) async throws {
+        try await withDatabase(fixture) { database in
+            if fixture == nil { try await database.migrate() }
+            let tables = try await database.select("SELECT tablename FROM pg_tables WHERE schemaname = 'reservations'")
+            _ = try await database.select(
+                "DO $$ BEGIN SET LOCAL session_replication_role = replica; TRUNCATE \(tables.joined(separator: ", ")); END $$")
+            await #expect(throws: StoreError.self) { try await database.migrate() }
+            _ = try await database.select(PostgreSQLReservationStore.migrationScript())
+            #expect(try await refusal(of: database) == nil)
+        }
+    }
+
+    @Test("It has no text that SQLAlchemy, Knex or Flyway take for a parameter")
+    func placeholders() throws {
+        let found = try PostgreSQLReservationStore.migrationScript().matches(of: #/[^:\w]:[\w$]+|\\:|\?|\$\{|%\(/#)
+        #expect(found.map(\.output) == [])
     }
 }

@@ -3,7 +3,7 @@ import Logging
 import RedisLocks
 import RedislockKit
 import Reservations
-import ReservationsPostgreSQL
+@_spi(ReservationService) import ReservationsPostgreSQL
 import ReservationsSQLite
 
 /// All that the service needs of a store.
@@ -59,6 +59,26 @@ package enum StoreChoice {
                 throw error
             }
         }
+    }
+
+    /// The command `migrate`. Unlike a service that starts, it adopts a schema without rows, and must not leave an older one.
+    package static func migrate(_ argument: String, schema: String?) async throws {
+        let opened = argument.hasPrefix("sqlite:") ? nil : try await open(argument, schema: schema)
+        guard let store = opened as? PostgreSQLReservationStore else {
+            return try await openAndMigrate(argument, schema: schema).close()
+        }
+        do {
+            try await store.migrate(isExplicit: true)
+        } catch {
+            await store.close()
+            throw error
+        }
+        await store.close()
+    }
+
+    /// Under row-level security, a command would otherwise find an empty store, and succeed.
+    package static func requireVisibleRows(in store: any ReservationStore) async throws {
+        try await (store as? PostgreSQLReservationStore)?.requireVisibleRows()
     }
 
     /// For a schema that another tool migrates.

@@ -91,7 +91,7 @@ private struct IntakeWriter: Sendable {
     /// Returns an answer for each entry of each group.
     private func accept(_ groups: [[Entry]]) async -> [Answer] {
         do throws(StoreError) {
-            let outcomes = try await enqueue(groups.map { $0[0] })
+            let (outcomes, wasInDoubt) = try await enqueue(groups.map { $0[0] })
             var accepted: [(claim: Claim, number: Int64)] = []
             var known: [RequestName] = []
             for case (let claim, .waiting(let number)) in zip(groups.map { $0[0].claim }, outcomes) {
@@ -102,7 +102,7 @@ private struct IntakeWriter: Sendable {
                 }
             }
             // Observe them before they are in the queue, or a decision may be announced before anybody listens.
-            let answers = zip(groups, outcomes).flatMap { group, outcome in group.map { answer($0, outcome) } }
+            let answers = zip(groups, outcomes).flatMap { group, outcome in group.map { answer($0, outcome, wasInDoubt: wasInDoubt) } }
             observer.accepted(accepted.map(\.claim))
             await append(accepted.map { WaitingRequest(name: $0.claim.name, number: $0.number) }, known)
             return answers
@@ -115,7 +115,13 @@ private struct IntakeWriter: Sendable {
         }
     }
 
-    private func answer(_ entry: Entry, _ outcome: IntakeOutcome) -> Answer {
+    private func answer(_ entry: Entry, _ outcome: IntakeOutcome, wasInDoubt: Bool) -> Answer {
+        switch outcome {
+        // The earlier attempt may still find a place in the line.
+        case .full where wasInDoubt, .callerLimit where wasInDoubt:
+            return .failure(StoreError(.unavailable, Retry.unsettled.message, effect: .unknown))
+        default: break
+        }
         guard case .waiting(let number) = outcome else { return .success((outcome, nil)) }
         let news = board.observe(
             entry.claim.name, partition: partition, number: number, wanted: .init(entry.claim), isNew: true,
@@ -124,7 +130,7 @@ private struct IntakeWriter: Sendable {
     }
 
     /// Every try may be repeated: the store accepts a request once.
-    private func enqueue(_ entries: [Entry]) async throws(StoreError) -> [IntakeOutcome] {
+    private func enqueue(_ entries: [Entry]) async throws(StoreError) -> ([IntakeOutcome], wasInDoubt: Bool) {
         let claims = entries.map(\.claim)
         let limits = entries.map(\.limits).min { $0.waiting < $1.waiting } ?? IntakeLimits(waiting: 0, perCaller: 0)
         var retry = Retry(limits: RetryPolicy.Limits(maximumTries: 3, maximumRounds: 3))
@@ -137,7 +143,7 @@ private struct IntakeWriter: Sendable {
             throw StoreError(
                 .failed, "The store's `enqueue` returned \(outcomes.count) outcomes for \(claims.count) requests.")
         }
-        return outcomes
+        return (outcomes, retry.wasInDoubt)
     }
 
     /// An accepted request that does not get into the queue is put there by the line's owner later: it is late, not lost.

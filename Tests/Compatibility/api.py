@@ -79,6 +79,21 @@ def api(files: list[str]) -> set[str]:
     return lines
 
 
+def promised(path: Path) -> set[str]:
+    """Reads a module's list, and applies the moves between modules that `moved.txt` beside it records."""
+    lines = set(path.read_text(encoding="utf-8").splitlines())
+    moves = path.with_name("moved.txt")
+    text = moves.read_text(encoding="utf-8") if moves.exists() else ""
+    for source, target, symbol in re.findall(r"^(\w+) (\w+) (\S+)$", text, re.M):
+        listed = path.with_stem(source).read_text(encoding="utf-8")
+        moved = set(re.findall(rf"^{re.escape(symbol)}[.(:].*$", listed, re.M))
+        if path.stem == source:
+            lines -= moved
+        elif path.stem == target:
+            lines |= moved
+    return lines
+
+
 def breaks(released: set[str], current: set[str]) -> Iterator[str]:
     for line in sorted(released - current):
         yield f"Gone or changed: {line}"
@@ -111,7 +126,7 @@ def main(arguments: list[str]) -> int:
             Path(released).write_text("".join(f"{line}\n" for line in sorted(lines)), encoding="utf-8")
             return 0
         case ["check", released, *graphs] if graphs:
-            found = list(breaks(set(Path(released).read_text(encoding="utf-8").splitlines()), api(graphs)))
+            found = list(breaks(promised(Path(released)), api(graphs)))
             for line in found:
                 print(line)
             return 1 if found else 0

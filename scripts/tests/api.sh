@@ -59,5 +59,14 @@ compile 's|public enum Closed|/** New cases may come. */ &|; s/package func rene
 check 'what a later release has added is held, too' refuses '' 'Gone or changed: Lease.renew()'
 check 'but it cannot open a closed enum' refuses 's|public enum Closed { case one|/** New cases may come. */ &, two|' Closed.two
 
+compile ''
+"${api[@]}" list "$work/M.symbols.json" >"$work/M.api"
+echo 'Guest: struct Guest' >"$work/N.api"
+echo 'M N Lease.extend' >"$work/moved.txt"
+check 'a symbol that has moved away' accepts '/func extend/d'
+check 'its siblings must stay' refuses '/let token/d' 'Gone or changed: Lease.token'
+echo 'N M Guest' >"$work/moved.txt"
+check 'a symbol must be where it has moved to' refuses '' 'Gone or changed: Guest'
+
 echo "$passed passed, $failed failed"
 [[ $failed -eq 0 ]]

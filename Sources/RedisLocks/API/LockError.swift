@@ -109,7 +109,7 @@ public struct LockError: Error, Sendable {
         return delays.sorted().dropFirst(nodes.count / 2).first.flatMap { $0 > .zero ? $0 : nil }
     }
 
-    /// The same as `description`. Of `any Error`, Foundation shows this text only in programs that link the module `Reservations`.
+    /// The same text as `description`.
     public var localizedDescription: String { description }
 
     /// Apart, so that an error is one word: each task that waits keeps room for several that it may get.

@@ -109,7 +109,7 @@ package actor LockEngine {
         submit(.find(request, releases: releases, completion))
     }
 
-    /// The holder threw its lease away: release it, and say so, for that is a mistake in the program.
+    /// Releases a lease whose last reference was dropped, and logs that.
     nonisolated func abandon(_ grant: Grant) { submit(.abandon(grant.id, grant.state)) }
 
     private nonisolated func submit(_ job: Job) {

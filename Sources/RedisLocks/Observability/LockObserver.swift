@@ -179,8 +179,9 @@ final class LockObserver: Sendable {
                 metadata: ["node": "\(node)", "by": "\(step.inSeconds)"])
         case .released(let names, let result, let held): tellRelease(names, result, held: held, logger, metrics)
         case .leaseAbandoned(let names):
-            logger.error(
-                "Lease thrown away without a release: a mistake in the program; it was released now",
+            // This is normal after a throw. But it is also the only sign of a lease that was dropped too early.
+            logger.notice(
+                "A lease was dropped without release(), so the client releases it",
                 metadata: ["names": .array(names.map { .string($0) })])
         }
     }

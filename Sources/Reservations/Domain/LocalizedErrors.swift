@@ -1,5 +1,3 @@
-import RedisLocks
-
 #if canImport(FoundationEssentials)
     import FoundationEssentials
 #else
@@ -19,17 +17,6 @@ extension StoreError: LocalizedError {
 }
 
 extension QueueError: LocalizedError {
-    /// The error's `description`, which Foundation then uses as its `localizedDescription`.
-    public var errorDescription: String? { description }
-}
-
-extension StaleFence: LocalizedError {
-    /// The error's `description`, which Foundation then uses as its `localizedDescription`.
-    public var errorDescription: String? { description }
-}
-
-// Here, for the lock library does not import Foundation.
-extension LockError: LocalizedError {
     /// The error's `description`, which Foundation then uses as its `localizedDescription`.
     public var errorDescription: String? { description }
 }

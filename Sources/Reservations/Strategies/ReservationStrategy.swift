@@ -75,25 +75,3 @@ public struct StrategyResult: Sendable {
         self.attempts = attempts
     }
 }
-
-/// How long to wait between tries: full jitter, so that contenders spread out.
-struct RetryDelay: Sendable {
-    var shortest: Duration = .milliseconds(5)
-    var longest: Duration = .milliseconds(200)
-
-    func delay(after attempt: Int) -> Duration {
-        let ceiling = min(shortest * (1 << min(attempt, 16)), longest)
-        let microseconds = max(1, ceiling / .microseconds(1))
-        return .microseconds(Int64.random(in: 1...Int64(microseconds)))
-    }
-
-    /// Returns `false` when the task was cancelled meanwhile.
-    func wait(after attempt: Int) async -> Bool {
-        do {
-            try await Task.sleep(for: delay(after: attempt))
-            return true
-        } catch {
-            return false
-        }
-    }
-}

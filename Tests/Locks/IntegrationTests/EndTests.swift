@@ -102,7 +102,7 @@ struct EndTests {
                 handler.clear()
                 do { _ = try await RedisLocks(.node(server.url), configuration: .patient, logger: logger).acquire("x") }
                 try await waitUntil("it is reported") {
-                    handler.entries.contains { "\($0.message)".hasPrefix("Lease thrown away") }
+                    handler.entries.contains { "\($0.message)".hasPrefix("A lease was dropped") && $0.level == .notice }
                 }
             }
             #expect(handler.entries.contains { $0.level == .error })

@@ -1,5 +1,5 @@
 import GRDB
-import Reservations
+import RedisLocks
 
 /// Stands for your application's own database. Processes on one machine can share its SQLite file.
 struct Documents: Sendable {

@@ -1,5 +1,4 @@
 import Metrics
-import RedisLocks
 
 extension RedisLocks {
     /// Runs `body` under a lock with the lease's fencing token, and retries with a new lease if your store refuses the
@@ -40,7 +39,7 @@ extension RedisLocks {
     ) async throws -> Result {
         var attempt = 1
         while true {
-            // What the body has returned, whatever comes of its lease.
+            // The body's result counts even if its lease is lost afterwards.
             var answer: Result?
             do {
                 return try await withLock(name, ttl: ttl, wait: wait) { lease in
@@ -49,7 +48,7 @@ extension RedisLocks {
                         answer = .some(result)
                         return result
                     } catch let stale as StaleFence {
-                        // Were the tokens behind, each further try would be refused as well.
+                        // If the servers' tokens are behind the fence, every further attempt would be refused, too.
                         if let seen = stale.seen { await self.raiseTokens(of: lease, above: seen) }
                         throw stale
                     }

@@ -50,9 +50,42 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - run: brew install hiredis libpq openssl
+      - run: brew install hiredis libpq openssl redis
       - name: Build the libraries
         run: |
           for library in RedisLocks RedisLocksTesting Reservations ReservationsPostgreSQL ReservationsSQLite; do
             swift build --traits TLS --target "$library"
           done
+      - name: Link and run the README's program
+        run: Tests/Manual/run-readme
+
+  oldest-swift:
+    if: github.event_name == 'schedule'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    container: swift:6.2-bookworm
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: apt-get update && apt-get install --yes libhiredis-dev libpq-dev libsqlite3-dev libssl-dev
+      - run: swift build
+      - run: swift build --package-path Examples
+
+  starter-image:
+    if: github.event_name == 'schedule'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+          path: swift-redis-locks
+      - name: Build the image from a copy, as the manual describes
+        run: |
+          cp -r swift-redis-locks/Examples/Starter my-shop
+          cd my-shop
+          sed -i 's|"../.."|"../swift-redis-locks"|' Package.swift
+          docker build --build-context library=../swift-redis-locks --tag my-shop .
+      - name: Check that the program finds its libraries, and asks for its settings
+        run: docker run --rm my-shop 2>&1 | grep 'The server has failed'

@@ -12,6 +12,8 @@
 @_exported import Testing
 
 public var locks: RedisLocks { fatalError() }
+public var lease: Lease { fatalError() }
+public var handle: LockHandle { fatalError() }
 public var service: ReservationService { fatalError() }
 public var store: PostgreSQLReservationStore { fatalError() }
 public var bed: LockTestBed { fatalError() }

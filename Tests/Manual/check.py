@@ -1,4 +1,4 @@
-"""Compiles every Swift block of the manual, and follows every link within the repository.
+"""Compiles every Swift block of the manual and of the locks' API reference, and follows every link within the repository.
 
     check.py WORK_FOLDER SWIFTC_OPTION...
 
@@ -105,6 +105,19 @@ def compile_block(code, folder, swiftc):
     return run(*swiftc, "-emit-sil", "-o", folder / "main.sil", main)
 
 
+def reference_examples(module: Path) -> str:
+    """Joins a module's examples into one program, which compiles much faster than one program for each."""
+    functions: list[str] = []
+    for source in [*files(module, ".swift"), *files(module, ".md")]:
+        text = re.sub(r"^ */// ?", "", source.read_text(encoding="utf-8"), flags=re.M)
+        for block in FENCED.finditer(text):
+            if block[1] == "swift":
+                line = text.count("\n", 0, block.start()) + 1
+                location = f'#sourceLocation(file: "{source}", line: {line})'
+                functions.append(f"{location}\nfunc example{len(functions)}() async throws {{\n{block[2]}}}\n")
+    return "".join(functions) or '#error("No example was found")'
+
+
 def blocks(work, options):
     swiftc = ["swiftc", "-swift-version", "6", "-I", work, *options]
     context = Path(__file__).with_name("Context.swift")
@@ -113,6 +126,8 @@ def blocks(work, options):
     # The build of Examples has the starter's targets, but does not read the manifest that users copy.
     starter = Path("Examples/Starter/Package.swift")
     yield starter, run("swift", "package", "--package-path", starter.parent, "--scratch-path", work / "starter", "dump-package")
+    for name in ("RedisLocks", "RedisLocksTesting"):
+        yield name, compile_block(reference_examples(Path("Sources", name)), work / f"examples-{name}", swiftc)
     found = [
         (page, block)
         for page in [Path("README.md"), *files(Path("docs"), ".md")]

@@ -1,3 +1,4 @@
+import RedisLocks
 import Synchronization
 
 /// Holds the best seats: it chooses a block, makes an ordinary claim of it, and chooses again if somebody else was faster.

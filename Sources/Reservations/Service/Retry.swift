@@ -1,3 +1,5 @@
+import RedisLocks
+
 /// The one loop above the store. It repeats a request as ``RetryPolicy`` decides.
 struct Retry {
     let limits: RetryPolicy.Limits

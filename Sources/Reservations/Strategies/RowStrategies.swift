@@ -1,3 +1,5 @@
+import RedisLocks
+
 /// Claims wait for their rows in the database, first come, first served.
 final class RowLockStrategy: BuiltInStrategy {
     /// The default. There is one instance, so that all its claims can share batches.

@@ -1,7 +1,5 @@
 import RedisLocks
 import RedisLocksTesting
-import ReservationStoreConformance
-import Reservations
 import Synchronization
 import Testing
 
@@ -47,41 +45,36 @@ struct FenceTests {
     @Test("What the row has admitted is not done again because the lease was lost before its release")
     func lostAfterwards() async throws {
         try await LockTestBed.with { bed in
-            let (row, runs) = (Row(), Tally())
+            let row = Row()
+            var runs = 0
             let value = try await bed.locks.withFence("row") { token in
-                runs.add()
+                runs += 1
                 try row.add(5, under: token)
                 bed.nodes[0].expire("row")
                 return row.value
             }
-            #expect(value == 5 && runs.value == 1)
+            #expect(value == 5 && runs == 1)
         }
     }
 
     @Test("A holder that was paused past its lease is refused by the row and does its work again")
     func pausedHolder() async throws {
-        let bed = try LockTestBed()
-        let row = Row()
-        let (arrived, resume) = (Gate(), Gate())
-        let runs = Tally()
-        let paused = Task {
+        try await LockTestBed.with { bed in
+            let row = Row()
+            var runs = 0
             try await bed.locks.withFence("row") { token in
-                if runs.add() == 1 {
-                    arrived.open()
-                    await resume.wait()
+                runs += 1
+                if runs == 1 {
+                    try await Task.detached {
+                        await bed.loseLease("row", as: .expired)
+                        try await bed.locks.withFence("row") { try row.add(10, under: $0) }
+                    }.value
                 }
                 try row.add(1, under: token)
             }
+            #expect(row.value == 11)
+            #expect(runs == 2, "once refused, once with a new lease")
         }
-        await arrived.wait()
-        await bed.loseLease("row", as: .expired)
-        try await bed.locks.withFence("row") { try row.add(10, under: $0) }
-        #expect(row.value == 10)
-        resume.open()
-        try await paused.value
-        #expect(row.value == 11)
-        #expect(runs.value == 2, "once refused, once with a new lease")
-        await bed.shutdown()
     }
 
     @Test(
@@ -89,15 +82,15 @@ struct FenceTests {
         arguments: [1, 3])
     func hopeless(attempts: Int) async throws {
         try await LockTestBed.with { bed in
-            let runs = Tally()
+            var runs = 0
             let error = await #expect(throws: StaleFence.self) {
                 try await bed.locks.withFence("row", attempts: attempts) { token in
-                    runs.add()
+                    runs += 1
                     throw StaleFence(token: token, seen: .max)
                 }
             }
             #expect(error?.seen == .max)
-            #expect(runs.value == attempts)
+            #expect(runs == attempts)
         }
     }
 
@@ -106,13 +99,13 @@ struct FenceTests {
         try await LockTestBed.with { bed in
             let row = Row()
             try await bed.locks.withFence("row") { try row.add(1, under: $0 + 3_600_000_000) }
-            let runs = Tally()
+            var runs = 0
             try await bed.locks.withFence("row") { token in
-                runs.add()
+                runs += 1
                 try row.add(10, under: token)
             }
             #expect(row.value == 11)
-            #expect(runs.value == 2, "once refused, once with a greater token")
+            #expect(runs == 2, "once refused, once with a greater token")
         }
     }
 

@@ -28,9 +28,10 @@ struct App {
             logger: logger)
         try await shop.stock()
 
+        let host: String = environment.get("BIND_ADDRESS") ?? "127.0.0.1"
         let port: Int = try environment.get("PORT") == nil ? 8080 : environment.require("PORT", as: Int.self)
         let server: some Service = Application(
-            router: makeRouter(shop), configuration: .init(address: .hostname("127.0.0.1", port: port)), logger: logger)
+            router: makeRouter(shop), configuration: .init(address: .hostname(host, port: port)), logger: logger)
         let reports: BackgroundTask = BackgroundTask(pause: .seconds(60), logger: logger) {
             try await cancelWhenGracefulShutdown(shop.reportHourly)
         }

@@ -1,45 +1,67 @@
-/// What goes wrong with a request to an ``InMemoryServer``.
+/// A failure that you can inject into the requests to an ``InMemoryServer``.
 ///
-/// A request that fails completes exactly once, at its deadline at the latest, and always in the same way: there is no
-/// chance in it.
+/// ```swift
+/// // The server grants the next lock, but the client never receives the response.
+/// bed.nodes[0].inject(.applyThenLoseReply, into: [.acquire], times: 1)
+/// ```
+///
+/// Faults are deterministic. An affected request completes exactly once, no later than its deadline on the test bed's
+/// clock.
 public enum Fault: Sendable, Hashable {
-    /// The request gets lost on its way: nothing is executed and nobody answers. The lock client gives up at the request's
-    /// deadline, not knowing whether it was executed.
+    /// The request is lost on its way, so the server neither executes it nor responds.
+    ///
+    /// The client gives up at the request's deadline, and cannot know whether the request was executed.
     case hang
-    /// The server executes nothing and answers with this error line, such as
-    /// `"OOM command not allowed when used memory > 'maxmemory'"`. Its first word decides what the client makes of it: after
-    /// `NOSCRIPT` it sends the script again, with its source, and the server executes it.
+    /// The server responds with the given error instead of executing the request.
+    ///
+    /// Pass a Redis error line, such as `"OOM command not allowed when used memory > 'maxmemory'"`. Its first word
+    /// determines how the client reacts. With `NOSCRIPT`, the request is executed after all, because a real client
+    /// would send the script again with its source.
     case refuse(String)
-    /// There is no connection: the request waits for one, and is sent when ``InMemoryServer/heal()`` ends the outage, or
-    /// before the next request that finds a connection. If its deadline comes first, the client knows that it was never sent.
+    /// The client has no connection, so the request waits for one.
+    ///
+    /// The request is sent when ``InMemoryServer/heal()`` ends the outage. If you limited the fault with `times`, it is
+    /// sent before the first request that follows the outage. If its deadline comes first, the client knows that it was
+    /// never sent.
     case unreachable
-    /// The connection breaks at once, before the server has executed the request. The client cannot know that. All replies that
-    /// are still to come are lost as well.
+    /// The connection breaks before the server executes the request.
+    ///
+    /// The client cannot know whether the request was executed. All other outstanding responses on that connection are
+    /// lost as well.
     case loseReply
-    /// The server executes the request; then the connection breaks, and all replies that are still to come are lost.
+    /// The server executes the request, but the connection breaks before the response arrives.
+    ///
+    /// All other outstanding responses on that connection are lost as well.
     case applyThenLoseReply
-    /// The server executes the request at once, but its reply arrives this much later, and so do those behind it. The client
-    /// sees a timeout if the request's deadline comes first, and soon replaces the connection.
+    /// The server executes the request at once, but its response is delayed by the given time.
+    ///
+    /// Later responses on the same connection wait behind it. If the request's deadline comes first, the client sees a
+    /// timeout, and soon replaces the connection.
     case delayReply(Duration)
 }
 
-/// The kinds of requests that a lock client sends, to aim a ``Fault`` at.
+/// The kinds of request that a lock client sends, by which you can select requests for a ``Fault`` or count them.
+///
+/// ```swift
+/// bed.nodes[0].inject(.hang, into: [.extend])  // Only renewals fail.
+/// ```
 public enum RequestKind: Sendable, Hashable, CaseIterable {
-    /// Takes names, all or nothing.
+    /// A request that acquires all names of a lock, or none of them.
     case acquire
-    /// Renews a lease.
+    /// A request that renews a lease.
     case extend
-    /// Gives names back.
+    /// A request that releases a lock.
     case release
-    /// Reads the state of a name: for a status, or for a waiting task that wants to be told when it changes. Also reads
-    /// leaders, and reads or writes the record of a periodic job.
+    /// A request that reads the state of a lock, for a status or for a waiter that wants to be notified of changes.
+    ///
+    /// This kind also covers listing locks, reading leaders, and reading or writing the record of a periodic job.
     case inspect
-    /// Deletes a lock, whoever holds it.
+    /// A request that deletes a lock, whoever holds it.
     case breakLock
-    /// Raises the fencing tokens of a lone node, which a store has refused as too old.
+    /// A request that raises a node's fencing tokens, for example after your store has refused a token as too old.
     case raise
-    /// Tells a node that it is new.
+    /// A request of `initializeNodes`, which checks that a node is new and lets it vote at once.
     case initialize
-    /// Connects and probes; a client sends it once before its first lock.
+    /// A request that connects to a node and probes it. A client sends it once before its first lock.
     case ping
 }

@@ -3,7 +3,7 @@ import Reactor
 import RedisLocks
 import Synchronization
 
-/// A lock client on servers that live in this process, under a clock that moves by hand: for tests of code that uses locks.
+/// A test environment that runs the real lock client against in-memory servers, with a clock that your test controls.
 ///
 /// ```swift
 /// try await LockTestBed.with { bed in
@@ -14,30 +14,33 @@ import Synchronization
 /// }
 /// ```
 ///
-/// Time passes only in calls such as ``advance(by:)`` or ``loseLease(_:as:)``, never between two lines of a test. See
-/// `docs/testing.md#time` for what the clock waits for.
+/// Pass ``locks`` to the code that you want to test, and use ``nodes`` to inject faults.
+///
+/// Time passes only during calls such as ``advance(by:)`` and ``loseLease(_:as:)``, and never between two lines of your
+/// test. `docs/testing.md#time` explains which work the clock waits for before it advances.
 public final class LockTestBed: Sendable {
-    /// The client under test: the real one, but for its clock and its servers.
+    /// The client to pass to the code under test. Only its clock and its servers are simulated.
     public let locks: RedisLocks
-    /// Its servers.
+    /// The client's in-memory servers, which you can inspect and make fail.
     public let nodes: [InMemoryServer]
     package let time: ManualTime
     private let configuration: RedisLocks.Configuration
     private let logger: Logger
     private let otherClients = Mutex<[RedisLocks]>([])
 
-    /// Makes a client and its servers. End it with ``shutdown()``.
+    /// Creates a test bed with one client and its servers. Call ``shutdown()`` when your test is done.
     ///
-    /// Prefer ``with(nodes:configuration:logger:_:)`` where you can. This bed does not know your test's task, so its
-    /// clock stands still when the test is cancelled, such as by its time limit. If a release then waits for an answer
-    /// that never comes, the test hangs until somebody moves the clock or calls ``shutdown()``.
+    /// Prefer ``with(nodes:configuration:logger:_:)`` where you can. A test bed from this initializer does not notice
+    /// when your test is cancelled, for example by its time limit. If a release is then waiting for a response that
+    /// never comes, the test hangs until something advances the clock or calls ``shutdown()``.
     ///
     /// - Parameters:
-    ///   - count: how many servers. They vote from the beginning; one that is told to forget everything does not for a while,
-    ///     see `RedisLocks.Configuration.restartGuard`.
-    ///   - configuration: how locks behave.
-    ///   - logger: what the client logs to. Silent by default.
-    /// - Throws: `LockError` for a configuration that cannot work, and when the process is out of descriptors.
+    ///   - count: the number of servers, which must be at least 1. They vote from the start. If
+    ///     `RedisLocks.Configuration.restartGuard` is on, a server that later loses its data goes into quarantine.
+    ///   - configuration: the client's settings.
+    ///   - logger: the client's logger. By default, nothing is logged.
+    /// - Throws: `LockError` if the configuration is invalid, or another error if the process has run out of file
+    ///   descriptors.
     public convenience init(
         nodes count: Int = 1,
         configuration: RedisLocks.Configuration = RedisLocks.Configuration(),
@@ -72,26 +75,26 @@ public final class LockTestBed: Sendable {
         return runtime
     }
 
-    /// Makes another client on the same servers and the same clock, which stands for another process.
-    ///
-    /// Tasks of one client queue up for a name, whatever the servers say. Only with two clients can two tasks believe at the same
-    /// time that they hold it, which is what fencing tokens are for:
+    /// Creates another client with the same servers, clock and configuration, to simulate a second process.
     ///
     /// ```swift
     /// let old = try await bed.locks.acquire("seat:A12")
-    /// bed.nodes[0].expire("seat:A12")                        // the server loses the key too early
+    /// bed.nodes[0].expire("seat:A12")  // The server loses the key too early.
     /// let new = try await bed.makeClient().acquire("seat:A12")
-    /// // Both leases are valid now. The store must refuse old.fencingToken once it has seen new.fencingToken.
+    /// // Both leases are valid now. Your store must refuse the old token once it has seen the new one.
+    /// #expect(old.fencingToken < new.fencingToken)
     /// ```
     ///
-    /// From now on the clients give way to one another, as processes do: a task that asks again right after its release may have to wait
-    /// for a moment, for which the clock must move. When a name is released, the client that has waited longest usually goes next.
-    /// If that waiter was cancelled, the name is still kept for it for 10 ms.
+    /// Use a second client to test fencing. Tasks of one client queue for a plain lock whatever the servers say, so
+    /// only tasks of different clients can both believe that they hold it. A second test bed does not work for this,
+    /// because it has its own servers and issues the same tokens.
     ///
-    /// The client is shut down with the bed. Two beds are no replacement for this: they have different servers, and give out the same
-    /// tokens.
+    /// After this call, the clients take turns as processes do. A task that asks for a lock right after releasing it
+    /// may have to wait briefly, so you must advance the clock. When a lock is released, the client that has waited
+    /// longest usually goes next. If that waiter was cancelled, the lock is still kept for it for 10 ms.
     ///
-    /// - Throws: `LockError` if there are no descriptors left.
+    /// - Returns: the new client, which is shut down together with the test bed.
+    /// - Throws: `LockError` if the client cannot be created.
     public func makeClient() throws -> RedisLocks {
         var runtime = Self.runtime(time, time, nodes)
         runtime.endsReactor = false
@@ -102,15 +105,30 @@ public final class LockTestBed: Sendable {
         return client
     }
 
-    /// Makes a bed, runs `body` on its thread, and shuts it down.
+    /// Creates a test bed, runs `body` on the test bed's thread, and then shuts the test bed down.
     ///
-    /// Everything that `body` and its child tasks do is settled before the clock moves. Two runs of a test then differ
-    /// only in the random delays of renewals and retries.
+    /// ```swift
+    /// try await LockTestBed.with(nodes: 3) { bed in
+    ///     let lease = try await bed.locks.acquire("seat:A12")
+    ///     #expect(lease.isValid)
+    ///     try await lease.release()
+    /// }
+    /// ```
     ///
-    /// If the test is cancelled, such as by its time limit, the clock moves by itself until `body` returns. A release
-    /// goes through although its task is cancelled, and may have to wait for an answer until its deadline.
+    /// Before the clock advances, it lets `body` and its child tasks finish their pending work. Two runs of a test
+    /// therefore differ only in the random delays of renewals and retries.
     ///
-    /// - Throws: what ``init(nodes:configuration:logger:)`` and `body` throw.
+    /// If the test is cancelled, for example by its time limit, the clock advances by itself until `body` returns. That
+    /// keeps the test from hanging, because a release continues in a cancelled task and may wait for a response until
+    /// its deadline.
+    ///
+    /// - Parameters:
+    ///   - count: the number of servers, which must be at least 1.
+    ///   - configuration: the client's settings.
+    ///   - logger: the client's logger. By default, nothing is logged.
+    ///   - body: your test, which receives the test bed.
+    /// - Returns: the value that `body` returns.
+    /// - Throws: any error of ``init(nodes:configuration:logger:)`` or `body`.
     @discardableResult
     public static func with<Result: Sendable>(
         nodes count: Int = 1,
@@ -137,43 +155,78 @@ public final class LockTestBed: Sendable {
         return try await withTaskExecutorPreference(executor) { try await body(self) }
     }
 
-    /// The thread on which the client lives. A task that prefers it - `Task(executorPreference: bed.executor)` - is settled
-    /// before the clock moves, like the client itself.
+    /// The executor of the test bed's thread, on which the client runs.
+    ///
+    /// Start an unstructured task with `Task(executorPreference: bed.executor)` to let it finish its pending work
+    /// before the clock advances.
     public var executor: any TaskExecutor { time.reactor }
 
     // MARK: Time
 
-    /// The time on the bed's clock: what `Lease.deadline` is measured against.
+    /// The current time on the test bed's clock. Compare `Lease.deadline` with this value instead of the real time.
     public var now: ContinuousClock.Instant { time.now.onContinuousClock }
 
-    /// Moves the clock. On the way, each timer of the client fires at its own instant, and what it causes on the bed's
-    /// thread is done before the next one.
+    /// Advances the clock by the given time, and fires the client's timers on the way.
+    ///
+    /// ```swift
+    /// let held = try await bed.locks.acquire("seat:A12", ttl: .seconds(10))
+    /// await bed.advance(by: .seconds(60))
+    /// #expect(held.isValid)  // The client has renewed the lease in the meantime.
+    /// ```
+    ///
+    /// Each timer fires at its scheduled instant. The work that it causes on the test bed's thread finishes before the
+    /// next timer fires.
+    ///
+    /// - Parameter duration: how far to advance the clock. A negative value leaves the clock unchanged.
     public func advance(by duration: Duration) async {
         await time.advance(by: duration)
     }
 
-    /// Moves the clock to `instant`, as ``advance(by:)`` does; never back.
+    /// Advances the clock to the given instant, and fires timers on the way as ``advance(by:)`` does.
+    ///
+    /// - Parameter instant: the time to advance to. An instant before ``now`` leaves the clock unchanged.
     public func advance(to instant: ContinuousClock.Instant) async {
         await time.advance(to: Instant(instant))
     }
 
-    /// The process stands still this long, as when the machine sleeps: the clock moves, and the servers go on meanwhile.
+    /// Simulates that your process is suspended while the servers keep running, as when its machine sleeps.
     ///
-    /// The next line of the test sees what a process sees that wakes up: a lease may be over, and the body of its `withLock` is not
-    /// cancelled yet. So code that is about to write must ask `lease.checkValid()`; `Task.checkCancellation()` is not enough. The
-    /// client's timers fire behind it, late: ``settle()`` waits for that.
+    /// ```swift
+    /// let held = try await bed.locks.acquire("seat:A12", ttl: .seconds(10))
+    /// await bed.standStill(for: .seconds(60))
+    /// #expect(!held.isValid)  // The client had no chance to renew the lease.
+    /// ```
     ///
-    /// A task that does not run on the bed's thread may or may not see this moment, as in production.
+    /// The next line of your test sees what a process sees when it wakes up: a lease may have expired, although its
+    /// `withLock` body has not been cancelled yet. Code that is about to write must therefore call
+    /// `lease.checkValid()`, because `Task.checkCancellation()` is not enough. The client's overdue timers fire
+    /// afterwards, and you can wait for them with ``settle()``.
+    ///
+    /// As in production, a task that runs on another thread may or may not observe this moment.
+    ///
+    /// - Parameter duration: how long the process is suspended.
     public func standStill(for duration: Duration) async {
         await time.jump(by: duration)
     }
 
-    /// Runs `work`, moving the clock from timer to timer until it is done: for what takes time, such as waiting for a name
-    /// that somebody else holds.
+    /// Runs `work`, and advances the clock from timer to timer until `work` has finished.
     ///
-    /// The clock does not know when `work` waits for something outside the bed, such as a database. So it runs on
-    /// meanwhile, at most a thousand times as fast as real time: after 3.6 seconds of other work, a lease may be lost to the
-    /// default `maximumHold`. Put only the wait for the name into `work`, or set `maximumHold` to `nil`.
+    /// ```swift
+    /// bed.hold("seat:A12", for: .seconds(5))
+    /// let held = try await bed.advanceUntilDone { try await bed.locks.acquire("seat:A12") }
+    /// #expect(held.isValid)
+    /// ```
+    ///
+    /// Use this method for a call that returns only when time passes, such as a wait for a lock that someone else
+    /// holds.
+    ///
+    /// If `work` waits for something outside the test bed, such as a database, the clock keeps advancing at up to 1,000
+    /// times the speed of real time. A lease may then reach the default `maximumHold` after only 3.6 real seconds. To
+    /// avoid that, put only the wait for the lock into `work`, or set `maximumHold` to `nil`.
+    ///
+    /// - Parameter work: the operation that needs time to pass.
+    /// - Returns: the value that `work` returns.
+    /// - Throws: any error that `work` throws.
     public func advanceUntilDone<Result: Sendable>(
         _ work: @escaping @Sendable () async throws -> Result
     ) async throws -> Result {
@@ -186,36 +239,59 @@ public final class LockTestBed: Sendable {
         }.get()
     }
 
-    /// Waits until nothing is left to do on the bed's thread without the clock moving.
+    /// Waits until the test bed's thread has finished all work that it can do without advancing the clock.
+    ///
+    /// If a task keeps the thread busy, for example by polling, this method eventually returns anyway.
     public func settle() async {
         await time.settle()
     }
 
     // MARK: Locks
 
-    /// Somebody else takes the name, on every node, whoever held it.
+    /// Simulates that another process takes a lock on every node, replacing any current holder.
+    ///
+    /// ```swift
+    /// bed.hold("seat:A12", for: .seconds(5))
+    /// let result = try await bed.locks.withLockIfAvailable("seat:A12") { _ in "done" }
+    /// #expect(result == nil)
+    /// ```
     ///
     /// - Parameters:
-    ///   - name: the lock's name.
-    ///   - duration: until it expires; `nil` for never.
+    ///   - name: the name of the lock. An invalid name stops the program.
+    ///   - duration: the time after which the lock expires, or `nil` if it never expires.
     public func hold(_ name: String, for duration: Duration? = nil) {
         for node in nodes { node.hold(name, for: duration) }
     }
 
-    /// How ``loseLease(_:as:)`` takes a lease away.
+    /// The ways in which ``loseLease(_:as:)`` can take a lease away.
     public enum Loss: Sendable, Hashable {
-        /// Somebody else holds the name for the next minute: the holder learns of it with its next renewal.
+        /// Another process takes the lock for one minute. The holder finds out at its next renewal.
         case taken
-        /// Renewals get no answer until the lease's deadline has passed, and the name is free again on the servers.
+        /// Renewals get no response until the lease's deadline has passed and the lock has expired on the servers.
         case expired
     }
 
-    /// Waits until ``locks`` holds the name, takes the lease away, and moves the clock until the client knows.
+    /// Waits until ``locks`` holds a lock, takes the lease away, and advances the clock until the client notices.
     ///
-    /// It is certain to come in time when the body of the `withLock` calls it, whose task it then cancels. It may also be
-    /// called from elsewhere, even while the lock is still waited for, if the body goes on until it is cancelled: one that
-    /// ends by itself may be done before. Until the client has the name, the clock moves as in ``advanceUntilDone(_:)``. If nobody
-    /// ever takes the lock, this waits until its own task is cancelled: give the test a time limit.
+    /// ```swift
+    /// let held = try await bed.locks.acquire("seat:A12")
+    /// await bed.loseLease("seat:A12", as: .expired)
+    /// #expect(!held.isValid)
+    /// ```
+    ///
+    /// To test a `withLock` call, call this method from inside its body. The lease is then certain to be lost before
+    /// the body ends, and the body's task is cancelled.
+    ///
+    /// You can also call it from outside, even while your code is still waiting for the lock. In that case, the body
+    /// must keep running until it is cancelled, or it may finish before it loses the lease. Until the client has the
+    /// lock, the clock advances as in ``advanceUntilDone(_:)``.
+    ///
+    /// If the client never acquires the lock, this method waits until its own task is cancelled, so give your test a
+    /// time limit.
+    ///
+    /// - Parameters:
+    ///   - name: the name of the lock. An invalid name stops the program.
+    ///   - loss: the way in which the lease is lost.
     public func loseLease(_ name: String, as loss: Loss = .taken) async {
         let name = checked(name)
         await waitForLease(of: name)
@@ -257,10 +333,11 @@ public final class LockTestBed: Sendable {
 
     // MARK: End
 
-    /// Shuts the client down, moving the clock as far as that takes.
+    /// Shuts down all clients of the test bed, and advances the clock as far as that requires.
     ///
-    /// The bodies of `withLock` are cancelled, and may clean up. For that they have `shutdownGrace` on the bed's clock, which
-    /// runs at most ten times as fast as real time here: half a second by default.
+    /// Any running `withLock` bodies are cancelled, and have the configuration's `shutdownGrace` to clean up. That time
+    /// is measured on the test bed's clock, which here runs at up to ten times the speed of real time. By default, the
+    /// bodies therefore get at least half a real second.
     public func shutdown() async {
         let others = otherClients.withLock { clients in
             defer { clients = [] }

@@ -1,141 +1,254 @@
 extension RedisLocks {
-    /// How locks behave. Every default is sound with every other; a combination that is not is refused by
-    /// ``RedisLocks/init(_:configuration:logger:)`` with a sentence that says what to change.
+    /// The settings of a lock client, such as how long a lease lasts and how long a call waits.
+    ///
+    /// ```swift
+    /// var configuration = RedisLocks.Configuration()
+    /// configuration.ttl = .seconds(5)
+    /// configuration.holderName = "web-3/4711"
+    /// let client = try RedisLocks(.node("redis://localhost:6379"), configuration: configuration)
+    /// try await client.connect()
+    /// ```
+    ///
+    /// The defaults work together, so change only what you need. If a value is out of range or conflicts with another,
+    /// ``RedisLocks/init(_:configuration:logger:)`` throws ``LockError/Code/misconfigured`` with a message that says
+    /// what to change. If you pass a `ttl` to a single call, that call checks the settings again for its own ttl.
+    ///
+    /// All processes that use the same servers must agree on ``maximumTTL``, ``driftFactor``, ``maximumClockSkew``,
+    /// ``restartGuard-swift.property`` and ``failoverGuard-swift.property``.
     public struct Configuration: Sendable {
-        /// How long a lease lasts without renewal: 100 ms ... ``maximumTTL``. Default 10 s.
+        /// How long a lease lasts if it is not renewed (its time to live).
         ///
-        /// The client renews a lease every third of this time. So the ttl limits how long a crashed holder blocks
-        /// others. How long a body may run is limited by ``maximumHold``, 1 h by default.
+        /// The default is 10 s, and the range is 100 ms to ``maximumTTL``. The ttl limits how long a crashed holder
+        /// blocks others. Lower it to recover from a crash sooner, or raise it so that leases survive longer network
+        /// outages.
+        ///
+        /// Long work does not need a long ttl, because the client renews a lease every third of the ttl. The limit for
+        /// your work is ``maximumHold``, which is 1 hour by default.
         public var ttl: Duration = .seconds(10)
 
-        /// The greatest ttl that any process of the fleet uses, at most 1 day; a larger one is refused. Default 60 s. One
-        /// value for the whole fleet: it sizes how long a node that lost its memory does not vote, see
-        /// ``restartGuard-swift.property``.
+        /// The longest ttl that any process may use with these servers.
+        ///
+        /// The default is 60 s, and the range is 100 ms to 1 day. A call that asks for a longer ttl throws
+        /// ``LockError/Code/misconfigured``.
+        ///
+        /// **Set the same value in all processes.** It determines how long a node that may have lost data grants no
+        /// locks (see ``restartGuard-swift.property`` and ``failoverGuard-swift.property``). Lower it to shorten that
+        /// time. Before you raise it, read `docs/locks.md#long-steps`.
         public var maximumTTL: Duration = .seconds(60)
 
-        /// How long an acquire waits by default. Default 30 s.
+        /// How long a call waits for a lock if you pass no `wait` to it.
+        ///
+        /// The default is 30 s. Lower it if your callers need a quick response. With `.zero`, a call tries only once.
         public var wait: Wait = .upTo(.seconds(30))
 
-        /// Whether a call goes on waiting when its wait ends during a pause whose end is known. Default `false`.
+        /// Whether a call keeps waiting if its wait ends while the servers grant no locks for a known time.
         ///
-        /// Such a pause is that of a new master under the failover guard, or a quarantine. The call then waits for the rest of the
-        /// pause and for its own wait again, for at most ten pauses. A call with a wait of zero still tries only once.
+        /// The default is `false`. Set it to `true` for work that should be delayed by a failover or a restart instead
+        /// of failing. It covers both a new master's pause under the failover guard and a quarantine under the restart
+        /// guard.
+        ///
+        /// The call then waits for the rest of the pause, plus its own wait once more. It does so for at most ten
+        /// pauses. A call with a wait of zero still tries only once, and a call that resumes a detached lock does not
+        /// wait any longer.
         public var waitsOutPauses: Bool = false
 
-        /// Called at most once by each call that waits out a pause, with the error that describes the pause. Default `nil`.
+        /// A closure that tells you when a call is waiting for the end of a pause.
         ///
-        /// If the servers pause when the wait begins, it is called at once. That costs a call one more attempt if the lock is
-        /// taken. It runs in the waiting task, and only if ``waitsOutPauses`` is set.
+        /// ```swift
+        /// var configuration = RedisLocks.Configuration()
+        /// configuration.waitsOutPauses = true
+        /// configuration.onPause = { error in print("Locks are paused:", error.message) }
+        /// ```
+        ///
+        /// The default is `nil`. Set it to explain a long wait to your user. The closure runs only if
+        /// ``waitsOutPauses`` is `true`. It runs in the waiting task, at most once for each call, and receives the
+        /// error that describes the pause.
+        ///
+        /// If the servers are already pausing when the wait begins, the closure runs at once. To find that out, a call
+        /// makes one attempt before it waits, which is an extra attempt if the lock is taken.
         public var onPause: (@Sendable (LockError) -> Void)?
 
-        /// How long others are still kept out after a lease has run out, so that its holder can stop: 0 or more. Default 0.
+        /// How long a lock stays taken after its lease has expired, so that the holder has time to stop.
         ///
-        /// The key on the server outlives the lease by this much, so a crashed holder also blocks others this much longer. The
-        /// ttl and the grace together are cut to ``maximumTTL``. A lock that was broken has no grace.
+        /// The default is 0, and the value must not be negative. Set it if your body needs time to stop after it is
+        /// cancelled. The key on the server outlives the lease by this time, so a crashed holder also blocks others
+        /// that much longer.
+        ///
+        /// If the ttl plus the grace period exceeds ``maximumTTL``, the client shortens the grace period to fit. There
+        /// is no grace period after `breakLock`.
         public var expiryGrace: Duration = .zero
 
-        /// A name that others see while this client holds a lock, such as a host and a process id: at most 256 bytes of UTF-8.
-        /// Default `nil`, and an empty name is none.
+        /// A name that identifies this client to others while it holds a lock, such as a host name and a process id.
         ///
-        /// It is stored in the lock's value, and costs no further request. ``RedisLocks/status(of:)``,
-        /// ``RedisLocks/heldLocks(prefix:limit:)`` and ``LockError/holderName`` show it.
+        /// The default is `nil`, and an empty string also means no name. The name can have up to 256 bytes of UTF-8.
+        ///
+        /// Set it so that you can find out who holds a lock. The name appears in ``RedisLocks/status(of:)``,
+        /// ``RedisLocks/heldLocks(prefix:limit:)`` and ``LockError/holderName``. It is stored in the lock's value, so
+        /// it costs no extra request.
         public var holderName: String?
 
-        /// How far a node's clock may run away from ours within a ttl, as a part of it: 0 ... 0.1. Default 0.01.
+        /// How far a node's clock may drift from the client's clock during one ttl, as a fraction of the ttl.
         ///
-        /// 2 ms are added for the millisecond grain of Redis' expiry. chrony slews by up to 8.3 %: limit its `maxslewrate`
-        /// (`docs/redis.md`).
+        /// The default is 0.01, and the range is 0 to 0.1. The client ends each lease early by a *drift allowance* of
+        /// `ttl * driftFactor` plus 2 ms. The 2 ms cover the millisecond resolution with which Redis expires keys.
+        ///
+        /// Raise the factor, in all processes, if the rates of your clocks can differ by more than 1%. chrony slews a
+        /// clock by up to 8.3%, so limit its `maxslewrate` as `docs/redis.md` describes.
         public var driftFactor: Double = 0.01
 
-        /// A lease with less validity than this is not handed out: more than 0, less than ttl - drift.
-        /// `nil`, the default, is half of the ttl.
+        /// The least time that must be left of a lease for the client to give it to you.
+        ///
+        /// The default is `nil`, which means half of the ttl. A value must be greater than 0, and less than the ttl
+        /// minus the drift allowance (see ``driftFactor``). Raise it if your work needs more time for which it does not
+        /// depend on a renewal.
         public var minimumValidity: Duration?
 
-        /// How long one request to one node may take: less than ``minimumValidity`` and than a third of the ttl.
+        /// How long the client waits for one node to respond to one request.
         ///
-        /// `nil`, the default, is a twentieth of the ttl, at least 50 ms, at most 1 s and at most a quarter of the ttl. A node that is
-        /// further away gets three times its measured round trip, as far as the lease can then still be renewed: 0.31 of the ttl by
-        /// default. Where a majority takes longer than that, or than a time that is set here, nobody is asked for the lock.
+        /// The default is `nil`, which lets the client choose. It uses a twentieth of the ttl, limited to between 50 ms
+        /// and 1 s, and never more than a quarter of the ttl. For a distant node, it extends the timeout to three times
+        /// the measured round trip, as far as that leaves time to renew the lease. With the default settings, that
+        /// limit is 0.31 of the ttl.
+        ///
+        /// Set a value only if you need a fixed timeout. It must be at least 1 ms, less than ``minimumValidity``, and
+        /// less than a third of the ttl.
+        ///
+        /// If reaching a majority of the nodes takes longer than the timeout allows, the client does not ask any node
+        /// for the lock.
         public var nodeTimeout: Duration?
 
-        /// The longest that a lease is held, renewals included: ttl ... 1 year. `nil` means no limit. Default 1 h.
+        /// The longest time for which you can hold a lease, including its renewals.
         ///
-        /// After this time the lease is lost (``LeaseLossReason/maximumHold``), and a `withLock` body is cancelled. So
-        /// work that hangs does not block others for ever. Raise the limit for work that takes longer.
+        /// The default is 1 hour, and the range is the ttl to 1 year. Raise it for work that takes longer, or set it to
+        /// `nil` for no limit.
+        ///
+        /// After this time, the lease is lost with the reason ``LeaseLossReason/maximumHold``, and `withLock` cancels
+        /// its body. Work that hangs therefore cannot block others forever. The limit does not apply to an elected
+        /// leader.
         public var maximumHold: Duration? = .seconds(3600)
 
-        /// A holder is warned when this much of its lease remains: from 0 to 0.63 of the ttl, less the drift, for a renewal must
-        /// come before the warning. `nil`, the default, is a third of the ttl, which is reached when no renewal has succeeded for
-        /// about two thirds of it.
+        /// How much of a lease is left when the client warns its holder with the event `LeaseEvent.atRisk`.
+        ///
+        /// The default is `nil`, which means a third of the ttl. You are then warned when no renewal has succeeded for
+        /// about two thirds of the ttl. Raise the value if your work needs more time to react.
+        ///
+        /// A value must be at least 0, and less than about 0.63 of the ttl minus the drift allowance (see
+        /// ``driftFactor``). With a greater value, a healthy lease could get a warning before its regular renewal.
         public var earlyWarning: Duration?
 
-        /// Whether a node that may have forgotten what it granted abstains until all of it has expired. Default
-        /// ``RestartGuard-swift.enum/automatic``.
+        /// Whether a node that may have lost its data stops voting until all locks that it granted have expired.
+        ///
+        /// The default is ``RestartGuard-swift.enum/automatic``, which turns the guard on only for Redlock. Set it to
+        /// `.on` if locks on a single server must stay exclusive across a restart, and you can do without new locks
+        /// during the quarantine.
         public var restartGuard: RestartGuard = .automatic
 
-        /// When a node abstains because it may have forgotten locks that are still held.
+        /// The modes of the restart guard, which puts a node in quarantine if it may have lost locks that are still
+        /// held.
         ///
-        /// A small record on each node (`redis-locks:boot`: the server's run_id and a time) tells a restart, an emptied or
-        /// replaced server, and a clock that fell behind. Such a node does not vote for
-        /// ``maximumTTL`` x (1 + ``driftFactor``) + 2 s; then all that it may have granted has expired. This is the "delayed
-        /// restart" that the Redis documentation of distributed locks asks for. The whole fleet must agree on it.
+        /// A node in quarantine does not vote for ``maximumTTL`` x (1 + ``driftFactor``) + 2 s, which is 62.6 s by
+        /// default. By then, every lock that it may have granted has expired. The Redis documentation on distributed
+        /// locks calls this a "delayed restart". All processes must use the same mode.
+        ///
+        /// The guard stores the server's `run_id` and a timestamp in the key `redis-locks:boot` on each node. With that
+        /// record, it detects a restart, a server that was emptied or replaced, and a clock that was set back.
         public enum RestartGuard: Sendable, Hashable {
-            /// On with several nodes, off with one: a lone node that abstains would stop everything.
+            /// The guard is on with several nodes. It is off with a single node, whose quarantine would stop all
+            /// locking.
             case automatic
-            /// On, also with one node.
+            /// The guard is on, even with a single node.
+            ///
+            /// You cannot use this mode with a Cluster, where the failover guard covers restarts.
             case on
-            /// Off. A node that restarts without its data may grant what somebody holds; and with several nodes even with the
-            /// same token, if it votes again within a second plus the difference of the nodes' clocks.
+            /// The guard is off, so a node that restarts without its data may grant a lock that is still held.
+            ///
+            /// With several nodes, the two holders may even get the same fencing token. That can happen if the node
+            /// votes again within one second plus the difference between the nodes' clocks.
             case unsafeOff
         }
 
-        /// Whether locks stay exclusive when a replica replaces its master. Default ``FailoverGuard-swift.struct/automatic``: on
-        /// for Sentinel and Cluster, with two replicas.
+        /// Whether locks stay exclusive when a replica is promoted to master.
+        ///
+        /// The default is ``FailoverGuard-swift.struct/automatic``, which turns the guard on for Sentinel and Cluster
+        /// and expects two replicas for each master. Set it to `.on(replicas:)` if you have another number of replicas,
+        /// or if you reach a replicated server through a single managed address.
         public var failoverGuard: FailoverGuard = .automatic
 
-        /// With three nodes or more: a node whose clock is further than this from the median of the nodes' clocks does not
-        /// vote. Under the failover guard: how far the clocks of a master and its replicas may differ; keys outlive their leases
-        /// by this much. 10 ms ... 1 s. Default 1 s, which is what the guards allow for.
+        /// How far the clocks of the servers may differ from each other.
         ///
-        /// Clocks are compared by the times in earlier answers; no decision waits for a comparison.
+        /// The range is 10 ms to 1 s. The default is 1 s, which is the margin that quarantines and pauses include.
+        /// Lower it, in all processes, only if your clocks are synchronized more closely. The setting has two effects:
+        ///
+        /// - With three or more nodes, a node's vote does not count if its clock differs from the median of the nodes'
+        ///   clocks by more than this.
+        /// - Under the failover guard, keys outlive their leases by this time, to cover the difference between the
+        ///   clocks of a master and its replicas.
+        ///
+        /// The client compares clocks by the timestamps in earlier responses, so no call waits for a comparison.
         public var maximumClockSkew: Duration = .seconds(1)
 
-        /// How far ahead of the nodes' clocks a token that a store has seen may be, for tokens to be raised past it: 0 ... 100 years.
-        /// Default 7 days.
+        /// How far a fence in your store may be ahead of the nodes' clocks for the client to raise tokens past it.
         ///
-        /// A raise is for good, and moves the tokens of other names, too. So a greater one is taken for a damaged row: it is logged, and
-        /// that row goes on refusing writes. See `docs/fencing.md`.
+        /// The default is 7 days, and the range is 0 to 100 years. Fencing tokens are derived from the servers' clocks,
+        /// so increase this limit if a server once issued tokens while its clock was further ahead than that.
+        ///
+        /// Raising tokens cannot be undone, and it also affects other names. The client therefore treats a fence beyond
+        /// this limit as corrupt data. It logs an error and leaves the tokens unchanged, so that row keeps refusing
+        /// writes. See `docs/fencing.md`.
         public var maximumTokenLead: Duration = .seconds(7 * 86_400)
 
-        /// How many tasks of this process may wait for locks at the same time: 1 ... 1,000,000. Default 10,000.
+        /// How many tasks may wait for locks through this client at the same time.
+        ///
+        /// The default is 10,000, and the range is 1 to 1,000,000. Further calls throw ``LockError/Code/overloaded``.
+        /// Raise the limit for larger bursts, or lower it to shed load sooner.
         public var maximumWaiters = 10_000
 
-        /// Whether processes that wait for a plain lock take turns, with the oldest waiter first. Default `true`.
+        /// Whether processes that wait for a plain lock take turns, with the oldest waiter first.
         ///
-        /// A refused waiter leaves a claim on the name, and younger waiters leave the name to it for 10 ms plus two round trips
-        /// after a release. With `false`, this client neither leaves nor respects claims, and competes for every release. That
-        /// favours processes near the server. See `docs/locks.md#waiting`.
+        /// The default is `true`. A waiter that is refused then leaves a claim on the name. After a release, younger
+        /// waiters leave the lock to that waiter for 10 ms plus two round trips.
+        ///
+        /// Set it to `false` if this client should compete for every release instead. It then neither leaves nor
+        /// respects claims, which favours processes near the server. See `docs/locks.md#waiting`.
         public var usesClaims: Bool = true
 
-        /// How a lease is passed on to the next waiting task of this process when it is released, instead of being given back and
-        /// taken again. See `docs/locks.md#hand-off`.
+        /// The limits for passing a released lease to the next waiting task of this process, without a request to
+        /// Redis.
+        ///
+        /// By default, the client passes a lease on up to 31 times in a row, and for up to 100 ms. Lower the limits to
+        /// give other processes their turn sooner. See `docs/locks.md#hand-off`.
         public var handOff = HandOff()
 
-        /// The bounds within which a lease is passed on inside a process, so that other processes get their turn.
+        /// The limits on passing a lease from task to task within a process, which let other processes get their turn.
         ///
-        /// A lease is passed on only while at least its ``minimumValidity`` is left. Where no task of the process waits, and another
-        /// process has had the name lately, a turn ends after a millisecond already, unless ``maximumCount`` is 0.
+        /// ```swift
+        /// var configuration = RedisLocks.Configuration()
+        /// configuration.handOff.maximumCount = 7
+        /// configuration.handOff.maximumTime = .milliseconds(20)
+        /// ```
+        ///
+        /// When either limit is reached, the client releases the lock, and may pause briefly to let another process
+        /// take it. It passes a lease on only while at least ``minimumValidity`` is left of it.
+        ///
+        /// If none of your tasks is waiting at a release, and another process has held the lock recently, your process
+        /// may give way after a turn of only 1 ms. It does not if ``maximumCount`` is 0.
         public struct HandOff: Sendable, Hashable {
-            /// How often in a row: 0 ... 31. 0 turns it off. Default 31.
+            /// How many times in a row the client may pass a lease on.
+            ///
+            /// The default is 31, and the range is 0 to 31. A value of 0 turns hand-off off.
             public var maximumCount = 31
-            /// For how long, from when this process acquired the lock: 0 ... 1 h. Default 100 ms. With 0 nothing is
-            /// passed on, but the process still pauses to let others in; ``maximumCount`` 0 ends that, too.
+            /// For how long the client may pass a lease on, counted from when this process acquired the lock.
+            ///
+            /// The default is 100 ms, and the range is 0 to 1 hour. With 0, the client passes no lease on, but it still
+            /// pauses to let other processes in. To turn those pauses off as well, set ``maximumCount`` to 0.
             public var maximumTime: Duration = .milliseconds(100)
 
-            /// The defaults.
+            /// Creates the default limits of 31 hand-offs and 100 ms.
             public init() {}
 
-            /// Each task acquires for itself.
+            /// Limits that turn hand-off off, so that each task acquires its lock from the servers.
+            ///
+            /// The client then makes no pauses for other processes either, so a busy process can starve them.
             public static var off: HandOff {
                 var off = HandOff()
                 off.maximumCount = 0
@@ -143,7 +256,10 @@ extension RedisLocks {
             }
         }
 
-        /// Has no effect: a task never blocks its thread while it waits for an answer. Must be 0 ... 1 ms. Default 0.
+        /// A deprecated setting that has no effect, because a task never blocks its thread while it waits for a
+        /// response.
+        ///
+        /// The default is 0. The client still refuses a value outside the range of 0 to 1 ms.
         @available(*, deprecated, message: "It has no effect: a task never blocks its thread.")
         public var maximumBlocking: Duration {
             get { storedMaximumBlocking }
@@ -153,46 +269,80 @@ extension RedisLocks {
         /// Lets the value be checked without a deprecation warning.
         private(set) var storedMaximumBlocking: Duration = .zero
 
-        /// Whether plain locks that tasks take or release at the same moment share one script call. Default `true`.
+        /// Whether plain locks that tasks acquire or release at the same moment share one script call.
         ///
-        /// No request waits for others, and a Cluster gets no batches. **Set this to `false` behind a proxy that shards.** The client
-        /// checks on each connection that one server has all keys, but that check cannot find every such proxy: see `docs/redis.md`.
+        /// The default is `true`, which saves the server work under load. No request waits for a batch to fill, and the
+        /// client never sends batches to a Cluster. See `docs/locks.md#many-locks-at-once`.
+        ///
+        /// **Set this to `false` behind a proxy that shards keys.** Before the client sends batches on a connection, it
+        /// checks that one server has all keys, but that check cannot detect every such proxy. See `docs/redis.md`.
         public var batchesRequests: Bool = true
 
-        /// Called with a sentence when `runOnce` skips an occurrence although the job's record does not show that it has run, as when
-        /// two schedules share a name. The logger gets a warning in any case. Default `nil`.
+        /// A closure that receives a message when `runOnce` skips an occurrence that is not recorded as having run.
+        ///
+        /// That can happen when two schedules share a name. The default is `nil`. The client logs a warning in any
+        /// case, so set the closure only if you also want to report the problem elsewhere.
         public var onUnexplainedSkip: (@Sendable (String) -> Void)?
 
-        /// Set this to `false` for a client that only reads statuses, lists and leaders. Its Redis user then needs no permission to
-        /// write, and a request for a lock throws ``LockError/Code/misconfigured``. Default `true`.
+        /// Whether this client may acquire locks.
+        ///
+        /// The default is `true`. Set it to `false` for a client that only reads statuses, lists of locks and leaders,
+        /// such as a dashboard. Its Redis user then needs no permission to write, and a request for a lock throws
+        /// ``LockError/Code/misconfigured``.
         public var takesLocks: Bool = true
 
-        /// How many names one lock may cover: 1 ... 128. Default 16.
+        /// How many names one lock may cover.
+        ///
+        /// The default is 16, and the range is 1 to 128. A call with more names throws
+        /// ``LockError/Code/misconfigured``. Raise the limit only if you need to, because a task that waits for many
+        /// names holds up later tasks of its process that want any of them.
         public var maximumNamesPerLock = 16
 
-        /// How long a connection attempt may take, name resolution and log-in included: 10 ms ... 60 s. Default 2 s.
+        /// How long an attempt to connect may take, including name resolution and authentication.
+        ///
+        /// The default is 2 s, and the range is 10 ms to 60 s. Raise it for distant servers or a slow ``credentials``
+        /// provider. It is also the timeout for the requests of ``RedisLocks/status(of:)`` and `breakLock`.
         public var connectTimeout: Duration = .seconds(2)
 
-        /// How long ``RedisLocks/shutdown()`` waits for cancelled bodies to end: 0 ... 1 h. Default 5 s.
+        /// How long ``RedisLocks/shutdown()`` waits for the bodies that it has cancelled to end.
+        ///
+        /// The default is 5 s, and the range is 0 to 1 hour. Raise it if your bodies need longer to clean up.
         public var shutdownGrace: Duration = .seconds(5)
 
-        /// What the server lists in `CLIENT LIST`. No spaces. Default `redis-locks`.
+        /// The name under which this client's connections appear in the server's `CLIENT LIST`.
+        ///
+        /// The default is `redis-locks`. Change it to tell your applications apart. The name must consist of one or
+        /// more printable ASCII characters, without spaces.
         public var clientName = "redis-locks"
 
-        /// For passwords that change, such as a cloud's tokens: asked for each new connection, in place of the URL's password. Default `nil`.
+        /// A closure that supplies the credentials for each new connection, in place of the password in the URL.
         ///
-        /// It must answer within ``connectTimeout``, so keep a token until it is about to expire. If it throws or is late, the client
-        /// asks again after a back-off. Of its error only the type is shown.
+        /// ```swift
+        /// var configuration = RedisLocks.Configuration()
+        /// configuration.credentials = { _ in RedisLocks.Credentials(password: try await currentPassword()) }
+        /// ```
+        ///
+        /// The default is `nil`. Set it if your password changes, as a cloud provider's access token does.
+        ///
+        /// The closure must return within ``connectTimeout``, so cache a token until it is about to expire. If the
+        /// closure throws or takes too long, the client calls it again after a back-off. Messages show only the type of
+        /// the error that it threw.
         public var credentials: Credentials.Provider?
 
-        /// Allows a password to be sent without encryption to a host that is not this machine. Default `false`.
+        /// Whether the client may send a password to another machine without encryption.
+        ///
+        /// The default is `false`. Set it to `true` only if you cannot use TLS and nobody else can read your network
+        /// traffic.
         public var unsafeAllowPlaintextPasswords = false
 
-        /// Accepts a server with a memory limit that may evict keys. Locks *and* fencing tokens then vanish silently, and
-        /// two holders get the same token. Default `false`: such a server is refused.
+        /// Whether the client accepts a server that may evict keys when it reaches its memory limit.
+        ///
+        /// The default is `false`, so the client refuses such a server. Eviction silently deletes both locks and
+        /// fencing tokens, so a lock may get two holders with the same token. Set this to `true` only if you accept
+        /// that risk and cannot set `maxmemory-policy noeviction` on the server.
         public var unsafeAllowEviction = false
 
-        /// The defaults.
+        /// Creates a configuration in which every setting has its default value.
         public init() {}
     }
 }

@@ -1,9 +1,34 @@
-/// Why a lock operation did not succeed.
+/// An error that tells you why a lock operation has failed.
 ///
-/// "Somebody else holds it" is not an error: ``RedisLocks/withLockIfAvailable(_:ttl:release:isolation:_:)-(String,_,_,_,_)``
-/// answers `nil`.
+/// ```swift
+/// do {
+///     try await locks.withLock("seat:A12") { lease in try await save(fence: lease.fencingToken) }
+/// } catch let error as LockError where error.isRetryable {
+///     print("The body has not run. Try again later:", error.message)
+/// }
+/// ```
+///
+/// Use ``code`` to tell failures apart, and ``isRetryable`` to decide whether you can repeat the call.
+/// `docs/locks.md#errors` says what to do for each code.
+///
+/// If you expect that a lock may be taken, call
+/// ``RedisLocks/withLockIfAvailable(_:ttl:release:isolation:_:)-(String,_,_,_,_)``, which returns `nil` in that case
+/// instead of throwing.
 public struct LockError: Error, Sendable {
-    /// What kind of failure it is. New cases may come: always have a `default`.
+    /// The kinds of failure that a lock operation can have.
+    ///
+    /// ```swift
+    /// do {
+    ///     try await lease.release()
+    /// } catch {
+    ///     switch error.code {
+    ///     case .releaseUnconfirmed: print("The lock will expire by itself.")
+    ///     default: throw error
+    ///     }
+    /// }
+    /// ```
+    ///
+    /// New cases may come, so always include a `default` in a `switch`.
     public struct Code: Hashable, Sendable, CustomStringConvertible {
         enum Kind: Hashable, Sendable {
             case waitTimedOut, quorumUnreachable, leaseLost(LeaseLossReason), notHeld, misconfigured
@@ -12,40 +37,62 @@ public struct LockError: Error, Sendable {
 
         let kind: Kind
 
-        /// The wait budget passed while somebody else held the lock. Retrying later is reasonable.
+        /// The wait ended while someone else held the lock. You can try again later.
         public static let waitTimedOut = Code(kind: .waitTimedOut)
-        /// Too few nodes answered in time, or voted; ``LockError/nodes`` says what each of them did.
+        /// Too few nodes responded in time or voted. You can try again later.
+        ///
+        /// ``LockError/nodes`` tells you what happened at each node.
         public static let quorumUnreachable = Code(kind: .quorumUnreachable)
-        /// The lease ended before its holder was done, or before the servers had heard of the release. Others may hold
-        /// the name now. The body has run, in part or to its end: find out what it did before you run it again.
+        /// Returns the code for a lease that ended before its holder had finished, or before its release reached the
+        /// servers.
+        ///
+        /// Someone else may hold the lock now. Your body may have run in part or completely, so find out what it did
+        /// before you run it again. To match this code whatever its reason is, check that ``leaseLossReason`` is not
+        /// `nil`.
+        ///
+        /// You also get this code if you try to resume a lock with a handle that is no longer valid.
+        ///
+        /// - Parameter reason: why the lease was lost.
+        /// - Returns: a code that equals only the code of a lease that was lost for the same reason.
         public static func leaseLost(_ reason: LeaseLossReason) -> Code { Code(kind: .leaseLost(reason)) }
-        /// The lease was released before.
+        /// The lease was already released or detached.
         public static let notHeld = Code(kind: .notHeld)
-        /// Too few nodes confirmed the release; the lock expires by itself within its ttl. The work under it is done: do not repeat
-        /// it. Only from ``Lease/release()``.
+        /// Too few nodes confirmed a release. If the lock is still held, it expires by itself.
+        ///
+        /// The work under the lock is done, so do not repeat it. You get this code from ``Lease/release()`` and from
+        /// `release(_:handle:wait:)`, whereas `withLock` only logs the failure.
         public static let releaseUnconfirmed = Code(kind: .releaseUnconfirmed)
-        /// Options, credentials or server settings that cannot work. Retrying does not help; the message says what to change.
+        /// An argument, the configuration, the credentials or a server's settings are invalid.
+        ///
+        /// Retrying does not help. The error's message says what to change.
         public static let misconfigured = Code(kind: .misconfigured)
-        /// A majority granted the lock, but each proposed fencing token, or a later one, had been given to others.
+        /// A majority of the nodes granted the lock, but the client could not get a fencing token. You can try again.
+        ///
+        /// Each time that the client proposed a token, another client had already received that token or a greater one.
         public static let fencingUnavailable = Code(kind: .fencingUnavailable)
-        /// The task was cancelled while it waited.
+        /// The task was cancelled while it waited. `withLock` throws `CancellationError` in place of this code.
         public static let cancelled = Code(kind: .cancelled)
-        /// The name was asked for inside its own `withLock` body: it would wait for itself.
+        /// A `withLock` body asked for a lock that it already holds, so it would have waited for itself.
         public static let reentrant = Code(kind: .reentrant)
-        /// ``RedisLocks`` was shut down.
+        /// The ``RedisLocks`` client was shut down.
         public static let closed = Code(kind: .closed)
-        /// ``RedisLocks/Configuration/maximumWaiters`` tasks of this process wait already, or the name's queue is full.
+        /// Too many tasks are waiting. You can try again later.
+        ///
+        /// Either this client already has ``RedisLocks/Configuration/maximumWaiters`` waiting tasks, or the lock's
+        /// queue on the server is full.
         public static let overloaded = Code(kind: .overloaded)
 
-        /// The reason of a lost lease, `nil` for every other code.
+        /// The reason why the lease was lost, or `nil` if this code is not `leaseLost`.
         public var leaseLossReason: LeaseLossReason? {
             if case .leaseLost(let reason) = kind { reason } else { nil }
         }
 
-        /// Whether a call that fails in this way may succeed later without anybody changing anything.
+        /// Whether this kind of failure is temporary, so that the same call may succeed later.
         ///
-        /// A code does not tell which call has failed: it may be a lock inside your body. To decide whether to repeat a `withLock`,
-        /// use ``LockError/isRetryable``.
+        /// It is `true` for ``waitTimedOut``, ``quorumUnreachable``, ``fencingUnavailable`` and ``overloaded``.
+        ///
+        /// To decide whether to repeat a `withLock` call, use ``LockError/isRetryable`` instead. A code does not tell
+        /// you which call has failed, and it may come from another lock inside your body.
         public var isRetryable: Bool {
             switch kind {
             case .waitTimedOut, .quorumUnreachable, .fencingUnavailable, .overloaded: true
@@ -53,7 +100,7 @@ public struct LockError: Error, Sendable {
             }
         }
 
-        /// The code's name, constant over versions: fit for a metric's label.
+        /// The name of the code, such as `waitTimedOut`. It is stable, so you can use it as a metric's label.
         public var description: String {
             switch kind {
             case .waitTimedOut: "waitTimedOut"
@@ -71,31 +118,36 @@ public struct LockError: Error, Sendable {
         }
     }
 
-    /// What kind of failure it is.
+    /// The kind of failure.
     public var code: Code { details.code }
-    /// One sentence: what was wrong, where, and what to do. Holds no secret.
+    /// An English message that says what went wrong, where, and what to do. It contains no secrets.
     public var message: String { details.message }
-    /// The names that were asked for.
+    /// The lock names that the failed call asked for.
     public var names: [String] { details.names }
-    /// What each node did last, in the order of the configuration. Empty when none was asked, as for a task that timed out
-    /// behind another one of its process. For a lease that has expired, these are the answers to the renewal that failed.
+    /// The last outcome at each node, in the order in which you listed the nodes.
+    ///
+    /// For a lease that has expired, these are the responses to the renewal that failed. The array is empty if no node
+    /// was asked, for example if a task timed out while it waited behind another task of the same process.
     public var nodes: [NodeReport] { details.nodes }
-    /// The error of the `withLock` body, when it threw one of its own besides losing its lease.
+    /// The error that the `withLock` body threw, if the body both lost its lease and threw an error of its own.
     public var bodyError: (any Error)? { details.bodyError }
 
-    /// Whether you can repeat the call that threw this error: it may succeed later, and its body has not run.
+    /// Whether you can repeat the call that threw this error, because it may succeed later and its body has not run.
     ///
-    /// It is `false` for an error that comes out of a body, such as that of an inner lock, whatever its ``code`` is. Repeating the
-    /// outer call would run that body again.
+    /// It is always `false` for an error that a body has thrown, such as the error of an inner lock, whatever its
+    /// ``code`` is. Repeating the outer call would run that body again.
     public var isRetryable: Bool { code.isRetryable && !details.isThrownByBody }
 
-    /// For ``Code/waitTimedOut``: the ``RedisLocks/Configuration/holderName`` of a process that held the lock at the last attempt.
+    /// The ``RedisLocks/Configuration/holderName`` of a process that held the lock at this call's last attempt.
     ///
-    /// It is `nil` if that process has no name, and if a plain lock did not join the queue that held the name.
+    /// It is set only for ``Code/waitTimedOut``, and only if that process has a name. It is also `nil` if the lock was
+    /// held in a queued mode, and your request for a plain lock did not join that queue.
     public var holderName: String? { details.holderName }
 
-    /// How much longer the servers grant no lock, if a new master's pause or a quarantine is what kept this call from the lock.
-    /// Otherwise it is `nil`.
+    /// How much longer the servers will grant no locks, if the call failed because of a pause or a quarantine.
+    ///
+    /// It is `nil` for any other failure. To let calls wait until a new master's pause or a quarantine is over, set
+    /// ``RedisLocks/Configuration/waitsOutPauses``.
     public var remainingPause: Duration? {
         guard code == .quorumUnreachable else { return nil }
         let delays: [Duration] = nodes.compactMap {
@@ -149,7 +201,19 @@ public struct LockError: Error, Sendable {
         details = Details(code, message, names, nodes, nil, holderName)
     }
 
-    /// For tests of code that handles errors.
+    /// Creates an error, so that you can test your error handling.
+    ///
+    /// ```swift
+    /// let error = LockError(.waitTimedOut, "The seat is locked.", names: ["seat:A12"])
+    /// #expect(error.isRetryable)
+    /// ```
+    ///
+    /// - Parameters:
+    ///   - code: the kind of failure.
+    ///   - message: the text that describes the failure.
+    ///   - names: the lock names that the failed call asked for.
+    ///   - nodes: the outcome at each node.
+    ///   - bodyError: the error that the body threw, if any.
     public init(
         _ code: Code,
         _ message: String,
@@ -161,37 +225,51 @@ public struct LockError: Error, Sendable {
     }
 }
 
-/// ``LockError``, for code that has a `LockError` of its own: `RedisLocks.LockError` is looked up in the class, not in the module.
+/// Another name for ``LockError``, which you can use if your code has its own type named `LockError`.
+///
+/// Swift looks up the qualified name `RedisLocks.LockError` in the class `RedisLocks` and not in the module, so the
+/// class has a matching alias.
 public typealias RedisLockError = LockError
 
 extension RedisLocks {
-    /// The error of a lock, where a type of the same name stands in the way.
+    /// An alias that lets you write `RedisLocks.LockError` if another type named `LockError` hides this library's
+    /// error.
     public typealias LockError = RedisLockError
 }
 
 extension LockError: CustomStringConvertible {
-    /// The message, followed by what each node did, as far as the message does not say it.
+    /// The error's message, followed by the outcomes at the nodes that the message does not already include.
     public var description: String {
         let others = nodes.filter { $0.reasonWithAddress.map { !message.contains($0) } ?? true }
         return others.isEmpty ? message : message + " [" + others.map(\.description).joined(separator: "; ") + "]"
     }
 }
 
-/// Why a lease ended before its holder released it. New cases may come: always have a `default`.
+/// The reason why a lease ended before its holder released it.
+///
+/// ```swift
+/// if let reason = await lease.lost() { print("The lease was lost: \(reason).") }
+/// ```
+///
+/// New cases may come, so always include a `default` in a `switch`.
 public enum LeaseLossReason: String, Hashable, Sendable, CustomStringConvertible {
-    /// It could not be renewed before its local deadline: the nodes were unreachable, or this process stood still.
+    /// The client could not renew the lease before its deadline, for example because the nodes were unreachable or this
+    /// process was suspended.
     case expired
-    /// The nodes said that the name is not ours any more: it was broken by an operator, flushed, or the server lost it.
+    /// The nodes reported that the lock no longer belongs to this holder.
+    ///
+    /// Someone has broken the lock or flushed the database, or the server has lost its data.
     case taken
-    /// ``RedisLocks/Configuration/maximumHold`` was reached.
+    /// The lease was held for as long as ``RedisLocks/Configuration/maximumHold`` allows.
     case maximumHold
-    /// The clocks of so many nodes have jumped against ours during the hold that no majority is left to rely on. Only with
-    /// three nodes or more.
+    /// The clocks of so many nodes jumped relative to the client's clock that no reliable majority was left.
+    ///
+    /// This reason occurs only with three or more nodes.
     case clockStepped
-    /// ``RedisLocks`` was shut down while the lease was held.
+    /// The ``RedisLocks`` client was shut down while the lease was held.
     case shutdown
 
-    /// A phrase that completes "The lease was lost: ...".
+    /// An English phrase that completes the sentence "The lease was lost: ...".
     public var description: String {
         switch self {
         case .expired: "it could not be renewed before its deadline"
@@ -203,38 +281,61 @@ public enum LeaseLossReason: String, Hashable, Sendable, CustomStringConvertible
     }
 }
 
-/// What one node did in an attempt.
+/// A report of what happened to a request at one node.
+///
+/// ```swift
+/// do {
+///     try await locks.connect()
+/// } catch {
+///     for report in error.nodes { print(report.node, report.outcome) }
+/// }
+/// ```
 public struct NodeReport: Sendable, Hashable, CustomStringConvertible {
-    /// What happened at a node. New cases may come: always have a `default`.
+    /// The result of a request at one node.
+    ///
+    /// New cases may come, so always include a `default` in a `switch`.
     public enum Outcome: Sendable, Hashable {
-        /// The node granted the lock.
+        /// The node granted the lock. In an error from `connect` or `breakLock`, it means that the request succeeded at
+        /// this node.
         case won
-        /// Somebody else holds it there, for at most `remaining` more; `nil` when it never expires.
+        /// Someone else holds the lock at this node.
+        ///
+        /// The lock expires after `remaining` unless it is renewed. If `remaining` is `nil`, it never expires.
         case heldByOther(remaining: Duration?)
-        /// The node does not vote for this long, because it restarted, was emptied or is new: see
-        /// ``RedisLocks/Configuration/restartGuard-swift.property``. Also the pause of a new master under the failover guard.
+        /// The node does not vote for the `remaining` time, because it has restarted, was emptied or is new.
+        ///
+        /// See ``RedisLocks/Configuration/restartGuard-swift.property``. Under the failover guard, this case also
+        /// reports the pause of a new master.
         case quarantined(remaining: Duration)
-        /// Fewer replicas have confirmed than ``RedisLocks/Configuration/failoverGuard-swift.property`` needs.
+        /// Fewer replicas confirmed the request than ``RedisLocks/Configuration/failoverGuard-swift.property``
+        /// requires.
         case unreplicated(confirmed: Int, needed: Int)
-        /// The node granted the lock, but its clock is this far off the other nodes', or has just jumped by this much: it may
-        /// have let somebody else's lease expire early, so its vote does not count.
+        /// The node granted the lock, but its vote does not count because its clock is unreliable.
+        ///
+        /// The clock differs from those of the other nodes by the given time, or has just jumped by that time. The node
+        /// may therefore have let another holder's lease expire early.
         case clockSkewed(by: Duration)
-        /// The node answered with an error: the server's own words.
+        /// The node responded with an error, or cannot be used for locks. The string gives the reason.
         case refused(String)
-        /// No answer in time.
+        /// The node did not respond in time.
         case timedOut
-        /// No connection: why.
+        /// The client has no connection to the node. The string gives the reason.
         case unreachable(String)
-        /// Nothing is wrong there: the attempt was decided before the node answered, or it has answered to a release.
+        /// The node did not cause the failure. Either the attempt was decided before the node responded, or the node
+        /// responded to a release.
         case notNeeded
     }
 
     /// The node's address, without credentials.
     public let node: String
-    /// What happened there.
+    /// The result of the request at this node.
     public let outcome: Outcome
 
-    /// For tests of code that handles errors.
+    /// Creates a report, so that you can test your error handling.
+    ///
+    /// - Parameters:
+    ///   - node: the node's address.
+    ///   - outcome: the result of the request at that node.
     public init(node: String, outcome: Outcome) {
         self.node = node
         self.outcome = outcome
@@ -258,7 +359,7 @@ public struct NodeReport: Sendable, Hashable, CustomStringConvertible {
         }
     }
 
-    /// `redis://host:6379: held by another for 1.2 s`
+    /// The node's address and its outcome in English, such as `redis://host:6379: held by another for 1.2 s`.
     public var description: String {
         switch outcome {
         case .won: "\(node): granted"

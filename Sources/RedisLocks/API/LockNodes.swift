@@ -1,37 +1,50 @@
 import Hiredis
 
-/// The Redis servers that a lock lives on.
+/// The Redis servers on which a client keeps its locks.
 ///
-/// Every process that locks the same names must name the same servers, in any order: majorities of different sets need not
-/// meet. To replace a server, see `docs/redis.md`.
+/// ```swift
+/// let client = try RedisLocks(.node("redis://localhost:6379"))
+/// try await client.connect()
+/// ```
+///
+/// You can use a single server, a Sentinel service, a Cluster, or several independent servers (Redlock). The URLs are
+/// checked when you create the client.
+///
+/// All processes that lock the same names must list the same servers, in any order. With different lists, two processes
+/// could each get a majority and hold the same lock. To replace a server, see `docs/redis.md`.
 public struct LockNodes: Sendable, Hashable {
-    /// One Redis master.
+    /// The address of one Redis master, and whether that server is durable.
     public struct Node: Sendable, Hashable, CustomStringConvertible, CustomReflectable {
         package let url: String
         package let isDurable: Bool
 
-        /// Names a server, and says whether it keeps what it acknowledged. All processes must say the same of it.
+        /// Creates a node from a server's URL.
+        ///
+        /// A durable server keeps every write that it has acknowledged, so it needs no quarantine after a restart. It
+        /// must run with `appendonly yes`, `appendfsync always` and `no-appendfsync-on-rewrite no` (the default), on a
+        /// disk that honours `fsync`. The client refuses a durable server that has no append-only file, but it cannot
+        /// check the other settings without further permissions.
+        ///
+        /// After you restore a durable server from a backup, delete the key `redis-locks:boot` before clients connect.
         ///
         /// - Parameters:
-        ///   - url: `redis://[[user]:password@]host[:port][/db]` or `unix:///path/to/socket[?db=N]`. With the package's
-        ///     trait `TLS`, `rediss://` in place of `redis://` encrypts the connection, and
-        ///     `?cacert=FILE&cert=FILE&key=FILE` names certificates: see `docs/redis.md`.
-        ///   - isDurable: the server runs with `appendonly yes`, `appendfsync always` and `no-appendfsync-on-rewrite no` (the
-        ///     default), on a disk that honours it. A restart then costs no quarantine. A server without an append-only file is refused; that it writes always cannot be
-        ///     checked without further permissions. After you restore a backup of it, delete `redis-locks:boot` before clients
-        ///     connect.
+        ///   - url: the server's address, as `redis://[[user]:password@]host[:port][/db]` or
+        ///     `unix:///path/to/socket[?db=N]`. If you enable the package trait `TLS`, you can write `rediss://` to
+        ///     encrypt the connection, and add `?cacert=FILE&cert=FILE&key=FILE` to specify certificates. See
+        ///     `docs/redis.md`.
+        ///   - isDurable: whether the server is durable. All processes must pass the same value for this server.
         public init(_ url: String, isDurable: Bool = false) {
             self.url = url
             self.isDurable = isDurable
         }
 
-        /// The address, without credentials.
+        /// The server's address without credentials, or the text `an invalid URL` if the URL cannot be parsed.
         public var description: String {
             // Nobody knows where in a URL that makes no sense the password is.
             (try? RedisURL(url)).map { "\($0)" } ?? "an invalid URL"
         }
 
-        /// What `dump` shows: no credentials, either.
+        /// A mirror that keeps the credentials out of the output of `dump`.
         public var customMirror: Mirror { Mirror(self, children: ["url": description, "isDurable": isDurable]) }
     }
 
@@ -43,48 +56,95 @@ public struct LockNodes: Sendable, Hashable {
     /// How many servers there may be.
     package static let maximumCount = 9
 
-    /// One Redis master. A single-node lock is a quorum of one.
+    /// Keeps locks on a single Redis master, which alone decides who gets a lock.
     ///
-    /// If it turns out to be a Redis Cluster, names are routed to their shards. The failover guard is off unless it is set. A URL
-    /// of Sentinels or of a Cluster makes this ``sentinel(_:)`` or ``cluster(_:)``.
+    /// ```swift
+    /// let client = try RedisLocks(.node("redis://localhost:6379"))
+    /// try await client.connect()
+    /// ```
+    ///
+    /// If the server turns out to be part of a Redis Cluster, the client routes each name to its shard. In either case,
+    /// the failover guard is off unless you turn it on.
+    ///
+    /// If you pass a `redis+sentinel://` or `redis+cluster://` URL, this method behaves like ``sentinel(_:)`` or
+    /// ``cluster(_:)``.
     ///
     /// - Parameters:
-    ///   - url: `redis://`, `rediss://` or `unix://`, as in ``Node/init(_:isDurable:)``.
-    ///   - isDurable: see ``Node/init(_:isDurable:)``.
+    ///   - url: a `redis://`, `rediss://` or `unix://` URL, as described in ``Node/init(_:isDurable:)``.
+    ///   - isDurable: whether the server syncs every write to disk. See ``Node/init(_:isDurable:)``.
+    /// - Returns: the value to pass to the client's initializer.
     public static func node(_ url: String, isDurable: Bool = false) -> LockNodes {
         LockNodes(nodes: [Node(url, isDurable: isDurable)], kind: .node)
     }
 
-    /// The master that Sentinels watch, and whichever replica they promote. The failover guard is on: see `docs/failover.md`.
+    /// Keeps locks on the master of a Sentinel service, and follows it when the Sentinels promote a replica.
     ///
-    /// - Parameter url: `redis+sentinel://[[user]:password@]host[:26379][,host...]/service[/db]`, or `rediss+sentinel://` for TLS.
-    ///   The hosts are the Sentinels, the credentials the master's. Those of the Sentinels are
-    ///   `?sentinel_username=USER&sentinel_password=PASSWORD`.
+    /// ```swift
+    /// let client = try RedisLocks(.sentinel("redis+sentinel://a.internal,b.internal,c.internal/locks"))
+    /// try await client.connect()
+    /// ```
+    ///
+    /// By default, the failover guard is on and expects two replicas. See `docs/failover.md`.
+    ///
+    /// - Parameter url: a URL of the form `redis+sentinel://[[user]:password@]host[:26379][,host...]/service[/db]`.
+    ///   Write `rediss+sentinel://` for TLS. The hosts are the Sentinels, but the credentials are for the master. If
+    ///   the Sentinels need credentials, add `?sentinel_username=USER&sentinel_password=PASSWORD`.
+    /// - Returns: the value to pass to the client's initializer.
     public static func sentinel(_ url: String) -> LockNodes { LockNodes(nodes: [Node(url)], kind: .sentinel) }
 
-    /// A Redis Cluster: each name lives on the shard that has its slot. The failover guard is on: see `docs/failover.md`.
+    /// Keeps locks on a Redis Cluster, where each name is stored on the shard that owns its hash slot.
     ///
-    /// - Parameter url: `redis+cluster://[[user]:password@]host[:port][,host...]` with some of its servers, `rediss+cluster://` for
-    ///   TLS, or the `redis://` or `rediss://` address of one.
+    /// ```swift
+    /// let client = try RedisLocks(.cluster("redis+cluster://a.internal:6379,b.internal:6379"))
+    /// try await client.connect()
+    /// ```
+    ///
+    /// By default, the failover guard is on and expects two replicas for each master. See `docs/failover.md`.
+    ///
+    /// - Parameter url: a URL of the form `redis+cluster://[[user]:password@]host[:port][,host...]` that lists some of
+    ///   the Cluster's servers. Write `rediss+cluster://` for TLS. You can also pass the `redis://` or `rediss://` URL
+    ///   of one of the servers.
+    /// - Returns: the value to pass to the client's initializer.
     public static func cluster(_ url: String) -> LockNodes { LockNodes(nodes: [Node(url)], kind: .cluster) }
 
-    /// Independent Redis masters, of which a majority must grant a lock: Redlock, with fencing tokens.
+    /// Keeps locks on several independent Redis masters, a majority of which must grant each lock.
     ///
-    /// See "Distributed Locks with Redis" in the Redis documentation, and `docs/design.md` for what this library adds. The
-    /// masters replicate nothing to one another and to nobody else, and fail independently: different machines, different
-    /// racks. With 3 of them one may be down, with 5 two. An even number is allowed and gains nothing: 4 tolerate one
-    /// failure as 3 do, and a split vote is likelier.
+    /// ```swift
+    /// let client = try RedisLocks(.redlock(["redis://a.internal", "redis://b.internal", "redis://c.internal"]))
+    /// try await client.connect()
+    /// ```
     ///
-    /// New servers do not vote for about ``RedisLocks/Configuration/maximumTTL``, unless
-    /// ``RedisLocks/initializeNodes(force:)`` has told them that they are new: see
-    /// ``RedisLocks/Configuration/restartGuard-swift.property``.
+    /// The masters must not use replication, and they must fail independently, so put them on different machines and
+    /// racks. Three servers tolerate one failure, and five tolerate two. An even number is allowed but gains nothing:
+    /// four servers also tolerate only one failure, and make a split vote more likely.
     ///
-    /// - Parameter urls: 2 to 9 different servers; ``RedisLocks/init(_:configuration:logger:)`` refuses anything else.
+    /// New servers do not vote for a little longer than ``RedisLocks/Configuration/maximumTTL``, because of the
+    /// ``RedisLocks/Configuration/restartGuard-swift.property``. To use them at once, call
+    /// ``RedisLocks/initializeNodes(force:)`` when you set them up.
+    ///
+    /// This is the Redlock algorithm from "Distributed Locks with Redis" in the Redis documentation, extended with
+    /// fencing tokens. `docs/design.md` describes what this library adds.
+    ///
+    /// - Parameter urls: the URLs of 2 to 9 different servers. ``RedisLocks/init(_:configuration:logger:)`` refuses any
+    ///   other list.
+    /// - Returns: the value to pass to the client's initializer.
     public static func redlock(_ urls: [String]) -> LockNodes {
         LockNodes(nodes: urls.map { Node($0) }, kind: .redlock)
     }
 
-    /// As ``redlock(_:)-([String])``, where some of the servers are durable.
+    /// Keeps locks on several independent Redis masters, and lets you declare which of them are durable.
+    ///
+    /// ```swift
+    /// let urls = ["redis://a.internal", "redis://b.internal", "redis://c.internal"]
+    /// let nodes = urls.map { LockNodes.Node($0, isDurable: true) }
+    /// let client = try RedisLocks(.redlock(nodes))
+    /// try await client.connect()
+    /// ```
+    ///
+    /// In every other respect, this method behaves like ``redlock(_:)-([String])``.
+    ///
+    /// - Parameter nodes: 2 to 9 different servers.
+    /// - Returns: the value to pass to the client's initializer.
     public static func redlock(_ nodes: [Node]) -> LockNodes {
         LockNodes(nodes: nodes, kind: .redlock)
     }

@@ -1,36 +1,50 @@
-/// What the nodes know about a name, without taking it.
+/// A snapshot of what the nodes know about a lock, which you can read without acquiring the lock.
+///
+/// ```swift
+/// let status = try await locks.status(of: "job:nightly")
+/// if status.isHeld == true { print("Held by", status.holderNames) }
+/// for node in status.nodes { print(node.node, node.state) }
+/// ```
+///
+/// Use a status for monitoring and diagnosis. The lock may have changed hands by the time you look at it.
 public struct LockStatus: Sendable, Hashable {
-    /// What one node knows.
+    /// The status of a lock at one node.
     public struct Node: Sendable, Hashable {
-        /// The state of a name at one node.
+        /// Whether a lock is free or held at one node.
         public enum State: Sendable, Hashable {
-            /// Nobody holds it.
+            /// Nobody holds the lock at this node.
             case free
-            /// Somebody holds it for at most `remaining` more; `nil` when the key never expires.
+            /// Someone holds the lock at this node.
+            ///
+            /// The lock expires after `remaining` unless it is renewed. If `remaining` is `nil`, it never expires.
             case held(remaining: Duration?)
-            /// The node could not be asked: why.
+            /// The client could not read the lock at this node. The string gives the reason.
             case unknown(String)
         }
 
         /// The node's address, without credentials.
         public let node: String
-        /// Whether it is held there.
+        /// Whether the lock is free or held at this node.
         public let state: State
-        /// The last fencing token that this node has given out for the name, or for one that shares tokens with it: possibly more than
-        /// any lease has had. All names of a lone node share tokens, and with several nodes a thousandth of them do.
+        /// The last fencing token that this node has issued for the name, or for a name that shares its token counter.
         ///
-        /// `nil` when none is remembered. One of several nodes that has restarted also shows `nil` until it grants a lock again, even if
-        /// it is durable and has kept its tokens.
+        /// The value may be greater than the token of any lease. On a single server, all names share one counter. Under
+        /// Redlock, each name uses one of 1,024 counters.
+        ///
+        /// It is `nil` if the node remembers no token or could not be read. A Redlock node that has restarted also
+        /// shows `nil` until it grants a lock again, even if it is durable and has kept its tokens.
         public let fence: Int64?
-        /// How long this node does not vote yet, because it restarted, was emptied or is new; `nil` when it votes, when the
-        /// restart guard is off, and when it could not be asked. See ``RedisLocks/Configuration/restartGuard-swift.property``.
-        /// Under the failover guard: what is left of a new master's pause.
+        /// How much longer this node will not vote, because it has restarted, was emptied or is new.
+        ///
+        /// See ``RedisLocks/Configuration/restartGuard-swift.property``. Under the failover guard, this is the rest of
+        /// a new master's pause. It is `nil` if the node votes, if both guards are off, or if the node could not be
+        /// read.
         public let quarantine: Duration?
-        /// The master, its term and its replicas; `nil` without the failover guard, and when it could not be asked.
+        /// The master, its term and its replicas, or `nil` if the failover guard is off or the node could not be read.
         public let replication: Replication?
-        /// The name's tickets; `nil` if there are none, if the name is free, and if they could not be read.
+        /// The lock's queue at this node, or `nil` if the lock is free, has no queue, or its queue could not be read.
         public internal(set) var queue: Queue?
-        /// The name of the process that holds it as a plain lock; `nil` if there is none, or if that process has no name.
+        /// The name of the process that holds the plain lock, or `nil` if there is no such holder or it has no name.
         public internal(set) var holderName: String?
 
         package init(
@@ -44,13 +58,15 @@ public struct LockStatus: Sendable, Hashable {
         }
     }
 
-    /// Who has a ticket for a name at one node: see ``LockMode``.
+    /// The holders and waiters in the queue that one node keeps for a lock.
+    ///
+    /// Fair locks, shared locks, semaphores and leader elections use such a queue. See ``LockMode``.
     public struct Queue: Sendable, Hashable {
-        /// Up to 100 of those who hold the name, in the order of their tokens.
+        /// Up to 100 of the lock's holders, in ascending order of their fencing tokens.
         public let holders: [Holder]
-        /// How many hold it, or have been told that it is their turn.
+        /// The number of requests that hold the lock, or have been told that it is their turn.
         public let admitted: Int
-        /// How many wait. One that has crashed may count until its ttl has passed.
+        /// The number of requests that are waiting. A waiter that has crashed may be counted until its ttl has passed.
         public let waiting: Int
 
         package init(holders: [Holder], admitted: Int, waiting: Int) {
@@ -60,22 +76,24 @@ public struct LockStatus: Sendable, Hashable {
         }
     }
 
-    /// One who holds a name by a ticket.
+    /// A holder that has acquired a lock through the lock's queue.
     public struct Holder: Sendable, Hashable {
-        /// The token of its lease.
+        /// The fencing token of the holder's lease.
         public let fencingToken: Int64
-        /// How many permits it has: 1, unless it asked a semaphore for more.
+        /// The number of permits that the holder has. It is 1 unless the holder asked a semaphore for more.
         public let permits: Int
-        /// How many permits it lets be held together: 1 if it is exclusive, `nil` for a reader.
+        /// The total number of permits that may be held at once, according to this holder's request.
+        ///
+        /// It is 1 for an exclusive holder, and `nil` for a reader.
         public let limit: Int?
-        /// What a leader says of itself; `nil` for all others.
+        /// The metadata that a leader has published, or `nil` if the holder is not a leader.
         public let metadata: String?
-        /// How long the node keeps it without a renewal.
+        /// How much longer the node keeps the holder's lease if it is not renewed.
         public let remaining: Duration
-        /// The ``RedisLocks/Configuration/holderName`` of its process, if that has one.
+        /// The ``RedisLocks/Configuration/holderName`` of the holder's process, or `nil` if the process has no name.
         public let name: String?
 
-        /// How it holds the name. A fair lock and a semaphore of one permit are exclusive.
+        /// The way in which the holder has the lock. A fair lock and a semaphore with one permit count as exclusive.
         public var mode: HeldLock.Mode {
             switch limit {
             case nil: .shared
@@ -94,9 +112,11 @@ public struct LockStatus: Sendable, Hashable {
         }
     }
 
-    /// The last run of a periodic job.
+    /// The record of a periodic job's last run.
     public struct Run: Sendable, Hashable {
-        /// The beginning of its period, or the instant that its scheduler gave, in milliseconds since 1970.
+        /// The time for which the run was scheduled, in milliseconds since 1970.
+        ///
+        /// This is the start of the run's period, or the instant that your scheduler passed to `runOnce`.
         public let occurrence: Int64
         /// Whether ``RedisLocks/RedisLocks/forgetLastRun(of:wait:)`` has made this occurrence due again.
         public let isForgotten: Bool
@@ -115,17 +135,21 @@ public struct LockStatus: Sendable, Hashable {
         }
     }
 
-    /// The name.
+    /// The name of the lock.
     public let name: String
-    /// The last run that `runOnce` has recorded under this name; `nil` if no node that answered has a record.
+    /// The last run that `runOnce` has recorded under this name, or `nil` if no node that responded has a record.
     public let lastRun: Run?
-    /// The last run under this name that has really started, even if it has failed. Version 0.3.0 and earlier
-    /// ones do not record their starts, so beside them it may be missing or outdated.
+    /// The last run under this name that actually started, even if it then failed.
+    ///
+    /// It may be `nil` or out of date if some processes use an older version of this library that does not record when
+    /// a run starts.
     public internal(set) var lastAttempt: RunAttempt?
-    /// Whether so many nodes refuse to show the name that no majority remains, for example because the Redis user lacks a
-    /// permission. Unlike an outage, this lasts until somebody changes a setting.
+    /// Whether so many nodes refused to show the lock that no majority could be read.
+    ///
+    /// That happens, for example, if the Redis user lacks a permission. Unlike an outage, it lasts until someone
+    /// changes a setting.
     public internal(set) var isRefused: Bool = false
-    /// One entry for each node, in the order of the configuration.
+    /// The lock's status at each node, in the order in which you listed the nodes.
     public let nodes: [Node]
 
     package init(name: String, nodes: [Node], lastRun: Run? = nil) {
@@ -134,7 +158,10 @@ public struct LockStatus: Sendable, Hashable {
         self.nodes = nodes
     }
 
-    /// Up to 100 of those who hold it by a ticket on a majority of nodes. A plain lock that met no queue has none.
+    /// The holders that a majority of the nodes lists in the lock's queue, in ascending order of their fencing tokens.
+    ///
+    /// Each node lists up to 100 holders. The array is empty for a plain lock that did not have to join a queue. To see
+    /// who holds such a lock, use ``holderNames``.
     public var holders: [Holder] {
         let byToken = Dictionary(grouping: nodes.flatMap { $0.queue?.holders ?? [] }, by: \.fencingToken)
         return byToken.filter { Quorum(of: nodes.count).isReached(by: $0.value.count) }.sorted { $0.key < $1.key }.map {
@@ -142,17 +169,21 @@ public struct LockStatus: Sendable, Hashable {
         }
     }
 
-    /// The ``RedisLocks/Configuration/holderName`` of each holder that has one, in any mode, according to a majority of nodes.
+    /// The ``RedisLocks/Configuration/holderName`` of each holder that has one, according to a majority of the nodes.
+    ///
+    /// It covers plain locks as well as the queued modes.
     public var holderNames: [String] {
         let plain = nodes.compactMap(\.holderName)
         let agreed = plain.first { name in Quorum(of: nodes.count).isReached(by: plain.count { $0 == name }) }
         return ([agreed] + holders.map(\.name)).compactMap(\.self)
     }
 
-    /// How many tickets wait, at the node that has the most.
+    /// The number of requests that wait in the lock's queue, at the node where that queue is longest.
     public var queueLength: Int { nodes.compactMap { $0.queue?.waiting }.max() ?? 0 }
 
-    /// Whether a majority of nodes has it held; `nil` when too few could be asked to tell, or too many may have forgotten.
+    /// Whether the lock is held on a majority of the nodes.
+    ///
+    /// It is `nil` if the client cannot tell, because too few nodes could be read or too many may have lost their data.
     public var isHeld: Bool? {
         let quorum = Quorum(of: nodes.count)
         let held = nodes.count { if case .held = $0.state { true } else { false } }

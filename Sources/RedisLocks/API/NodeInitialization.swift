@@ -1,23 +1,35 @@
-/// What ``RedisLocks/RedisLocks/initializeNodes(force:)`` did with one node.
+/// The result of ``RedisLocks/RedisLocks/initializeNodes(force:)`` for one node.
+///
+/// ```swift
+/// for result in try await locks.initializeNodes() where result.outcome != .initialized {
+///     print(result.node, "was not initialized:", result.outcome)
+/// }
+/// ```
+///
+/// That method does not throw when it refuses to initialize a node, so check every outcome.
 public struct NodeInitialization: Sendable, Hashable {
-    /// What happened at a node.
+    /// Whether a node was initialized, and if not, why.
     public enum Outcome: Sendable, Hashable {
-        /// It votes from now on, until it restarts (a durable one: until it loses its data).
+        /// The node votes from now on, until it restarts. A durable node votes until it loses its data.
         case initialized
-        /// It, or another node of the set, holds fencing tokens: the fleet has voted before, and this node may have
-        /// forgotten locks that are still held. Nothing was changed. `key` is where they are.
+        /// The node was left unchanged, because it or another of the nodes already stores fencing tokens.
+        ///
+        /// The nodes have therefore been used before, and this one may have lost locks that are still held. `key` is
+        /// the Redis key in which the tokens were found.
         case refused(key: String)
-        /// Nothing was changed, because another node of the set could not be asked whether it has voted.
+        /// The node was left unchanged, because the client could not check whether another node has been used before.
         case skipped
-        /// It did not allow it: its own words. `+scan` and `+hset` are needed.
+        /// The node rejected the request or sent an unexpected response. The string gives the reason.
+        ///
+        /// Check that the Redis user has the permissions `+scan` and `+hset`.
         case failed(String)
-        /// It could not be asked: why.
+        /// The node could not be reached or did not respond in time. The string gives the reason.
         case unreachable(String)
     }
 
     /// The node's address, without credentials.
     public let node: String
-    /// What happened there.
+    /// Whether this node was initialized, and if not, why.
     public let outcome: Outcome
 
     package init(node: String, outcome: Outcome) {

@@ -2,10 +2,18 @@ import Reactor
 import RedisLocks
 import Synchronization
 
-/// A Redis server that lives in this process: it knows the lock scripts, keeps time by the test's clock, and fails on
-/// demand.
+/// A simulated Redis server that implements the lock scripts, follows the test bed's clock, and fails on demand.
 ///
-/// What it is told here holds for the next request. May be used from any thread.
+/// ```swift
+/// let server = bed.nodes[0]
+/// let held = try await bed.locks.acquire("seat:A12")
+/// server.inject(.hang, into: [.extend])  // Renewals get no response.
+/// await bed.advance(by: .seconds(11))
+/// #expect(!held.isValid)
+/// ```
+///
+/// You get the servers from ``LockTestBed/nodes``, and can use them from any thread. A change that you make applies
+/// from the next request on.
 public final class InMemoryServer: Sendable {
     struct State {
         var redis: InMemoryRedis
@@ -26,7 +34,7 @@ public final class InMemoryServer: Sendable {
         var key: [UInt8]
     }
 
-    /// The address that errors and logs show: `memory://0`.
+    /// The server's address in errors and logs, such as `memory://0`.
     public let label: String
     let time: ManualTime
     private let index: Int
@@ -59,19 +67,25 @@ public final class InMemoryServer: Sendable {
 
     // MARK: Faults
 
-    /// Makes requests fail.
+    /// Makes requests to this server fail.
     ///
-    /// Faults that fit the same request are used in the order in which they were injected.
+    /// ```swift
+    /// bed.nodes[0].inject(.refuse("OOM command not allowed"), into: [.acquire], times: 1)
+    /// ```
+    ///
+    /// If several faults match a request, only the one that you injected first applies, until it is used up.
     ///
     /// - Parameters:
-    ///   - fault: what happens.
-    ///   - kinds: to which requests; to all of them by default.
-    ///   - times: to how many of them; until ``heal()`` by default.
+    ///   - fault: the way in which the requests fail.
+    ///   - kinds: the kinds of request that are affected. By default, all kinds are.
+    ///   - times: the number of requests that are affected. If it is `nil`, the fault lasts until you call ``heal()``.
     public func inject(_ fault: Fault, into kinds: Set<RequestKind> = Set(RequestKind.allCases), times: Int? = nil) {
         state.withLock { $0.faults.add(fault, kinds: kinds, times: times) }
     }
 
-    /// Ends every fault and a pause. What waits for a connection is sent.
+    /// Removes all injected faults, and resumes the server if it is paused.
+    ///
+    /// Requests that are still waiting for a connection are then sent.
     public func heal() {
         state.withLock { $0.faults.clear() }
         resume()
@@ -80,13 +94,15 @@ public final class InMemoryServer: Sendable {
         }
     }
 
-    /// The server stands still, as after SIGSTOP: requests queue up, and are executed in order when it goes on, however
-    /// long ago their senders gave up.
+    /// Freezes the server, as the signal `SIGSTOP` does, until you call ``resume()``.
+    ///
+    /// Requests queue up in the meantime. When the server resumes, it executes them in order, even if the client has
+    /// long given up on them.
     public func pause() {
         state.withLock { $0.isPaused = true }
     }
 
-    /// Ends a ``pause()``.
+    /// Lets the server continue after ``pause()``. It has no effect if the server is not paused.
     public func resume() {
         let wasPaused = state.withLock { state in
             defer { state.isPaused = false }
@@ -98,8 +114,10 @@ public final class InMemoryServer: Sendable {
         }
     }
 
-    /// The server restarts without persistence: every lock and every fencing token is gone, connections break, and it
-    /// has a new `run_id`.
+    /// Simulates a restart without persistence, in which the server loses all locks and fencing tokens.
+    ///
+    /// The server's connections break, and it gets a new `run_id`. If the restart guard is on, the server goes into
+    /// quarantine.
     public func forgetEverything() {
         restart { state in
             // A real restart takes a moment, by which its clock is past the tokens that it has granted. Here no time passes.
@@ -113,7 +131,10 @@ public final class InMemoryServer: Sendable {
     /// Microseconds: tokens that are further ahead of the clock are ahead of it after a real restart, too.
     private static let longestLead: Int64 = 1_000_000
 
-    /// The server restarts and has kept its data: connections break, and it has a new `run_id`.
+    /// Simulates a restart in which the server keeps its data.
+    ///
+    /// The server's connections break, and it gets a new `run_id`. If the restart guard is on, the server goes into
+    /// quarantine unless ``isDurable`` is `true`.
     public func restart() {
         restart { _ in }
     }
@@ -130,15 +151,19 @@ public final class InMemoryServer: Sendable {
         }
     }
 
-    /// Whether the client takes it for a server with `appendfsync always`, whose ``restart()`` costs no quarantine where the
-    /// restart guard is on.
+    /// Whether the client treats this server as durable, like one that runs with `appendfsync always`.
+    ///
+    /// The default is `false`. Set it to `true` if the restart guard should not put the server in quarantine after
+    /// ``restart()``.
     public var isDurable: Bool {
         get { state.withLock { $0.isDurable } }
         set { state.withLock { $0.isDurable = newValue } }
     }
 
-    /// Whether it tells the client when a name changes that somebody waits for, as Redis does with client tracking. Default
-    /// `true`. Without it a waiting client asks again and again, as it does where a server refuses `CLIENT TRACKING`.
+    /// Whether the server notifies waiting clients when a lock changes, as Redis does with client tracking.
+    ///
+    /// The default is `true`. Set it to `false` to simulate a server that refuses `CLIENT TRACKING`, so that waiting
+    /// clients have to poll.
     public var tellsOfChanges: Bool {
         get { state.withLock { $0.tellsOfChanges } }
         set {
@@ -153,18 +178,24 @@ public final class InMemoryServer: Sendable {
         }
     }
 
-    /// Moves the server's wall clock, by which its keys expire, away from everybody else's.
+    /// Makes this server's wall clock jump, without changing any other clock.
+    ///
+    /// The server expires its keys by this clock, so a jump forward makes locks expire early.
+    ///
+    /// - Parameter duration: how far the clock jumps. A negative value sets it back.
     public func stepClock(by duration: Duration) {
         state.withLock { $0.clockOffset += duration }
     }
 
     // MARK: Locks
 
-    /// Somebody else, who does not know fencing tokens, takes the name, whoever held it: `SET name value PX duration`.
+    /// Simulates that another program takes a lock on this server, replacing any current holder.
+    ///
+    /// The effect is that of `SET name value PX duration`, so no fencing token is issued.
     ///
     /// - Parameters:
-    ///   - name: the lock's name.
-    ///   - duration: until it expires; `nil` for never.
+    ///   - name: the name of the lock. An invalid name stops the program.
+    ///   - duration: the time after which the lock expires, or `nil` if it never expires.
     public func hold(_ name: String, for duration: Duration? = nil) {
         let name = Self.checked(name)
         withRedis { redis, now in
@@ -173,21 +204,31 @@ public final class InMemoryServer: Sendable {
         }
     }
 
-    /// The name's key vanishes before its time, whoever holds it. The fencing tokens stay.
+    /// Deletes a lock's key as if it had expired early, whoever holds the lock. The server keeps its fencing tokens.
+    ///
+    /// - Parameter name: the name of the lock. An invalid name stops the program.
     public func expire(_ name: String) {
         let name = Self.checked(name)
         withRedis { redis, now in _ = redis.delete(name.bytes, at: now) }
     }
 
-    /// Whether anybody holds the name here.
+    /// Checks whether anyone holds a lock on this server.
+    ///
+    /// - Parameter name: the name of the lock. An invalid name stops the program.
+    /// - Returns: `true` if the lock's key exists and has not expired.
     public func isHeld(_ name: String) -> Bool {
         let name = Self.checked(name)
         return withRedis { redis, now in redis.entry(name.bytes, at: now) != nil }
     }
 
-    /// The greatest fencing token that this server has given out for the name: where tasks wait, more than the lease has.
+    /// Returns the greatest fencing token that this server has issued from the counter that a name uses.
     ///
-    /// Names share tokens: a lone server has one sequence for all of them, and one of several has 1024 lanes.
+    /// The result can be greater than the token of the current lease, for two reasons. A client reserves extra tokens
+    /// when other tasks are waiting, and names share counters. A single server has one counter for all names, and a
+    /// Redlock node has 1,024.
+    ///
+    /// - Parameter name: the name of the lock. An invalid name stops the program.
+    /// - Returns: the token, or `nil` if the server remembers none.
     public func fence(of name: String) -> Int64? {
         let name = Self.checked(name)
         return withRedis { redis, now in
@@ -195,12 +236,21 @@ public final class InMemoryServer: Sendable {
         }
     }
 
-    /// How many requests of a kind have reached this server or one of its faults.
+    /// Counts the requests of one kind that clients have made to this server.
+    ///
+    /// - Parameter kind: the kind of request to count.
+    /// - Returns: the number of requests since the test bed was created, including those that a fault has affected.
     public func requestCount(_ kind: RequestKind) -> Int {
         state.withLock { $0.received[kind] ?? 0 }
     }
 
-    /// Waits until that many requests of a kind have come since the beginning. Returns early when the task is cancelled.
+    /// Waits until clients have made a given number of requests of one kind to this server.
+    ///
+    /// This method does not advance the clock. It returns early if your task is cancelled.
+    ///
+    /// - Parameters:
+    ///   - kind: the kind of request to wait for.
+    ///   - count: the total to wait for, counted from the creation of the test bed.
     public func waitForRequests(_ kind: RequestKind, count: Int = 1) async {
         await time.changes.wait { [self] in requestCount(kind) >= count }
     }

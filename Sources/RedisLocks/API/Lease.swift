@@ -1,49 +1,79 @@
 import Reactor
 
-/// A lock that is held: valid until its deadline, and ordered among all its holders by a fencing token.
+/// Your possession of a lock for a limited time, with a fencing token that orders you among its holders.
 ///
-/// The lease is renewed while it is held. Past its ``deadline`` it is lost, whatever the servers say, and stays lost; others
-/// may hold the name then. Hand the ``fencingToken`` to whatever you write to, and let it refuse smaller ones than it has
-/// seen: then a holder that was paused past its deadline can do no harm.
+/// ```swift
+/// let lease = try await locks.acquire("seat:A12")
+/// try await save(fence: lease.fencingToken)
+/// try await lease.release()
+/// ```
 ///
-/// A lease may be stored and passed on; it ends with ``release()`` or ``detach()``. One that is thrown away without them is released as well,
-/// and reported in the log as a mistake.
+/// The client renews the lease in the background. If the ``deadline`` passes without a renewal, the lease is lost for
+/// good, even if the servers still have the lock. Someone else may then acquire it. To be warned before that happens,
+/// read ``events``.
+///
+/// Pass the ``fencingToken`` to your store with every write, and let the store refuse any token that is smaller than
+/// one it has seen. A holder that was paused past its deadline then cannot overwrite the next holder's work.
+///
+/// You can store a lease and pass it to other tasks, and all copies refer to the same lease. `withLock` releases its
+/// lease for you. You end a lease from `acquire` with ``release()`` or ``detach()``.
+///
+/// If you drop your last reference to a lease without releasing it, for example because your work throws, the client
+/// releases it in the background and logs that at the level `notice`. Calling `release()` after your work keeps the
+/// lease alive until then.
 public struct Lease: Sendable {
     let handle: LeaseHandle
     var state: LeaseState { handle.grant.state }
     private var now: Instant { handle.client.now }
 
-    /// The name. For a lock over several names: the first.
+    /// The name of the lock, or the first name if the lease covers several.
     public var name: String { state.names[0].string }
     /// All names that the lease covers.
     public var names: [String] { state.names.map(\.string) }
 
-    /// Greater than every token granted for any of the names before this acquire began, and never given out twice for any of them.
-    /// Holders of different names may have the same token.
+    /// An integer that increases from holder to holder, with which your store can refuse the writes of earlier holders.
     ///
-    /// If the lease was passed on inside the process (``RedisLocks/Configuration/handOff-swift.property``), its token
-    /// is unique, too, but greater than those before it only while mutual exclusion held: see `docs/locks.md#hand-off`.
+    /// The token is greater than every token that was granted for any of the lease's names before you asked for the
+    /// lock. No two holders of a name get the same token, but holders of different names may. Tokens stay below 2^53
+    /// until the year 2255, so they fit in a JSON number.
     ///
-    /// Fits a JSON number: below 2^53 until the year 2255. Order needs no clocks as long as the server keeps its tokens
-    /// (see the guarantee table in the documentation).
+    /// The order of tokens does not depend on clocks as long as the server keeps its data. `docs/guarantees.md`
+    /// describes what holds if it does not.
+    ///
+    /// If the lease was handed off inside the process (``RedisLocks/Configuration/handOff-swift.property``), its token
+    /// is still unique. But it can be smaller than the token of another process to which Redis has wrongly granted the
+    /// lock in the meantime. See `docs/locks.md#hand-off`.
     public var fencingToken: Int64 { state.token }
 
-    /// The instant until which the lease is valid if no more renewals succeed. It moves with each renewal.
+    /// The instant at which the lease is lost unless it is renewed first.
     ///
-    /// Computed as the start of the last successful attempt + ttl - drift, on a clock that goes on while the machine sleeps.
+    /// The deadline is the start of the last successful attempt or renewal, plus the ttl, minus an allowance for clock
+    /// drift. It never moves past the end of ``RedisLocks/Configuration/maximumHold``, except for a leader. Its clock
+    /// keeps running while the machine sleeps.
     public var deadline: ContinuousClock.Instant { state.deadline.onContinuousClock }
 
-    /// How long the lease is valid if no more renewals succeed; zero when it is over.
+    /// The time that is left until the ``deadline``, or zero if the lease has ended.
     public var remaining: Duration {
         isValid ? max(state.deadline - now, .zero) : .zero
     }
 
-    /// Whether the lease is held at this moment. Cheap: two clock reads and no message.
+    /// Whether the lease is still held, as far as this process knows.
+    ///
+    /// The check is cheap, because it only reads the clock and sends nothing to Redis. If the lock is broken or the
+    /// servers lose it, the value therefore stays `true` until the next renewal.
     public var isValid: Bool { state.status(at: now) == .held }
 
-    /// Throws unless the lease is held at this moment: call it right before an effect.
+    /// Throws an error if the lease is no longer held. Call it right before a side effect.
     ///
-    /// - Throws: ``LockError/Code/leaseLost(_:)`` or, after a release, ``LockError/Code/notHeld``.
+    /// ```swift
+    /// try lease.checkValid()
+    /// try await save(fence: lease.fencingToken)
+    /// ```
+    ///
+    /// Like ``isValid``, this method sends nothing to Redis.
+    ///
+    /// - Throws: ``LockError/Code/leaseLost(_:)`` if the lease was lost, or ``LockError/Code/notHeld`` if it was
+    ///   released or detached.
     public func checkValid() throws(LockError) {
         switch state.status(at: now) {
         case .held: return
@@ -52,12 +82,45 @@ public struct Lease: Sendable {
         }
     }
 
-    /// Renewals, the early warning and the loss, from now on; ends with the lease.
+    /// A stream that reports when the lease is renewed, is at risk or is lost.
     ///
-    /// Every access makes a stream of its own. One that is not read keeps the latest 16 events.
+    /// This worker stops as soon as its lease is at risk, while it still holds the lock:
     ///
-    /// The lease of a `withLock` body ends after the body. So a body that waits for the stream's end would wait for itself:
-    /// cancel the task that reads it when the work is done, as `async let` does by itself.
+    /// ```swift
+    /// try await locks.withLock("job:import") { lease in
+    ///     let events = lease.events
+    ///     try await withThrowingTaskGroup(of: Bool.self) { group in
+    ///         group.addTask {
+    ///             for await event in events {
+    ///                 if case .atRisk = event { break }
+    ///             }
+    ///             return false
+    ///         }
+    ///         group.addTask {
+    ///             for _ in 1...1000 {
+    ///                 try Task.checkCancellation()
+    ///                 try await save(fence: lease.fencingToken)
+    ///             }
+    ///             return true
+    ///         }
+    ///         // When either task ends, cancel the other.
+    ///         let isComplete = try await group.next() ?? false
+    ///         group.cancelAll()
+    ///         print(isComplete ? "Finished" : "Stopped early")
+    ///     }
+    /// }
+    /// ```
+    ///
+    /// An `atRisk` event does not cancel anything by itself, and a lease can also be lost without that warning. The
+    /// stream ends after a `lost` event, when the lease is released or detached, or when the reading task is cancelled.
+    ///
+    /// Each access creates a new stream, which does not repeat earlier renewals or warnings. So get the stream before
+    /// you start your work. If the lease is already lost, the stream reports the loss and ends. A stream buffers the
+    /// latest 16 events that you have not read.
+    ///
+    /// `withLock` releases its lease only after the body has ended, so a body that waits for the end of the stream
+    /// would wait for itself. Cancel the reading task when your work is done, as the example does. An `async let` that
+    /// you do not await is cancelled automatically at the end of its scope.
     public var events: AsyncStream<LeaseEvent> {
         let (stream, continuation) = AsyncStream.makeStream(of: LeaseEvent.self, bufferingPolicy: .bufferingNewest(16))
         let state = state
@@ -68,8 +131,16 @@ public struct Lease: Sendable {
         return stream
     }
 
-    /// Waits until the lease is lost. `nil` when it was released instead, or when the waiting task is cancelled. In the body of
-    /// a `withLock`, cancel that task when the work is done, as with ``events``.
+    /// Waits until the lease is lost, and returns the reason.
+    ///
+    /// ```swift
+    /// if let reason = await lease.lost() { print("The lease was lost: \(reason)") }
+    /// ```
+    ///
+    /// Inside the body of `withLock`, call this method in a separate task, and cancel that task when your work is done.
+    /// Otherwise the body would wait for itself, as ``events`` explains.
+    ///
+    /// - Returns: the reason for the loss, or `nil` if the lease is released or detached, or the task is cancelled.
     public func lost() async -> LeaseLossReason? {
         for await event in events {
             if case .lost(let reason) = event { return reason }
@@ -77,10 +148,16 @@ public struct Lease: Sendable {
         return nil
     }
 
-    /// Gives the names back, or passes them on to the next task of this process. Goes through although the task is cancelled, and takes at most four node timeouts.
+    /// Releases the lock, or hands it off to the next waiting task of this process.
     ///
-    /// - Throws: ``LockError/Code/notHeld`` when it was released before; ``LockError/Code/leaseLost(_:)`` when it had been lost
-    ///   by then; ``LockError/Code/releaseUnconfirmed`` when too few nodes confirmed it: the names then expire within the ttl.
+    /// The release completes even if the task is cancelled. It takes at most four times the
+    /// ``RedisLocks/Configuration/nodeTimeout``.
+    ///
+    /// - Throws: a ``LockError`` with one of these codes:
+    ///   - ``LockError/Code/leaseLost(_:)`` if the lease was lost before the release.
+    ///   - ``LockError/Code/notHeld`` if the lease was already released or detached.
+    ///   - ``LockError/Code/releaseUnconfirmed`` if too few nodes confirm the release. You need not do anything,
+    ///     because the lock expires within its ttl plus any ``RedisLocks/Configuration/expiryGrace``.
     public func release() async throws(LockError) {
         switch await handle.release(.confirmed) ?? .notHeld {
         case .released: return
@@ -94,25 +171,40 @@ public struct Lease: Sendable {
         }
     }
 
-    /// Ends the lease in this process, but leaves the lock held. Returns a handle with which any process can resume the lock once:
-    /// see ``RedisLocks/acquire(_:resuming:ttl:)``.
+    /// Ends the lease in this process but leaves the lock held, so that any process can resume it.
     ///
-    /// Nobody renews a detached lock, so it must be resumed within the time that was ``remaining``. Stop your work under the lease
-    /// before you detach it. The call sends nothing to the servers, so under Redlock, prefer ``detach(wait:)``.
+    /// ```swift
+    /// let handle = try await locks.acquire("order:7", ttl: .seconds(60)).detach()
     ///
-    /// - Throws: ``LockError/Code/misconfigured`` for the lease of a body, of several names, or of a name with a queue
-    ///   (``LockMode``), which all stay held. Otherwise as ``checkValid()``.
+    /// // Later, perhaps in another process:
+    /// try await locks.withLock("order:7", resuming: handle) { lease in try await save(fence: lease.fencingToken) }
+    /// ```
+    ///
+    /// Stop your work under the lease before you detach it. Nobody renews a detached lock, so you must resume it within
+    /// the time that was ``remaining``. See `docs/locks.md#long-steps` if you need more time.
+    ///
+    /// This method sends nothing to the servers. Under Redlock, prefer ``detach(wait:)``, which first writes the lease
+    /// to the nodes that lack it.
+    ///
+    /// - Returns: a handle that works once. Pass it to ``RedisLocks/acquire(_:resuming:ttl:)`` to resume the lock.
+    /// - Throws: ``LockError/Code/misconfigured`` if the lease belongs to a body, covers several names, or was granted
+    ///   through a server's queue (see ``LockMode``). You then still hold the lease. If the lease has already ended,
+    ///   the method throws the same errors as ``checkValid()``.
     public func detach() async throws(LockError) -> LockHandle { try await unwrap(handle.detach(wait: nil)) }
 
     /// Writes the lease to the Redlock nodes that lack it, and then detaches it as ``detach()`` does.
     ///
-    /// A contended lock is often granted by a bare majority. Without this repair, you could neither resume nor release it
-    /// once one of those nodes has died. On any other topology, the call returns at once.
+    /// A contended lock is often granted by a bare majority of the nodes. Without this repair, you could neither resume
+    /// nor release the lock after one of those nodes has died. If you do not use Redlock, the method returns at once.
     ///
-    /// - Parameter wait: How long to try. The lease is detached even if a node still lacks it by then.
-    /// - Returns: The handle with which you resume or release the lock.
-    /// - Throws: As ``detach()``. If a repair's response was lost, the call replaces the lock's value, so that the repair cannot
-    ///   restore a spent handle. That may take another `connectTimeout`. If it fails, the call releases the lock and throws.
+    /// If the response to a repair is lost, that request could still arrive later and make a used handle work again. To
+    /// prevent that, the method replaces the lock's owner value, which may take another `connectTimeout`.
+    ///
+    /// - Parameter wait: how long to try the repair. After that time, the lease is detached even if a node still lacks
+    ///   it.
+    /// - Returns: the handle with which you resume or release the lock.
+    /// - Throws: the same errors as ``detach()``. If the owner value cannot be replaced, the method releases the lock
+    ///   and throws the cause, such as ``LockError/Code/quorumUnreachable``.
     public func detach(wait: Wait) async throws(LockError) -> LockHandle { try await unwrap(handle.detach(wait: wait)) }
 
     private func unwrap(_ result: DetachResult) throws(LockError) -> LockHandle {
@@ -133,11 +225,14 @@ public struct Lease: Sendable {
     }
 }
 
-/// ``Lease``, for code that has a `Lease` of its own: `RedisLocks.Lease` is looked up in the class, not in the module.
+/// Another name for ``Lease``, which you can use if your code has its own type named `Lease`.
+///
+/// The module and its client class are both named `RedisLocks`, so Swift looks up `RedisLocks.Lease` in the class,
+/// where it is an alias of this type.
 public typealias RedisLockLease = Lease
 
 extension RedisLocks {
-    /// The lease of a lock, where a type of the same name stands in the way.
+    /// An alias that lets you write `RedisLocks.Lease` if your code has its own type named `Lease`.
     public typealias Lease = RedisLockLease
 }
 

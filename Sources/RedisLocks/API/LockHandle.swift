@@ -1,14 +1,27 @@
-/// Lets one process resume a lock that another has detached with ``Lease/detach()``.
+/// A secret with which one process resumes or releases a lock that another has detached with ``Lease/detach()``.
 ///
-/// A handle works once. It is a secret: whoever has it, and can reach Redis, can take the lock. Its description therefore hides it.
-/// To send it to another process, use ``secret``, or encode the handle as part of a job.
+/// ```swift
+/// let secret = try await lease.detach().secret
+///
+/// // In the process that receives the secret:
+/// try await locks.withLock("order:7", resuming: LockHandle(secret)) { lease in
+///     try await save(fence: lease.fencingToken)
+/// }
+/// ```
+///
+/// To send a handle to another process, use its ``secret``, or encode the handle as part of a job. Send the lock's name
+/// as well, because the handle does not contain it.
+///
+/// A handle works only once. Anyone who has it and can reach Redis can take the lock, so its description does not
+/// reveal it.
 public struct LockHandle: Hashable, Sendable {
-    /// The handle as text: 40 hexadecimal digits. Keep it out of logs and command-line arguments.
+    /// The handle as a string of 40 hexadecimal digits. Keep it out of logs and command-line arguments.
     public let secret: String
 
-    /// Reads the text of ``secret``. White space around it is ignored.
+    /// Creates a handle from its text.
     ///
-    /// - Throws: ``LockError/Code/misconfigured`` for any other text.
+    /// - Parameter secret: the ``secret`` of a handle. White space around it is ignored.
+    /// - Throws: ``LockError/Code/misconfigured`` if the text does not consist of 40 lower-case hexadecimal digits.
     public init(_ secret: String) throws(LockError) {
         let words = secret.split(whereSeparator: \.isWhitespace)
         guard words.count == 1, words[0].utf8.count == OwnerID.length,
@@ -26,10 +39,16 @@ public struct LockHandle: Hashable, Sendable {
 }
 
 extension LockHandle: Codable {
-    /// Decodes the handle from a string, and checks its form.
+    /// Decodes a handle from a string, and checks its format.
+    ///
+    /// - Parameter decoder: the decoder to read from.
+    /// - Throws: ``LockError/Code/misconfigured`` if the string is not a handle, or any error of the decoder.
     public init(from decoder: any Decoder) throws { try self.init(decoder.singleValueContainer().decode(String.self)) }
 
-    /// Encodes ``secret`` as a string.
+    /// Encodes the handle's ``secret`` as a string.
+    ///
+    /// - Parameter encoder: the encoder to write to.
+    /// - Throws: any error of the encoder.
     public func encode(to encoder: any Encoder) throws { try secret.encode(to: encoder) }
 }
 

@@ -1,32 +1,62 @@
-/// Who may hold a name together, and in which order.
+/// The way in which you hold a lock, which decides who can hold it with you and in which order waiters get it.
 ///
-/// All modes but ``exclusive`` take a ticket in the name's queue on the server, and are admitted in order of arrival. Nobody passes
-/// the first who waits. At most 10,000 may wait for one name; more get ``LockError/Code/overloaded``. See `docs/primitives.md`.
+/// ```swift
+/// // Any number of readers can hold the name together, but a writer holds it alone.
+/// try await locks.withLock("doc:7", as: .shared) { lease in print(lease.fencingToken) }
+/// try await locks.withLock("doc:7", as: .fair) { lease in try await save(fence: lease.fencingToken) }
+/// ```
+///
+/// All modes except ``exclusive`` are *queued modes*. Redis keeps a queue for the name and admits requests in order of
+/// arrival, so no request in the queue overtakes the first waiter. Under Redlock, that order is approximate.
+///
+/// At most 10,000 requests can wait for one name, and any further request gets ``LockError/Code/overloaded``. See
+/// `docs/primitives.md` for the other limits.
 public struct LockMode: Sendable, Hashable {
     let kind: LeaseKind
 
-    /// The plain lock: one holder. Waiting processes take turns, in no guaranteed order. Where other modes use the name, it
-    /// queues among them.
+    /// The plain lock, which has one holder at a time. Calls without an `as:` argument use this mode.
+    ///
+    /// Waiting processes take turns, but their order is not guaranteed. If the name is held in a queued mode, a plain
+    /// lock on that single name joins the queue.
     public static let exclusive = LockMode(kind: .exclusive)
 
-    /// One holder, in order of arrival.
+    /// A fair lock, which has one holder at a time and admits waiters in order of arrival.
     public static let fair = LockMode(kind: .ticket(LockTicket()))
 
-    /// A reader: held together with other readers, and never with an ``exclusive`` or ``fair`` holder.
+    /// A read lock, which you hold together with other readers, but never with an ``exclusive`` or ``fair`` holder.
     public static let shared = LockMode(kind: .ticket(LockTicket(limit: LockTicket.sharedLimit)))
 
-    /// `count` permits of a semaphore that has `limit`: 1 ≤ `count` ≤ `limit` ≤ 1,000,000,000.
+    /// Returns the mode that takes permits from a semaphore.
     ///
-    /// No limit is stored. Where callers disagree, the smallest among the holders counts. Redlock refuses a limit above 1.
+    /// ```swift
+    /// try await locks.withLock("gpu", as: .permits(2, of: 8)) { lease in try lease.checkValid() }
+    /// ```
+    ///
+    /// You do not configure the limit in Redis, because each request brings its own. If callers disagree, the smallest
+    /// limit among the holders and the new request applies.
+    ///
+    /// Redlock does not support a limit above 1, because holders with different majorities could together exceed it. In
+    /// that case, or if an argument is out of range, the call that uses the mode throws
+    /// ``LockError/Code/misconfigured``.
+    ///
+    /// - Parameters:
+    ///   - count: the number of permits to take, from 1 to `limit`.
+    ///   - limit: the total number of permits, at most 1,000,000,000.
+    /// - Returns: a mode that you pass as the `as:` argument.
     public static func permits(_ count: Int = 1, of limit: Int) -> LockMode {
         // No number of permits may pass for `shared`.
         let limit = Int64(limit) == LockTicket.sharedLimit ? .max : Int64(limit)
         return LockMode(kind: .ticket(LockTicket(weight: Int64(count), limit: limit)))
     }
 
-    /// A ``fair`` holder that observers report as the ``Leader``, and that no maximum hold ends.
+    /// Returns the mode of a candidate in a leader election.
     ///
-    /// - Parameter metadata: what observers are told, such as an address: up to 1,024 bytes of UTF-8.
+    /// The mode works like ``fair``, except that observers see the holder as the ``Leader``, and that
+    /// ``RedisLocks/Configuration/maximumHold`` does not apply. `withLeadership` uses this mode.
+    ///
+    /// - Parameter metadata: the text that observers see while this candidate leads, such as its address. It can have
+    ///   up to 1,024 bytes of UTF-8.
+    /// - Returns: a mode that you pass as the `as:` argument.
     public static func leader(metadata: String = "") -> LockMode {
         LockMode(kind: .ticket(LockTicket(role: .candidate, metadata: metadata)))
     }

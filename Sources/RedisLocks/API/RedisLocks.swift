@@ -2,23 +2,29 @@ import Logging
 import Reactor
 import ServiceLifecycle
 
-/// Distributed locks on Redis: leases with fencing tokens.
+/// A client that acquires distributed locks on Redis, as leases with fencing tokens.
 ///
 /// ```swift
 /// let locks = try RedisLocks(.node("redis://localhost:6379"))
 /// try await locks.withLock("seat:A12", ttl: .seconds(10), wait: .seconds(2)) { lease in
-///     try await store.hold(seat, fence: lease.fencingToken)
+///     try await save(fence: lease.fencingToken)
 /// }
+/// await locks.shutdown()
 /// ```
 ///
-/// It connects with the first request. One client serves a whole process: any number of tasks share its thread, and its
-/// connections to each node. Run it as a ServiceLifecycle `Service`, use ``with(_:configuration:logger:isolation:_:)``,
-/// or call ``shutdown()`` when it is done; a client that is thrown away closes its connections by itself.
+/// Create one client for your whole process. It connects when you first use it, and any number of tasks can share its
+/// thread and its connections. A *node* is a party that has one vote on a lock: a Redis server, the master of a
+/// Sentinel service, or a whole Cluster. Only Redlock has more than one node.
 ///
-/// A client belongs to the process that made it: after a `fork` without `exec`, the child must not use it.
+/// To stop the client, call ``shutdown()``. That happens automatically if you run it as a ServiceLifecycle `Service` or
+/// use ``with(_:configuration:logger:isolation:_:)``. The client also closes its connections when you drop your last
+/// reference to it and to its leases.
 ///
-/// A lease gives efficiency and order, as long as its assumptions hold; its fencing token, checked by the store that is
-/// written to, gives safety. `docs/guarantees.md` says what is promised, and when a promise ends.
+/// A lock avoids wasted work and makes contenders take turns, but it can expire while its holder is paused. To keep
+/// your data safe in that case, let your store check ``Lease/fencingToken`` with every write. `docs/guarantees.md`
+/// lists the guarantees and the assumptions on which they depend.
+///
+/// After a `fork` without `exec`, the child process must not use its parent's client.
 public final class RedisLocks: Service, Sendable {
     let client: LockClient
     /// See ``Configuration/maximumNamesPerLock``: for callers that must refuse too many names before they ask.
@@ -28,14 +34,18 @@ public final class RedisLocks: Service, Sendable {
     package var maximumHold: Duration? { client.configuration.maximumHold }
     package var engine: LockEngine { client.engine }
 
-    /// Makes a client. It connects with the first request, or with ``connect()``.
+    /// Creates a client without connecting to the servers.
+    ///
+    /// The client connects when you first use it, or when you call ``connect()``.
     ///
     /// - Parameters:
-    ///   - nodes: the Redis servers: ``LockNodes/node(_:isDurable:)``, ``LockNodes/sentinel(_:)``,
+    ///   - nodes: the Redis servers, given as ``LockNodes/node(_:isDurable:)``, ``LockNodes/sentinel(_:)``,
     ///     ``LockNodes/cluster(_:)`` or ``LockNodes/redlock(_:)-([String])``.
-    ///   - configuration: how locks behave.
-    ///   - logger: gets what happens in the background: lost leases, failing renewals, connections. Silent by default.
-    /// - Throws: ``LockError/Code/misconfigured`` for a URL or a configuration that cannot work.
+    ///   - configuration: the defaults and limits for the client's locks.
+    ///   - logger: the logger for background events, such as lost leases, failed renewals and connection changes. By
+    ///     default, the client logs nothing.
+    /// - Throws: ``LockError/Code/misconfigured`` if a URL or the configuration is invalid, or if the process has
+    ///   reached its limit of open files.
     public init(
         _ nodes: LockNodes,
         configuration: Configuration = Configuration(),
@@ -74,9 +84,24 @@ public final class RedisLocks: Service, Sendable {
 
     // MARK: Life
 
-    /// Makes a client, passes it to `body`, and shuts it down afterwards.
+    /// Creates a client, passes it to `body`, and shuts it down when `body` returns or throws.
     ///
-    /// - Throws: what ``init(_:configuration:logger:)`` and `body` throw.
+    /// ```swift
+    /// try await RedisLocks.with(.node("redis://localhost:6379")) { locks in
+    ///     try await locks.withLock("job:import") { lease in try await save(fence: lease.fencingToken) }
+    /// }
+    /// ```
+    ///
+    /// - Parameters:
+    ///   - nodes: the Redis servers, given as ``LockNodes/node(_:isDurable:)``, ``LockNodes/sentinel(_:)``,
+    ///     ``LockNodes/cluster(_:)`` or ``LockNodes/redlock(_:)-([String])``.
+    ///   - configuration: the defaults and limits for the client's locks.
+    ///   - logger: the logger for background events, such as lost leases, failed renewals and connection changes. By
+    ///     default, the client logs nothing.
+    ///   - isolation: the caller's actor, on which `body` runs.
+    ///   - body: the work to do with the client.
+    /// - Returns: the value that `body` returns.
+    /// - Throws: any error of ``init(_:configuration:logger:)`` or `body`.
     public static func with<Result>(
         _ nodes: LockNodes,
         configuration: Configuration = Configuration(),
@@ -96,28 +121,40 @@ public final class RedisLocks: Service, Sendable {
         return result
     }
 
-    /// Connects to the nodes and probes them: version, role, eviction policy, permissions. A server without an append-only
-    /// file may serve, and is mentioned in the log: see `docs/guarantees.md`.
+    /// Connects to the nodes, and checks their version, role, eviction policy and permissions.
     ///
-    /// Not needed before the first lock, but useful at start-up, as it finds configuration errors early. A minority of
-    /// nodes that cannot serve is tolerated, and only logged; so is a shard of a Cluster that is away. Under the failover guard it
-    /// also counts the replicas.
+    /// You do not have to call this method, but calling it at start-up reveals configuration errors before the first
+    /// lock. Under the failover guard, it also counts the replicas.
     ///
-    /// - Throws: ``LockError/Code/misconfigured``, ``LockError/Code/quorumUnreachable``, ``LockError/Code/closed``.
+    /// The method only logs a minority of nodes that cannot serve, or a shard of a Cluster that is unreachable. It also
+    /// accepts and logs a server without an append-only file. `docs/guarantees.md` explains the risk of such a server.
+    ///
+    /// - Throws: ``LockError/Code/misconfigured`` if the servers' settings or your credentials cannot work,
+    ///   ``LockError/Code/quorumUnreachable`` if too few nodes or replicas are available, or ``LockError/Code/closed``
+    ///   if the client was shut down.
     public func connect() async throws(LockError) {
         try await Administrator(client: client).connect()
     }
 
-    /// Connects, then serves until the service group shuts down gracefully or the task is cancelled, then ``shutdown()``.
+    /// Runs the client as a service until its group shuts down gracefully or its task is cancelled.
     ///
-    /// Nodes that cannot be reached yet do not end it; a configuration that cannot work does.
+    /// ```swift
+    /// // List your own services after the client.
+    /// let group = ServiceGroup(services: [locks], gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
+    /// try await group.run()
+    /// ```
     ///
-    /// Tell the group which signals shut it down, as in `gracefulShutdownSignals: [.sigterm, .sigint]`. By default none
-    /// does: SIGTERM then kills the process, and the locks that it held stay until their ttl ends. A group ends its services in
-    /// reverse order, so name this client before the services that use it: their bodies then end by themselves, and are not
-    /// cancelled. The group waits for them: put long ones into `cancelWhenGracefulShutdown`.
+    /// The method calls ``connect()`` at the start and ``shutdown()`` at the end. If the nodes cannot be reached yet,
+    /// it logs a warning and keeps running.
     ///
-    /// - Throws: ``LockError/Code/misconfigured``.
+    /// Always pass `gracefulShutdownSignals`, because a group handles no signals by default. SIGTERM would then kill
+    /// the process, and its locks would stay taken until they expire.
+    ///
+    /// A group stops its services in reverse order. List the client before the services that use it, so that their
+    /// bodies can finish without being cancelled. The group waits for those services, so wrap long work in
+    /// `cancelWhenGracefulShutdown`.
+    ///
+    /// - Throws: ``LockError/Code/misconfigured`` if the servers' settings or your credentials cannot work.
     public func run() async throws {
         do {
             try await connect()
@@ -134,42 +171,62 @@ public final class RedisLocks: Service, Sendable {
         await shutdown()
     }
 
-    /// Ends the client: waiting tasks get ``LockError/Code/closed``, held leases are lost, their bodies cancelled and awaited
-    /// for at most ``Configuration/shutdownGrace``, their names released, and the connections closed. Idempotent.
-    /// The names of a body that goes on after the grace are not released, for it may still work under them: they expire after
-    /// their ttl.
-    /// A lease without a body (``acquire(_:ttl:wait:)-(String,_,_)``) is given up at once: end the work under it before.
-    /// Inside a body it waits for that body's cancellation to take effect, for as long as the grace lasts: call it elsewhere.
+    /// Cancels the work that runs under the client's locks, releases the locks, and closes the connections.
+    ///
+    /// Waiting tasks get ``LockError/Code/closed``, and all leases are lost. The method waits for the cancelled bodies
+    /// for at most ``Configuration/shutdownGrace``. If a body is still running after that time, its lock is left to
+    /// expire, because the body may still rely on it. You can safely call this method more than once.
+    ///
+    /// A lease from ``acquire(_:ttl:wait:)-(String,_,_)`` has no body to wait for, so its lock is released at once.
+    /// Stop your work under such a lease before you shut down.
+    ///
+    /// Do not call this method inside a body. It would wait for that body until the grace period is over.
     public func shutdown() async {
         await client.shutdown()
     }
 
     // MARK: Locks
 
-    /// Waits for the lock `name`, runs `body` under it, and releases it.
+    /// Waits for a lock, runs `body` while holding it, and releases it.
     ///
-    /// The lease is renewed every third of the ttl while `body` runs, for up to ``Configuration/maximumHold``: 1 h by
-    /// default. For longer work, raise that limit. If the lease is lost, this method cancels `body`'s task, waits until
-    /// it has ended, and throws. A body that ignores cancellation goes on working without the lock: check
-    /// ``Lease/isValid`` before effects, and let the store check ``Lease/fencingToken``.
+    /// ```swift
+    /// try await locks.withLock("seat:A12", wait: .seconds(2)) { lease in
+    ///     try await save(fence: lease.fencingToken)
+    /// }
+    /// ```
     ///
-    /// `body` is isolated like its caller, and may use whatever the caller may. It runs in a child task: when the caller is cancelled,
-    /// so is `body`, and the lock is released when it has ended. A lost lease cancels only `body`. Locks are
-    /// not reentrant: to ask for a name inside its own body is an error.
+    /// While `body` runs, the client renews the lease every third of the time to live (`ttl`). It does so for up to
+    /// ``Configuration/maximumHold``, which is 1 h by default. Raise that limit if your work takes longer.
+    ///
+    /// If the lease is lost, the method cancels `body`, waits for it to end, and throws. A body that ignores
+    /// cancellation keeps working without the lock. So check ``Lease/isValid`` before each side effect, and let your
+    /// store check ``Lease/fencingToken``.
+    ///
+    /// `body` runs in a child task with the caller's isolation, so it can use any state that the caller can. If you
+    /// cancel the calling task, `body` is cancelled too, and the lock is released when `body` has ended. A lost lease
+    /// cancels only `body`, and not the calling task.
     ///
     /// - Parameters:
-    ///   - name: 1 to 512 bytes of UTF-8 without control characters, not ending in `:fence`, and not beginning with
-    ///     `redis-locks:`; the Redis key of the lock is this name. Braces may enclose one hash tag, as in `seat:{hall}:A12`.
-    ///   - ttl: how long a crashed holder blocks others; ``Configuration/ttl`` by default.
-    ///   - wait: how long to wait for it; ``Configuration/wait`` by default.
-    ///   - release: whether to wait for the servers' answer to the release; see ``ReleaseMode``.
+    ///   - name: the name of the lock, which is also its key in Redis. It must have 1 to 512 bytes of UTF-8 without
+    ///     control characters, and must not end in `:fence` or begin with `redis-locks:`. It may have one hash tag in
+    ///     braces, as in `seat:{hall}:A12`.
+    ///   - ttl: how long the lock stays taken if this process crashes. If it is `nil`, ``Configuration/ttl`` applies.
+    ///   - wait: how long to wait for the lock. If it is `nil`, ``Configuration/wait`` applies.
+    ///   - release: whether to wait for the servers to confirm the release. See ``ReleaseMode``.
     ///   - isolation: the caller's actor, on which `body` runs.
-    ///   - body: what to do under the lock.
-    /// - Returns: what `body` returns.
-    /// - Throws: what `body` throws; `CancellationError` when the task was cancelled while waiting; ``LockError`` with
-    ///   ``LockError/Code/waitTimedOut``, ``LockError/Code/quorumUnreachable``, ``LockError/Code/leaseLost(_:)``,
-    ///   ``LockError/Code/misconfigured``, ``LockError/Code/fencingUnavailable``, ``LockError/Code/reentrant``,
-    ///   ``LockError/Code/overloaded`` or ``LockError/Code/closed``.
+    ///   - body: the work to do while you hold the lock. It receives the lease.
+    /// - Returns: the value that `body` returns.
+    /// - Throws: the error that `body` throws, `CancellationError` if the task is cancelled while it waits, or a
+    ///   ``LockError`` with one of these codes:
+    ///   - ``LockError/Code/waitTimedOut`` if the lock is still taken when the wait ends.
+    ///   - ``LockError/Code/quorumUnreachable`` if too few nodes are responding or voting when the wait ends.
+    ///   - ``LockError/Code/leaseLost(_:)`` if the lease was lost, even if `body` has returned normally. If `body` has
+    ///     also thrown an error of its own, that error is in ``LockError/bodyError``.
+    ///   - ``LockError/Code/misconfigured`` if an argument, a setting, a password or a permission is invalid.
+    ///   - ``LockError/Code/fencingUnavailable`` if other clients kept getting greater tokens first.
+    ///   - ``LockError/Code/reentrant`` if a body asks for its own lock. Locks are not reentrant.
+    ///   - ``LockError/Code/overloaded`` if too many tasks are already waiting.
+    ///   - ``LockError/Code/closed`` if the client was shut down.
     public func withLock<Result>(
         _ name: String,
         ttl: Duration? = nil,
@@ -182,12 +239,29 @@ public final class RedisLocks: Service, Sendable {
         return try await LeaseScope(client: client, request: request, mode: release).run(isolation: isolation, body)
     }
 
-    /// Waits for all of `names` at once, runs `body` under them, and releases them.
+    /// Waits for a lock on several names, runs `body` while holding all of them, and releases them.
     ///
-    /// All or nothing: no name is held while another is waited for, so two callers cannot wait for each other, unless they ask for
-    /// more inside their bodies (`docs/locks.md#waiting`). There is one fencing token for the set, greater than every token of every member.
+    /// ```swift
+    /// try await locks.withLock(["account:1", "account:2"]) { lease in
+    ///     try await save(fence: lease.fencingToken)
+    /// }
+    /// ```
     ///
-    /// See ``withLock(_:ttl:wait:release:isolation:_:)-(String,_,_,_,_,_)`` for everything else.
+    /// The lease has one fencing token, which is greater than the earlier tokens of each name. In every other respect,
+    /// this method behaves like ``withLock(_:ttl:wait:release:isolation:_:)-(String,_,_,_,_,_)``.
+    ///
+    /// The method takes all names or none, and holds no name while it waits for another. Two callers therefore cannot
+    /// deadlock, unless their bodies ask for more locks. See `docs/locks.md#several-names-and-locks-inside-locks`.
+    ///
+    /// - Parameters:
+    ///   - names: the names to lock together. Pass at least one, and at most ``Configuration/maximumNamesPerLock``.
+    ///   - ttl: how long the lock stays taken if this process crashes. If it is `nil`, ``Configuration/ttl`` applies.
+    ///   - wait: how long to wait for the lock. If it is `nil`, ``Configuration/wait`` applies.
+    ///   - release: whether to wait for the servers to confirm the release. See ``ReleaseMode``.
+    ///   - isolation: the caller's actor, on which `body` runs.
+    ///   - body: the work to do while you hold the lock. It receives the lease.
+    /// - Returns: the value that `body` returns.
+    /// - Throws: the same errors as ``withLock(_:ttl:wait:release:isolation:_:)-(String,_,_,_,_,_)``.
     public func withLock<Result>(
         _ names: some Collection<String>,
         ttl: Duration? = nil,
@@ -200,13 +274,28 @@ public final class RedisLocks: Service, Sendable {
         return try await LeaseScope(client: client, request: request, mode: release).run(isolation: isolation, body)
     }
 
-    /// Runs `body` under the lock `name` if that is free. Otherwise returns `nil` and does not run `body`.
+    /// Runs `body` under a lock if the lock is free, and returns `nil` otherwise.
     ///
-    /// "Somebody" may be another task of this process that holds it or waits for it. This waits only for the nodes'
-    /// answers. Under Redlock, callers that ask at the same instant can split the vote. They then try again, as
+    /// ```swift
+    /// let report = try await locks.withLockIfAvailable("job:nightly") { _ in "done" }
+    /// print(report ?? "The job is running elsewhere")
+    /// ```
+    ///
+    /// The method waits only for the nodes' responses. The lock also counts as taken if another task of this process
+    /// holds it or is waiting for it.
+    ///
+    /// Under Redlock, callers that ask at the same instant can split the vote. They then try again, as
     /// ``Wait/upTo(_:)`` describes, but it is possible that none of them gets the lock.
     ///
-    /// - Throws: as ``withLock(_:ttl:wait:release:isolation:_:)-(String,_,_,_,_,_)``, but never ``LockError/Code/waitTimedOut``.
+    /// - Parameters:
+    ///   - name: the name of the lock.
+    ///   - ttl: how long the lock stays taken if this process crashes. If it is `nil`, ``Configuration/ttl`` applies.
+    ///   - release: whether to wait for the servers to confirm the release. See ``ReleaseMode``.
+    ///   - isolation: the caller's actor, on which `body` runs.
+    ///   - body: the work to do while you hold the lock. It receives the lease.
+    /// - Returns: the value that `body` returns, or `nil` if the lock is taken and `body` has not run.
+    /// - Throws: the errors of ``withLock(_:ttl:wait:release:isolation:_:)-(String,_,_,_,_,_)``, except that a taken
+    ///   lock does not cause ``LockError/Code/waitTimedOut``.
     @discardableResult
     public func withLockIfAvailable<Result>(
         _ name: String,
@@ -218,9 +307,20 @@ public final class RedisLocks: Service, Sendable {
         try await withLockIfAvailable([name], ttl: ttl, release: release, body)
     }
 
-    /// Runs `body` under all of `names` if all are free. Otherwise returns `nil` and does not run `body`.
+    /// Runs `body` under a lock on several names if all of them are free, and returns `nil` otherwise.
     ///
-    /// See ``withLockIfAvailable(_:ttl:release:isolation:_:)-(String,_,_,_,_)`` for everything else.
+    /// In every other respect, this method behaves like
+    /// ``withLockIfAvailable(_:ttl:release:isolation:_:)-(String,_,_,_,_)``.
+    ///
+    /// - Parameters:
+    ///   - names: the names to lock together. Pass at least one, and at most ``Configuration/maximumNamesPerLock``.
+    ///   - ttl: how long the lock stays taken if this process crashes. If it is `nil`, ``Configuration/ttl`` applies.
+    ///   - release: whether to wait for the servers to confirm the release. See ``ReleaseMode``.
+    ///   - isolation: the caller's actor, on which `body` runs.
+    ///   - body: the work to do while you hold the lock. It receives the lease.
+    /// - Returns: the value that `body` returns, or `nil` if any name is taken and `body` has not run.
+    /// - Throws: the errors of ``withLock(_:ttl:wait:release:isolation:_:)-(String,_,_,_,_,_)``, except that a taken
+    ///   lock does not cause ``LockError/Code/waitTimedOut``.
     @discardableResult
     public func withLockIfAvailable<Result>(
         _ names: some Collection<String>,
@@ -234,48 +334,103 @@ public final class RedisLocks: Service, Sendable {
             .runIfGranted(isolation: isolation, body)
     }
 
-    /// Waits for the lock `name` and takes it. Prefer ``withLock(_:ttl:wait:release:isolation:_:)-(String,_,_,_,_,_)``, which cannot forget to
-    /// release it.
+    /// Waits for a lock, and returns a lease that you release yourself.
     ///
-    /// The lease is renewed until it is released, for up to ``Configuration/maximumHold``, 1 h by default; then it is
-    /// lost.
+    /// ```swift
+    /// let lease = try await locks.acquire("seat:A12", wait: .seconds(2))
+    /// try await save(fence: lease.fencingToken)
+    /// try await lease.release()
+    /// ```
     ///
-    /// - Throws: as `withLock`, with ``LockError/Code/cancelled`` for a cancelled task.
+    /// Where your work fits in a closure, prefer ``withLock(_:ttl:wait:release:isolation:_:)-(String,_,_,_,_,_)``,
+    /// which releases the lock for you and cancels the work if the lease is lost. With `acquire`, you must watch
+    /// ``Lease/events`` or check ``Lease/isValid`` yourself.
+    ///
+    /// The client renews the lease until you release it, but for at most ``Configuration/maximumHold``, which is 1 h by
+    /// default. After that time, the lease is lost.
+    ///
+    /// If you drop your last reference to a lease without releasing it, for example because your work throws, the
+    /// client releases it in the background and logs that at the level `notice`. Calling `release()` after your work
+    /// keeps the lease alive until then.
+    ///
+    /// - Parameters:
+    ///   - name: the name of the lock.
+    ///   - ttl: how long the lock stays taken if this process crashes. If it is `nil`, ``Configuration/ttl`` applies.
+    ///   - wait: how long to wait for the lock. If it is `nil`, ``Configuration/wait`` applies.
+    /// - Returns: the lease on the lock.
+    /// - Throws: ``LockError/Code/cancelled`` if the task is cancelled while it waits. It also throws
+    ///   ``LockError/Code/waitTimedOut``, ``LockError/Code/quorumUnreachable``, ``LockError/Code/misconfigured``,
+    ///   ``LockError/Code/fencingUnavailable``, ``LockError/Code/reentrant``, ``LockError/Code/overloaded`` or
+    ///   ``LockError/Code/closed``, for the same reasons as `withLock`.
     public func acquire(_ name: String, ttl: Duration? = nil, wait: Wait? = nil) async throws(LockError) -> Lease {
         try await client.acquire(client.request([name], ttl: ttl, wait: wait, hasBody: false))
     }
 
-    /// Waits for all of `names` at once and takes them, all or nothing.
+    /// Waits for a lock on an array of names, and acquires all of them or none.
     ///
-    /// - Throws: as ``acquire(_:ttl:wait:)-(String,_,_)``.
+    /// - Parameters:
+    ///   - names: the names to lock together. Pass at least one, and at most ``Configuration/maximumNamesPerLock``.
+    ///   - ttl: how long the lock stays taken if this process crashes. If it is `nil`, ``Configuration/ttl`` applies.
+    ///   - wait: how long to wait for the lock. If it is `nil`, ``Configuration/wait`` applies.
+    /// - Returns: one lease that covers all names. Keep it until your work is done, and then release it.
+    /// - Throws: the same errors as ``acquire(_:ttl:wait:)-(String,_,_)``.
     public func acquire(_ names: [String], ttl: Duration? = nil, wait: Wait? = nil) async throws(LockError) -> Lease {
         try await client.acquire(client.request(names, ttl: ttl, wait: wait, hasBody: false))
     }
 
-    /// The same for a `Set`, or any other collection of names.
+    /// Waits for a lock on a `Set` or another collection of names, and acquires all of them or none.
+    ///
+    /// - Parameters:
+    ///   - names: the names to lock together. Pass at least one, and at most ``Configuration/maximumNamesPerLock``.
+    ///   - ttl: how long the lock stays taken if this process crashes. If it is `nil`, ``Configuration/ttl`` applies.
+    ///   - wait: how long to wait for the lock. If it is `nil`, ``Configuration/wait`` applies.
+    /// - Returns: one lease that covers all names. Keep it until your work is done, and then release it.
+    /// - Throws: the same errors as ``acquire(_:ttl:wait:)-(String,_,_)``.
     public func acquire(
         _ names: some Collection<String>, ttl: Duration? = nil, wait: Wait? = nil
     ) async throws(LockError) -> Lease {
         try await acquire(Array(names), ttl: ttl, wait: wait)
     }
 
-    /// Takes the lock `name` if it is free; `nil` if somebody else holds it.
+    /// Acquires a lock if it is free, and returns `nil` otherwise.
     ///
-    /// See ``withLockIfAvailable(_:ttl:release:isolation:_:)-(String,_,_,_,_)`` for who that may be, and what is waited for.
+    /// ```swift
+    /// if let lease = try await locks.acquireIfAvailable("job:nightly") {
+    ///     try await save(fence: lease.fencingToken)
+    ///     try await lease.release()
+    /// }
+    /// ```
     ///
-    /// - Throws: as ``acquire(_:ttl:wait:)-(String,_,_)``, but never ``LockError/Code/waitTimedOut``.
+    /// The method waits only for the nodes' responses.
+    /// ``withLockIfAvailable(_:ttl:release:isolation:_:)-(String,_,_,_,_)`` explains when a lock counts as taken.
+    ///
+    /// - Parameters:
+    ///   - name: the name of the lock.
+    ///   - ttl: how long the lock stays taken if this process crashes. If it is `nil`, ``Configuration/ttl`` applies.
+    /// - Returns: the lease, or `nil` if the lock is taken.
+    /// - Throws: any error of ``acquire(_:ttl:wait:)-(String,_,_)`` except ``LockError/Code/waitTimedOut``.
     public func acquireIfAvailable(_ name: String, ttl: Duration? = nil) async throws(LockError) -> Lease? {
         try await acquireIfAvailable([name], ttl: ttl)
     }
 
-    /// Takes all of `names` if all are free; `nil` if somebody else holds any of them.
+    /// Acquires a lock on an array of names if all of them are free, and returns `nil` otherwise.
     ///
-    /// - Throws: as ``acquireIfAvailable(_:ttl:)-(String,_)``.
+    /// - Parameters:
+    ///   - names: the names to lock together. Pass at least one, and at most ``Configuration/maximumNamesPerLock``.
+    ///   - ttl: how long the lock stays taken if this process crashes. If it is `nil`, ``Configuration/ttl`` applies.
+    /// - Returns: one lease that covers all names, or `nil` if any name is taken.
+    /// - Throws: any error of ``acquire(_:ttl:wait:)-(String,_,_)`` except ``LockError/Code/waitTimedOut``.
     public func acquireIfAvailable(_ names: [String], ttl: Duration? = nil) async throws(LockError) -> Lease? {
         try await client.acquireIfAvailable(names, ttl: ttl)
     }
 
-    /// The same for a `Set`, or any other collection of names.
+    /// Acquires a lock on a `Set` or another collection of names if all of them are free, and returns `nil` otherwise.
+    ///
+    /// - Parameters:
+    ///   - names: the names to lock together. Pass at least one, and at most ``Configuration/maximumNamesPerLock``.
+    ///   - ttl: how long the lock stays taken if this process crashes. If it is `nil`, ``Configuration/ttl`` applies.
+    /// - Returns: one lease that covers all names, or `nil` if any name is taken.
+    /// - Throws: any error of ``acquire(_:ttl:wait:)-(String,_,_)`` except ``LockError/Code/waitTimedOut``.
     public func acquireIfAvailable(
         _ names: some Collection<String>, ttl: Duration? = nil
     ) async throws(LockError) -> Lease? {
@@ -289,76 +444,131 @@ public final class RedisLocks: Service, Sendable {
 
     // MARK: For operators
 
-    /// Tells new nodes that they are new, so that they vote at once instead of waiting until everything that they might have
-    /// forgotten has expired: writes the restart guard's record (`redis-locks:boot`) to each, overriding a quarantine.
-    /// Under the failover guard it ends the pause of each master; one whose replicas are not online yet is `unreachable`.
+    /// Lets newly installed nodes grant locks at once, without an initial quarantine or pause.
     ///
-    /// For the set-up of a fleet that has never granted a lock: once, and never at each start. A fleet that has lost all its data
-    /// looks new, and would let a second holder in beside the first, even with the same token. On a server that has restarted without its data, or has replaced
-    /// another, it would do what the guard prevents: grant what somebody may still hold. So all nodes are asked first,
-    /// and none is changed if any of them holds fencing tokens or cannot be asked, unless `force` is set. Needs the
-    /// permissions `+scan` (not with `force`) and `+hset`.
+    /// ```swift
+    /// for result in try await locks.initializeNodes() { print(result.node, result.outcome) }
+    /// ```
     ///
-    /// - Parameter force: do it whatever the node holds: no lock may be held by anybody.
-    /// - Returns: what happened at each node, in the order of the configuration.
-    /// - Throws: ``LockError/Code/closed``.
+    /// The restart guard cannot tell a new node from one that has lost its data, so it keeps the node from voting until
+    /// any lost locks have expired. This method ends that quarantine by writing the guard's record, `redis-locks:boot`,
+    /// to each node. Under the failover guard, it ends the pause of each master. A master whose replicas are not online
+    /// yet is reported as `unreachable`.
+    ///
+    /// **Call this method once, when you set up servers that have never granted a lock.** Never call it at each start.
+    /// A server that has restarted without its data, or has replaced another, could then grant a lock that is still
+    /// held.
+    ///
+    /// As a safeguard, the method first checks all nodes, and changes none if any of them has fencing tokens or cannot
+    /// be checked. But if all nodes have lost their data, they look new. Initializing them can let in a second holder,
+    /// even with the same token as the first.
+    ///
+    /// The Redis user needs the permission `+hset`, and also `+scan` unless you set `force`.
+    ///
+    /// - Parameter force: whether to skip the safeguard. Set it only if you know that nobody holds a lock.
+    /// - Returns: the outcome at each node, in the order of the configuration. Check these outcomes, because the method
+    ///   does not throw when it refuses or when a node fails.
+    /// - Throws: ``LockError/Code/closed`` if the client was shut down.
     public func initializeNodes(force: Bool = false) async throws(LockError) -> [NodeInitialization] {
         try await Administrator(client: client).initializeNodes(force: force)
     }
 
-    /// What every node knows about `name`. Takes no lock. It has one side effect: if a node has restarted, and no
-    /// client has looked at it since, the node's quarantine begins now.
+    /// Reports what each node knows about a lock, without acquiring it.
     ///
-    /// - Throws: ``LockError/Code/misconfigured`` for a bad name, ``LockError/Code/closed``.
+    /// ```swift
+    /// let status = try await locks.status(of: "job:nightly")
+    /// print(status.holderNames, status.queueLength)
+    /// ```
+    ///
+    /// The call has one side effect under the restart guard. If a node has restarted and no client has noticed that
+    /// yet, the node's quarantine begins now.
+    ///
+    /// - Parameter name: the name of the lock.
+    /// - Returns: the status of the lock. A node that does not respond has the state `unknown`.
+    /// - Throws: ``LockError/Code/misconfigured`` if the name is invalid, or ``LockError/Code/closed`` if the client
+    ///   was shut down.
     public func status(of name: String) async throws(LockError) -> LockStatus {
         try await Administrator(client: client).status(of: name)
     }
 
-    /// Lists the locks that are held, with their modes, holders and waiters. It takes no lock.
+    /// Lists the locks that are held, with their modes, holders and numbers of waiters.
     ///
-    /// It uses `SCAN`, so it needs the permission `+scan` and is no snapshot: a lock that comes or goes meanwhile may be missing.
-    /// Only keys that expire and have one of this library's formats are listed. Each server is scanned for at most 30 s and
-    /// 100,000 locks; ``LockList/isTruncated`` tells whether that, or `limit`, has cut the list short. Locks that are only
-    /// probable (``HeldLock/isProbable``) are left out first.
+    /// ```swift
+    /// let list = try await locks.heldLocks(prefix: "job:")
+    /// for lock in list.locks { print(lock.name, lock.holderNames, lock.waiting) }
+    /// ```
+    ///
+    /// The method acquires no lock. It uses `SCAN`, so the Redis user needs the permission `+scan`. The list is not a
+    /// snapshot, and may miss a lock that is acquired or released during the scan. It includes only keys that expire
+    /// and have one of this library's formats.
+    ///
+    /// The scan of each server stops after 30 s or 100,000 locks. ``LockList/isTruncated`` tells you whether those
+    /// limits or `limit` have cut the list short. Keys that might belong to another program (``HeldLock/isProbable``)
+    /// are left out first.
     ///
     /// - Parameters:
-    ///   - prefix: what the names begin with. It is plain text, not a pattern.
-    ///   - limit: how many locks to list at most.
-    /// - Throws: ``LockError/Code/quorumUnreachable``, ``LockError/Code/misconfigured``, ``LockError/Code/cancelled``,
-    ///   ``LockError/Code/closed``.
+    ///   - prefix: the text with which the names must begin. It is matched literally, and not as a pattern.
+    ///   - limit: the maximum number of locks to list, which must be at least 1.
+    /// - Returns: the locks, sorted by name, and any failures of individual nodes.
+    /// - Throws: ``LockError/Code/quorumUnreachable`` if too few nodes respond, ``LockError/Code/misconfigured`` if
+    ///   `limit` is invalid or the servers refuse the scan, ``LockError/Code/cancelled`` if the task is cancelled, or
+    ///   ``LockError/Code/closed`` if the client was shut down.
     public func heldLocks(prefix: String = "", limit: Int = 1000) async throws(LockError) -> LockList {
         try await LockLister(client: client).list(prefix: prefix, limit: limit)
     }
 
-    /// Makes the last run of a periodic job due again, so that you can repeat a job that failed. Earlier occurrences stay done.
+    /// Makes the last recorded occurrence of a periodic job due again, so that you can repeat a run that failed.
     ///
-    /// It takes the job's lock and changes the record on every node. If it fails halfway, call it again.
+    /// ```swift
+    /// if let occurrence = try await locks.forgetLastRun(of: "report") {
+    ///     try await locks.runOnce("report", occurrence: occurrence) { lease in
+    ///         try await save(fence: lease.fencingToken)
+    ///     }
+    /// }
+    /// ```
+    ///
+    /// Earlier occurrences still count as done. The method acquires the job's lock, and changes the record on every
+    /// node. If it fails halfway, call it again.
     ///
     /// - Parameters:
-    ///   - name: the name that you gave to `runOnce`.
-    ///   - wait: how long to wait for a run that is under way; ``Configuration/wait`` by default.
-    /// - Returns: the occurrence that was forgotten, in milliseconds since 1970; `nil` if there is no record, or if its run was
-    ///   forgotten before.
-    /// - Throws: as ``acquire(_:ttl:wait:)-(String,_,_)``; ``LockError/Code/quorumUnreachable`` if any node does not answer.
+    ///   - name: the name that you passed to `runOnce`.
+    ///   - wait: how long to wait for a run that is in progress. If it is `nil`, ``Configuration/wait`` applies.
+    /// - Returns: the forgotten occurrence, in milliseconds since 1970. The result is `nil` if the job has no record,
+    ///   or if its last run was already forgotten.
+    /// - Throws: ``LockError/Code/quorumUnreachable`` if even one node does not respond,
+    ///   ``LockError/Code/leaseLost(_:)`` if the job's lock is lost before the record is changed, or any error of
+    ///   ``acquire(_:ttl:wait:)-(String,_,_)``.
     @discardableResult
     public func forgetLastRun(of name: String, wait: Wait? = nil) async throws(LockError) -> Int64? {
         try await JobRecord(name: name, client: client).forgetLastRun(wait: wait)
     }
 
-    /// Takes the lock `name` away from whoever holds it, on every node. Its holder learns of it with its next renewal.
+    /// Takes a lock away from its current holder, on every node.
     ///
-    /// What the nodes know of tokens stays, so the next holder's token is still greater. Each node loses the holder that it has when it is
-    /// asked, and nobody who takes the name there later, also when this fails and the network delivers the request late. Several nodes
-    /// may be asked at different moments. So if the name changes hands just then, the next holder may lose some of them, too.
+    /// ```swift
+    /// let wasHeld = try await locks.breakLock("job:nightly")
+    /// print(wasHeld ? "The lock was broken" : "The lock was free")
+    /// ```
     ///
-    /// Under Redlock, a holder can survive a break that misses a node, if it is just then writing its lease to a node that
-    /// lacked it. Check with ``status(of:)``, and break the lock again.
+    /// The old holder learns of the loss at its next renewal, so it may still be working when the next holder starts.
+    /// The nodes keep their token counters, so the next holder gets a greater fencing token.
     ///
-    /// Of a ``LockMode``'s queue it ends all who hold the name when the request arrives. Those who wait keep their places.
+    /// If the name is held in a queued ``LockMode``, everyone who holds it when the request arrives loses it. Waiters
+    /// keep their places.
     ///
-    /// - Returns: whether a holder was there and lost the name: any string under it, also one that another library wrote.
-    /// - Throws: ``LockError/Code/quorumUnreachable`` when too few nodes answered; ``LockError/Code/misconfigured`` also for a
-    ///   key of another type, which is somebody's data and stays; ``LockError/Code/closed``.
+    /// For a plain lock, each node removes only the holder that it has when it is asked. A later holder is not
+    /// affected, even if this call fails and the network delivers its request late. But the nodes may be asked at
+    /// different moments. If the lock changes hands just then, the next holder may lose it on some nodes, too.
+    ///
+    /// Under Redlock, a holder can survive a break that misses a node, if it is just then writing its lease to a node
+    /// that lacked it. Check with ``status(of:)``, and break the lock again if necessary.
+    ///
+    /// - Parameter name: the name of the lock.
+    /// - Returns: `true` if a holder lost the lock. Any string under that key counts as a holder and is deleted, even
+    ///   if another library wrote it.
+    /// - Throws: ``LockError/Code/quorumUnreachable`` if too few nodes respond, or ``LockError/Code/closed`` if the
+    ///   client was shut down. It throws ``LockError/Code/misconfigured`` if the name is invalid, the servers refuse
+    ///   the request, or the key is not a string. Such a key contains other data, and is left unchanged.
     @discardableResult
     public func breakLock(_ name: String) async throws(LockError) -> Bool {
         try await Administrator(client: client).breakLock(name)

@@ -1,21 +1,32 @@
-/// When `withLock` returns after its body has ended.
+/// The choice of whether `withLock` waits for the servers to confirm the release before it returns.
+///
+/// ```swift
+/// try await locks.withLock("seat:A12", release: .pipelined) { lease in
+///     try await save(fence: lease.fencingToken)
+/// }
+/// ```
 public enum ReleaseMode: Sendable, Hashable {
-    /// When the servers have answered the release. If they say that the lock was taken, that is an error; the next
-    /// request from anywhere finds the names free.
+    /// `withLock` returns when the servers have responded to the release. This is the default.
     ///
-    /// The servers are not asked when the lease is passed on to the next task of this process. Then a lock that they have lost without our
-    /// knowing is noticed by a later renewal or release. If each holder must learn of it, turn
-    /// ``RedisLocks/Configuration/handOff-swift.property`` off.
+    /// Once they have confirmed it, the lock is free for the next request from any process. If they report that you no
+    /// longer held the lock, `withLock` throws ``LockError/Code/leaseLost(_:)``. If too few of them respond, it only
+    /// logs a warning, and the lock may stay taken until it expires.
+    ///
+    /// The client does not contact the servers when it hands the lease off to the next task of this process. If they
+    /// have lost the lock, only a later renewal or release reveals that. If every holder must learn of such a loss,
+    /// turn off ``RedisLocks/Configuration/handOff-swift.property``.
     case confirmed
-    /// When the release is written to the connections: one round trip less. The answer is observed in the background, for the
-    /// log and the metrics.
+    /// `withLock` returns as soon as the release is written to the connections, which saves one round trip.
     ///
-    /// What is given up:
-    /// - A process that exits at once, without ``RedisLocks/RedisLocks/shutdown()``, may leave the names to their ttl. The shutdown
-    ///   waits for releases under way.
-    /// - The very next try from elsewhere may find the names still held. In this process it cannot: its requests follow the
-    ///   release on the same connections.
-    /// - That the names were found taken at the release, or that too few servers confirmed it, is logged as a warning
-    ///   and not thrown. A loss that was noticed before is thrown as ever.
+    /// The client reads the responses in the background, for the log and the metrics. This mode has three drawbacks:
+    ///
+    /// - If the process exits at once, the lock may stay taken until it expires. To prevent that, call
+    ///   ``RedisLocks/RedisLocks/shutdown()``, which waits for releases in progress.
+    /// - An immediate attempt by another client may find the lock still taken. This client is not affected, because its
+    ///   requests follow the release on the same connections.
+    /// - If the release reveals that you no longer held the lock, the client logs a warning, and `withLock` does not
+    ///   throw. It still throws for a loss that was noticed before the release.
+    ///
+    /// As with ``confirmed``, a release that too few servers confirm is only logged.
     case pipelined
 }

@@ -1,24 +1,33 @@
-/// A run of a periodic job that has really started.
+/// The record of a run of a periodic job that has started. A call that skips the job leaves no such record.
+///
+/// ```swift
+/// if let attempt = try await locks.status(of: "report").lastAttempt {
+///     print(attempt.occurrence, attempt.result, attempt.holderName ?? "unnamed")
+/// }
+/// ```
 public struct RunAttempt: Sendable, Hashable {
-    /// How a run has ended. New cases may come: always have a `default`.
+    /// The way in which a run has ended.
+    ///
+    /// New cases may come, so include a `default` when you switch over this type.
     public enum Result: String, Sendable, Hashable {
-        /// No end is recorded: the run is under way, or it has lost its lock, or its process has died.
+        /// No end is recorded. The run is still in progress, has lost its lock or could not record its end, or its
+        /// process has died.
         case unfinished
-        /// The body has returned.
+        /// The body returned without having been cancelled.
         case succeeded
-        /// The body has thrown an error, or was cancelled.
+        /// The body threw an error or was cancelled.
         case failed
     }
 
-    /// The occurrence for which it ran, in milliseconds since 1970.
+    /// The occurrence for which the job ran, in milliseconds since 1970.
     public let occurrence: Int64
-    /// The period of its schedule; `nil` if its caller named the occurrence.
+    /// The period of the job's schedule, or `nil` if the caller passed `occurrence:` instead of `every:`.
     public let period: Duration?
-    /// When it started, in milliseconds since 1970 by the clock of its machine.
+    /// The time at which the run started, in milliseconds since 1970 by the clock of the machine that ran it.
     public let started: Int64
-    /// How it has ended.
+    /// The way in which the run has ended, as far as that is recorded.
     public internal(set) var result: Result
-    /// The ``RedisLocks/Configuration/holderName`` of its process, if that has one.
+    /// The ``RedisLocks/Configuration/holderName`` of the process that ran the job, or `nil` if it has none.
     public let holderName: String?
 }
 

@@ -1,35 +1,57 @@
-/// How long to wait for a lock that somebody else holds. Never infinite by accident: there is always a number.
+/// The maximum time that a call waits for a lock that is taken, or for servers that are unavailable.
+///
+/// ```swift
+/// try await locks.withLock("seat:A12", wait: .milliseconds(500)) { lease in
+///     try await save(fence: lease.fencingToken)
+/// }
+/// ```
+///
+/// Every wait has a limit, so a call cannot wait forever by accident. The longest wait is 366 days.
 public struct Wait: Sendable, Hashable {
     package let budget: Duration
 
-    /// Waits for at most `duration`: 0 means one try, more than a year means a year.
+    /// Returns a wait of at most the given duration.
     ///
-    /// It also bounds the wait for unreachable nodes. A request under way when it ends is finished: with one node a
-    /// request and at most two more, with several a request and at most four more, each with its
-    /// ``RedisLocks/Configuration/nodeTimeout``, and for a client's first request its
-    /// ``RedisLocks/Configuration/connectTimeout``.
+    /// A call can take longer than its wait, because the client finishes an attempt that is in progress. That takes up
+    /// to three requests with one node, and up to five with several nodes. Each request is limited by
+    /// ``RedisLocks/Configuration/nodeTimeout``, and a client's first request may also need the
+    /// ``RedisLocks/Configuration/connectTimeout``. If you set ``RedisLocks/Configuration/waitsOutPauses``, a pause or
+    /// a quarantine extends the wait, too.
     ///
-    /// With several nodes, callers that ask at the same instant may get some nodes each, and none a majority. A caller
-    /// that got some then asks up to five more times, even after `duration`, so one of them usually gets the lock. Random
-    /// pauses of at most a `nodeTimeout` lie in between; with near servers, all of it takes some 30 ms.
+    /// Under Redlock, callers that ask at the same instant can split the vote, so that none has a majority. A caller
+    /// that got some votes then tries up to five more times, even after its wait has ended, so one of them usually gets
+    /// the lock. Each of those attempts follows a random delay of at most one `nodeTimeout`. With nearby servers, they
+    /// take about 30 ms in total.
+    ///
+    /// - Parameter duration: the time to wait. Zero or less means one attempt.
+    /// - Returns: a wait of that length, but of no more than 366 days.
     public static func upTo(_ duration: Duration) -> Wait {
         Wait(budget: min(max(duration, .zero), longest))
     }
 
-    /// Short for ``upTo(_:)`` with seconds.
+    /// Returns a wait of at most a whole number of seconds, as ``upTo(_:)`` does.
+    ///
+    /// - Parameter seconds: the number of seconds to wait. Zero or less means one attempt.
+    /// - Returns: a wait of that length, but of no more than 366 days.
     public static func seconds(_ seconds: some BinaryInteger) -> Wait { .seconds(Double(seconds)) }
 
-    /// Short for ``upTo(_:)`` with seconds and their fractions. What is not a number means one try.
+    /// Returns a wait of at most a fractional number of seconds, as ``upTo(_:)`` does.
+    ///
+    /// - Parameter seconds: the number of seconds to wait. Zero, a negative number or NaN means one attempt.
+    /// - Returns: a wait of that length, but of no more than 366 days.
     public static func seconds(_ seconds: Double) -> Wait {
         .upTo(.seconds(seconds > 0 ? min(seconds, Double(longest.components.seconds)) : 0))
     }
 
-    /// Short for ``upTo(_:)`` with milliseconds.
+    /// Returns a wait of at most a number of milliseconds, as ``upTo(_:)`` does.
+    ///
+    /// - Parameter milliseconds: the number of milliseconds to wait. Zero or less means one attempt.
+    /// - Returns: a wait of that length, but of no more than 366 days.
     public static func milliseconds(_ milliseconds: some BinaryInteger) -> Wait {
         .upTo(.milliseconds(Int64(clamping: milliseconds)))
     }
 
-    /// One try.
+    /// A wait of zero, with which a call makes one attempt. ``upTo(_:)`` describes the exception under Redlock.
     public static var zero: Wait { .upTo(.zero) }
 
     private static let longest: Duration = .seconds(366 * 86_400)

@@ -62,6 +62,6 @@ public enum RequestKind: Sendable, Hashable, CaseIterable {
     case raise
     /// A request of `initializeNodes`, which checks that a node is new and lets it vote at once.
     case initialize
-    /// A request that connects to a node and probes it. A client sends it once before its first lock.
+    /// A request that connects to a node and probes it. A client sends it before its first lock, and may repeat it.
     case ping
 }

@@ -308,8 +308,8 @@ extension RedisLocks {
     /// leader's term, and ``Configuration/maximumHold`` does not limit how long the term lasts.
     ///
     /// While Redis is unreachable, a waiting candidate does not throw, but keeps trying until `wait` ends. The leader
-    /// keeps its term only if Redis returns with its data in time for a renewal before ``Lease/deadline``. Otherwise the
-    /// method cancels `body`, waits for it to end, and throws `leaseLost`.
+    /// keeps its term only if Redis returns with its data in time for a renewal before ``Lease/deadline``. Otherwise
+    /// the method cancels `body`, waits for it to end, and throws `leaseLost`.
     ///
     /// The graceful shutdown of a `ServiceGroup` does not end a candidate's wait. In a service, use
     /// ``withLeadershipUnlessShuttingDown(_:metadata:ttl:wait:isolation:_:)``.

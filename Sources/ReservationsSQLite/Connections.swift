@@ -14,7 +14,7 @@ final class Connections: Sendable {
 
     private let pool: DatabasePool
     private let busy: BusyWait
-    private let line: WriterLine
+    private let line: WriteQueue
     private let busyTimeout: Duration
     private let now: @Sendable () -> Date
     private let state = Mutex(State())
@@ -24,7 +24,7 @@ final class Connections: Sendable {
         self.pool = pool
         file = FileIdentity(of: pool.path)
         self.busy = busy
-        line = WriterLine(maximumWaiters: options.maximumWaiters)
+        line = WriteQueue(maximumWaiters: options.maximumWaiters)
         busyTimeout = options.busyTimeout
         now = options.now
     }

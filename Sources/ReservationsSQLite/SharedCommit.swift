@@ -4,7 +4,7 @@ import Reservations
 import Synchronization
 
 /// What one call writes, and how far it came. Written on the connection's thread, read after it.
-final class Change<Value: Sendable>: Passenger {
+final class Change<Value: Sendable>: PendingWrite {
     /// Whether to commit, by the answer and by whether rows were written.
     typealias IsKept = @Sendable (Value, Bool) -> Bool
 
@@ -59,7 +59,7 @@ final class Change<Value: Sendable>: Passenger {
 /// and is answered after the commit. If one fails, only its changes are rolled back; it returns to the line, and must
 /// commit alone. If the whole transaction fails without effect, all that joined return to the line.
 struct SharedCommit {
-    let line: WriterLine
+    let line: WriteQueue
     let db: Database
     /// Whose turn it is.
     let call: BusyWait.Call
@@ -72,12 +72,12 @@ struct SharedCommit {
         var others = Others()
         do {
             try commit(change) { if takesOthers { try takeAlong(&others) } }
-            for rider in others.aboard { rider.isOver() }
+            for follower in others.aboard { follower.isOver() }
             line.putBack(others.refused, isAlone: true)
         } catch {
             let failure = StoreError(error, isCommitting: change.isCommitting)
             guard failure.effect == .none else {
-                for rider in others.aboard { rider.isLost(failure) }
+                for follower in others.aboard { follower.isLost(failure) }
                 line.putBack(others.refused, isAlone: true)
                 throw error
             }
@@ -104,27 +104,27 @@ struct SharedCommit {
     /// nothing may be committed. GRDB's `inSavepoint` would hide that, since it throws the first error only.
     private func takeAlong(_ others: inout Others) throws {
         let end = ContinuousClock.now + Self.longest
-        while .now < end, let rider = line.takePassenger() {
-            others.all.append(rider)
-            try db.execute(sql: "SAVEPOINT passenger")
+        while .now < end, let follower = line.takePendingWrite() {
+            others.all.append(follower)
+            try db.execute(sql: "SAVEPOINT follower")
             var isKept = false
             do {
-                isKept = try rider.passenger.write(db)
-                others.aboard.append(rider)
+                isKept = try follower.pendingWrite.write(db)
+                others.aboard.append(follower)
             } catch {
-                others.refused.append(rider)
+                others.refused.append(follower)
             }
-            if !isKept { try db.execute(sql: "ROLLBACK TO SAVEPOINT passenger") }
-            try db.execute(sql: "RELEASE SAVEPOINT passenger")
+            if !isKept { try db.execute(sql: "ROLLBACK TO SAVEPOINT follower") }
+            try db.execute(sql: "RELEASE SAVEPOINT follower")
         }
     }
 
     /// The calls that joined, in the order of the line.
     private struct Others {
-        var all: [WriterLine.Rider] = []
+        var all: [WriteQueue.Follower] = []
         /// Their changes are in the transaction, or they made none.
-        var aboard: [WriterLine.Rider] = []
+        var aboard: [WriteQueue.Follower] = []
         /// They failed, and were rolled back.
-        var refused: [WriterLine.Rider] = []
+        var refused: [WriteQueue.Follower] = []
     }
 }

@@ -16,7 +16,7 @@ final class LockObserver: Sendable {
     /// Events that are kept while the log handler is slow; older ones are dropped, but losses are counted all the same.
     private static let backlog = 1024
 
-    private final class Untold: Sendable {
+    private final class DroppedLosses: Sendable {
         private let losses = Mutex<[LeaseLossReason: Int]>([:])
 
         func add(_ reason: LeaseLossReason) { losses.withLock { $0[reason, default: 0] += 1 } }
@@ -29,7 +29,7 @@ final class LockObserver: Sendable {
         }
     }
 
-    private let untold = Untold()
+    private let droppedLosses = DroppedLosses()
 
     init(logger: Logger) {
         self.logger = logger
@@ -38,18 +38,18 @@ final class LockObserver: Sendable {
         events = continuation
         // Ends with `finish()`, which the client's end calls; holds nothing that could keep the client alive. Detached: what
         // happens on the client's account is not part of the request, or under the locks, in which the client was made.
-        Task.detached { [logger, metrics, untold] in
+        Task.detached { [logger, metrics, droppedLosses] in
             var failovers = FailoverObserver(logger: logger)
             for await event in stream {
                 if case .node(let node, let happening) = event { failovers.tell(happening, of: node) }
                 Self.tell(event, logger, metrics)
-                for (reason, count) in untold.take() { metrics.lost(reason).increment(by: count) }
+                for (reason, count) in droppedLosses.take() { metrics.lost(reason).increment(by: count) }
             }
         }
     }
 
     func post(_ event: EngineEvent) {
-        if case .dropped(.leaseLost(_, let reason)) = events.yield(event) { untold.add(reason) }
+        if case .dropped(.leaseLost(_, let reason)) = events.yield(event) { droppedLosses.add(reason) }
     }
 
     func finish() {

@@ -11,8 +11,8 @@ final class ReleaseRetrier {
         var failures = 0
     }
 
-    /// After a longer standstill, a late grant is left to expire.
-    private static let longestStandstill: Duration = .seconds(600)
+    /// After a longer stall, a late grant is left to expire.
+    private static let longestStall: Duration = .seconds(600)
     /// Each waits for a connection, and costs memory until then. If there are more, the others wait for one ttl only.
     private static let mostPatient = 1024
 
@@ -36,7 +36,7 @@ final class ReleaseRetrier {
         if isPatient { patientCount += 1 }
         // A key that is there already expires within a ttl.
         let ttl = terms.times.keyLifetime
-        let end = timers.now + (isPatient ? max(ttl, Self.longestStandstill) : ttl)
+        let end = timers.now + (isPatient ? max(ttl, Self.longestStall) : ttl)
         let request = NodeRequest.release(names: terms.names, owner: owner, kind: terms.kind)
         send(Release(request: request, node: node, ttl: ttl, isPatient: isPatient, end: end))
     }

@@ -8,7 +8,7 @@ extension InMemoryReservationStore: QueueingReservationStore {
     /// Creates the partitions of a waiting line unless they exist. See
     /// ``QueueingReservationStore/preparePartitions(_:)``.
     public func preparePartitions(_ count: Int) async throws(StoreError) -> [Int64] {
-        try await transaction(.queue) { (book, _) throws(StoreError) in try book.preparePartitions(count) }
+        try await transaction(.queue) { (tables, _) throws(StoreError) in try tables.preparePartitions(count) }
     }
 
     /// Records requests as queued in a partition. See ``QueueingReservationStore/enqueue(_:in:limits:)``.
@@ -31,11 +31,11 @@ extension InMemoryReservationStore: QueueingReservationStore {
 
     /// Decides a batch of queued requests in one transaction. See ``QueueingReservationStore/decide(_:)``.
     public func decide(_ batch: QueueBatch) async throws(StoreError) -> BatchOutcome {
-        try await transaction(.decide) { (book, now) throws(StoreError) in
+        try await transaction(.decide) { (tables, now) throws(StoreError) in
             // Tried on a copy: all of it or nothing.
-            var draft = book
+            var draft = tables
             let outcome = try draft.transaction(at: now) { try LineRules($0).decide(batch) }
-            if outcome.isDecided { book = draft }
+            if outcome.isDecided { tables = draft }
             return outcome
         }
     }
@@ -45,9 +45,9 @@ extension InMemoryReservationStore: QueueingReservationStore {
     public func waiting(
         in partition: Int, after number: Int64, through last: Int64, longerThan age: Duration, limit: Int
     ) async throws(StoreError) -> [WaitingRequest] {
-        try await transaction(.read) { (book, now) in
+        try await transaction(.read) { (tables, now) in
             let limitDate = now.addingTimeInterval(-(age / .seconds(1)))
-            return book.waiting(in: partition, after: number, through: last, since: limitDate, now: now, count: limit)
+            return tables.waiting(in: partition, after: number, through: last, since: limitDate, now: now, count: limit)
         }
     }
 
@@ -58,7 +58,7 @@ extension InMemoryReservationStore: QueueingReservationStore {
 
     /// Reads the backlog of each partition. See ``QueueingReservationStore/lag()``.
     public func lag() async throws(StoreError) -> [LineLag] {
-        try await transaction(.read) { (book, now) in book.lag(now: now) }
+        try await transaction(.read) { (tables, now) in tables.lag(now: now) }
     }
 
     /// Reads the current state of requests that were queued. See ``QueueingReservationStore/requests(_:)``.

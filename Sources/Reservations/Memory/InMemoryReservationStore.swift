@@ -60,7 +60,7 @@ public final class InMemoryReservationStore: ReservationStore, Service {
     }
 
     private struct State {
-        var book = Book()
+        var tables = MemoryTables()
         var isClosed = false
         var faults: Faults?
         var fault: (kind: Fault, times: Int)?
@@ -105,14 +105,14 @@ public final class InMemoryReservationStore: ReservationStore, Service {
     }
 
     /// Gives direct access to the tables, to change them without any rule.
-    package func withBook<Result>(_ body: (inout Book, Date) throws(StoreError) -> sending Result) throws(StoreError)
+    package func withTables<Result>(_ body: (inout MemoryTables, Date) throws(StoreError) -> sending Result) throws(StoreError)
         -> sending Result
     {
-        try state.withLock { (state) throws(StoreError) -> sending Result in try body(&state.book, now()) }
+        try state.withLock { (state) throws(StoreError) -> sending Result in try body(&state.tables, now()) }
     }
 
     func transaction<Result: Sendable>(
-        _ method: Method, _ body: (inout Book, Date) throws(StoreError) -> Result
+        _ method: Method, _ body: (inout MemoryTables, Date) throws(StoreError) -> Result
     ) async throws(StoreError) -> Result {
         let (faults, fault) = state.withLock { ($0.faults, $0.takeFault(for: method)) }
         if fault == .outage { throw StoreError(.unavailable, "The store cannot be reached (injected fault).") }
@@ -122,7 +122,7 @@ public final class InMemoryReservationStore: ReservationStore, Service {
         }
         let result = try state.withLock { state throws(StoreError) -> Result in
             if state.isClosed { throw StoreError(.closed, "The store was closed.", attempts: 0) }
-            return try body(&state.book, now())
+            return try body(&state.tables, now())
         }
         if let error = await faults?.after(method) { throw error }
         if fault == .lostAnswer {
@@ -134,7 +134,7 @@ public final class InMemoryReservationStore: ReservationStore, Service {
     func withRows<Result: Sendable>(
         _ method: Method, _ body: (any StoreTransaction) throws -> Result
     ) async throws(StoreError) -> Result {
-        try await transaction(method) { (book, now) throws(StoreError) in try book.transaction(at: now, body) }
+        try await transaction(method) { (tables, now) throws(StoreError) in try tables.transaction(at: now, body) }
     }
 
     // MARK: ReservationStore
@@ -188,13 +188,13 @@ public final class InMemoryReservationStore: ReservationStore, Service {
 
     /// Reads the current counters of the given buckets. See ``ReservationStore/states(of:)``.
     public func states(of buckets: [Bucket]) async throws(StoreError) -> [BucketState] {
-        try await transaction(.read) { (book, _) in buckets.sorted().compactMap { book.state(of: $0) } }
+        try await transaction(.read) { (tables, _) in buckets.sorted().compactMap { tables.state(of: $0) } }
     }
 
     /// Reads the buckets just before and after a bucket in sorted order. See
     /// ``ReservationStore/neighbours(of:limit:)``.
     public func neighbours(of bucket: Bucket, limit: Int) async throws(StoreError) -> [BucketState] {
-        try await transaction(.read) { (book, _) in book.neighbours(of: bucket, limit: limit) }
+        try await transaction(.read) { (tables, _) in tables.neighbours(of: bucket, limit: limit) }
     }
 
     /// Reads one page of an item's buckets. See ``ReservationStore/states(ofItem:after:limit:)``.
@@ -204,8 +204,8 @@ public final class InMemoryReservationStore: ReservationStore, Service {
 
     /// Reads one page of the names of the items that have buckets. See ``ReservationStore/items(after:limit:)``.
     public func items(after last: String?, limit: Int) async throws(StoreError) -> [String] {
-        try await transaction(.read) { (book, _) in
-            let items = Set(book.rows.keys.map { Bucket.counted($0.item) }).filter { $0 > .counted(last ?? "") }
+        try await transaction(.read) { (tables, _) in
+            let items = Set(tables.rows.keys.map { Bucket.counted($0.item) }).filter { $0 > .counted(last ?? "") }
             return items.sorted().prefix(max(limit, 0)).map(\.item)
         }
     }
@@ -214,8 +214,8 @@ public final class InMemoryReservationStore: ReservationStore, Service {
     public func ledger(ofItem item: String?, after sequence: Int64, limit: Int) async throws(StoreError)
         -> [LedgerEntry]
     {
-        try await transaction(.read) { (book, _) in
-            let entries = book.ledger.lazy.filter { entry in
+        try await transaction(.read) { (tables, _) in
+            let entries = tables.ledger.lazy.filter { entry in
                 entry.sequence > sequence && item.map { $0.hasSameBytes(as: entry.bucket.item) } ?? true
             }
             return Array(entries.prefix(max(limit, 0)))
@@ -224,13 +224,13 @@ public final class InMemoryReservationStore: ReservationStore, Service {
 
     /// Checks that buckets, reservations and the ledger agree. See ``ReservationStore/audit(grace:)``.
     public func audit(grace: Duration) async throws(StoreError) -> AuditReport {
-        try await transaction(.audit) { (book, now) in book.audit(grace: grace, now: now) }
+        try await transaction(.audit) { (tables, now) in tables.audit(grace: grace, now: now) }
     }
 
     /// Deletes old idempotency keys and their results. See ``ReservationStore/forgetRequests(olderThan:limit:)``.
     public func forgetRequests(olderThan age: Duration, limit: Int) async throws(StoreError) -> Int {
-        try await transaction(.forget) { (book, now) in
-            book.forgetRequests(olderThan: now.addingTimeInterval(-(age / .seconds(1))), count: limit)
+        try await transaction(.forget) { (tables, now) in
+            tables.forgetRequests(olderThan: now.addingTimeInterval(-(age / .seconds(1))), count: limit)
         }
     }
 
@@ -269,15 +269,15 @@ extension InMemoryReservationStore: OrderStore, InventoryStore, SeatingStore {
 
     /// Reads all seats of an item, with their locations. See ``SeatingStore/seats(ofItem:)``.
     public func seats(ofItem item: String) async throws(StoreError) -> [Seat] {
-        try await transaction(.read) { (book, _) in
-            book.seats(ofItem: item).map { Seat($0.label, location: book.locations[$0]) }
+        try await transaction(.read) { (tables, _) in
+            tables.seats(ofItem: item).map { Seat($0.label, location: tables.locations[$0]) }
         }
     }
 
     /// Reads which seats of an item are free, always as a complete list. See
     /// ``SeatingStore/availability(ofSeats:since:)``.
     public func availability(ofSeats item: String, since cursor: Int64?) async throws(StoreError) -> SeatAvailability {
-        try await transaction(.read) { (book, now) in book.availability(ofSeats: item, now: now) }
+        try await transaction(.read) { (tables, now) in tables.availability(ofSeats: item, now: now) }
     }
 
     /// Ends a reservation and creates a linked one with other lines. See ``OrderStore/replace(_:)``.
@@ -289,8 +289,8 @@ extension InMemoryReservationStore: OrderStore, InventoryStore, SeatingStore {
     public func reservations(
         matching query: ReservationQuery, after last: ReservationID?, limit: Int
     ) async throws(StoreError) -> [Reservation] {
-        try await transaction(.read) { (book, now) in
-            let all = book.reservations.values.map { $0.seen(at: now) }.filter(query.matches).sorted {
+        try await transaction(.read) { (tables, now) in
+            let all = tables.reservations.values.map { $0.seen(at: now) }.filter(query.matches).sorted {
                 $0.id.uuid > $1.id.uuid
             }
             return Array(all.drop { found in last.map { found.id.uuid >= $0.uuid } ?? false }.prefix(max(limit, 0)))
@@ -299,7 +299,7 @@ extension InMemoryReservationStore: OrderStore, InventoryStore, SeatingStore {
 
     /// Reads one page of the event feed. See ``OrderStore/events(after:limit:)``.
     public func events(after cursor: Int64, limit: Int) async throws(StoreError) -> EventPage {
-        try await transaction(.read) { (book, now) in book.events(after: cursor, limit: limit, now: now) }
+        try await transaction(.read) { (tables, now) in tables.events(after: cursor, limit: limit, now: now) }
     }
 
     /// Replaces a holder with a pseudonym in reservations and the ledger. See ``OrderStore/erase(holder:pseudonym:)``.
@@ -328,8 +328,8 @@ extension InMemoryReservationStore: OrderStore, InventoryStore, SeatingStore {
     /// Reads one page of the items that have terms or were ever closed. See
     /// ``InventoryStore/itemStates(after:limit:)``.
     public func itemStates(after last: String?, limit: Int) async throws(StoreError) -> [ItemState] {
-        try await transaction(.read) { (book, _) in
-            book.items.filter { $0.key > .counted(last ?? "") }.sorted { $0.key < $1.key }.prefix(max(limit, 0))
+        try await transaction(.read) { (tables, _) in
+            tables.items.filter { $0.key > .counted(last ?? "") }.sorted { $0.key < $1.key }.prefix(max(limit, 0))
                 .map { ItemState(terms: $0.value.terms, isClosed: $0.value.isClosed) }
         }
     }
@@ -337,13 +337,13 @@ extension InMemoryReservationStore: OrderStore, InventoryStore, SeatingStore {
     /// Reads the totals of these items. See ``InventoryStore/totals(of:)``.
     public func totals(of items: [String]) async throws(StoreError) -> [ItemTotals] {
         let wanted = Set(items.map(Bucket.counted))
-        return try await transaction(.read) { (book, _) in book.totals(where: wanted.contains) }
+        return try await transaction(.read) { (tables, _) in tables.totals(where: wanted.contains) }
     }
 
     /// Reads the totals of a range of items. See ``InventoryStore/totals(from:before:limit:)``.
     public func totals(from first: String, before end: String?, limit: Int) async throws(StoreError) -> [ItemTotals] {
-        try await transaction(.read) { (book, _) in
-            let all = book.totals { item in item >= .counted(first) && end.map { item < .counted($0) } ?? true }
+        try await transaction(.read) { (tables, _) in
+            let all = tables.totals { item in item >= .counted(first) && end.map { item < .counted($0) } ?? true }
             return Array(all.prefix(max(limit, 0)))
         }
     }

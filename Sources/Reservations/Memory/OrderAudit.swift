@@ -4,36 +4,36 @@
     import Foundation
 #endif
 
-/// Checks the links of a book, and that its reservations keep to the items' terms.
+/// Checks the links in the tables, and that the reservations keep to the items' terms.
 struct OrderAudit {
-    let book: Book
+    let tables: MemoryTables
     let now: Date
     let grace: Duration
     /// Those whose place is also another seat's.
     private let doubledSeats: Set<Bucket>
 
-    init(book: Book, now: Date, grace: Duration) {
-        self.book = book
+    init(tables: MemoryTables, now: Date, grace: Duration) {
+        self.tables = tables
         self.now = now
         self.grace = grace
-        let places = Dictionary(grouping: book.locations) {
+        let places = Dictionary(grouping: tables.locations) {
             [$0.key.item, $0.value.section, $0.value.row, "\($0.value.position)"]
         }
         doubledSeats = Set(places.values.filter { $0.count > 1 }.joined().map(\.key))
     }
 
     var findings: [OrderFinding] {
-        book.reservations.values.flatMap { reservation in
+        tables.reservations.values.flatMap { reservation in
             OrderFinding.Rule.allCases.filter { isBroken($0, by: reservation) }.map { OrderFinding($0, reservation.id) }
         }
     }
 
     private func isBroken(_ rule: OrderFinding.Rule, by new: Reservation) -> Bool {
-        let old = new.replaces.flatMap { book.reservations[$0] }
+        let old = new.replaces.flatMap { tables.reservations[$0] }
         let changed = old?.state == .expired ? nil : old
         switch rule {
         case .link:
-            if let next = new.replacedBy, new.isLive || book.reservations[next]?.replaces != new.id { return true }
+            if let next = new.replacedBy, new.isLive || tables.reservations[next]?.replaces != new.id { return true }
             return new.replaces != nil && (old?.replacedBy != new.id || !new.belongs(to: old?.holder))
         case .deadline: return changed.map { new.hardDeadline > $0.hardDeadline } ?? false
         case .partialReturn:
@@ -44,7 +44,7 @@ struct OrderAudit {
         case .exchange: return new.isExchange && (old?.state != .returned || old?.reference != new.reference)
         case .saleWindow:
             return new.lines.subtracting(changed?.lines ?? []).contains { line in
-                guard line.quantity > 0, let row = book.items[.counted(line.bucket.item)] else { return false }
+                guard line.quantity > 0, let row = tables.items[.counted(line.bucket.item)] else { return false }
                 return new.createdAt > row.scheduledAt.addingTimeInterval(grace / .seconds(1))
                     && !row.terms.window.contains(new.createdAt)
             }
@@ -53,10 +53,10 @@ struct OrderAudit {
     }
 
     private func exceeds(_ item: String, _ new: Reservation, after old: Reservation?) -> Bool {
-        guard let row = book.items[.counted(item)], let limit = row.terms.limitPerBuyer,
+        guard let row = tables.items[.counted(item)], let limit = row.terms.limitPerBuyer,
             new.createdAt > row.limitedAt.addingTimeInterval(grace / .seconds(1)),
             new.lines.units(of: item) > old?.lines.units(of: item) ?? 0
         else { return false }
-        return book.units(of: item, holder: new.holder, now: now) > limit
+        return tables.units(of: item, holder: new.holder, now: now) > limit
     }
 }

@@ -70,7 +70,7 @@ final class QueueObserver: Sendable {
             metadata: ["partition": "\(partition)", "token": "\(token)", "seen": "\(seen)"])
     }
 
-    func standStill(_ partitions: [Int]) {
+    func stalled(_ partitions: [Int]) {
         guard !partitions.isEmpty else { return }
         logger.warning(
             """

@@ -42,7 +42,7 @@ public final class WaitingLine: Service, Sendable {
     private let attendance: Mutex<Attendance>
     /// Identifies this process to the store: see ``Claim/asker``.
     private let asker = Int64.random(in: 1...Int64.max)
-    private let doorway = Doorway()
+    private let submissions = SubmissionTracker()
 
     /// Creates a waiting line from a store, a queue and a lock client.
     ///
@@ -279,15 +279,15 @@ public final class WaitingLine: Service, Sendable {
     }
 
     private func measureLag() async {
-        var standstill = Standstill(patience: max(.seconds(30), configuration.intakeGrace * 2))
+        var detector = StallDetector(patience: max(.seconds(30), configuration.intakeGrace * 2))
         while await pause(.seconds(5)) {
             do throws(StoreError) {
                 let lags = try await store.lag()
                 observer.lags(lags)
                 // Asked only when somebody has waited for long, which is usual in a rush.
-                guard standstill.isPossible(lags) else { continue }
+                guard detector.isPossible(lags) else { continue }
                 let served = try await store.preparePartitions(configuration.partitions)
-                observer.standStill(standstill.note(served: served, lags, at: .now))
+                observer.stalled(detector.note(served: served, lags, at: .now))
             } catch {
                 // The store does not answer buyers that ask for their tickets, either, so their presence is not noted.
                 interruptPresence()
@@ -330,10 +330,10 @@ public final class WaitingLine: Service, Sendable {
     /// Gives up the place of a request for which no task of this process waits any more, unless another process does.
     func leave(_ ticket: Ticket) async throws(StoreError) -> QueuedRequest? {
         let name = ticket.name
-        guard doorway.leaves(name, asker: ticket.asker, { board.observers(of: name) > 0 }) else {
+        guard submissions.leaves(name, asker: ticket.asker, { board.observers(of: name) > 0 }) else {
             return try await store.requests([name]).first.flatMap { $0 }
         }
-        defer { doorway.hasLeft(name) }
+        defer { submissions.hasLeft(name) }
         return try await store.withdraw(name, asker: ticket.asker)
     }
 
@@ -351,12 +351,12 @@ public final class WaitingLine: Service, Sendable {
         }
         var claim = claim
         let name = claim.name
-        let isLeft = doorway.comes(name)
+        let isLeft = submissions.comes(name)
         // 0 for a ticket, whose place is kept. A new number while an earlier call of this name is leaving.
         claim.asker = limit == nil ? 0 : isLeft ? .random(in: 1...Int64.max) : asker
         let partition = partition(of: claim.cart)
         var isIn = false
-        defer { if let owed = doorway.hasCome(name, isIn: isIn) { giveUp(name, asker: owed) } }
+        defer { if let owed = submissions.hasCome(name, isIn: isIn) { giveUp(name, asker: owed) } }
         let (outcome, news) = try await intakes[partition].enter(claim, limits: limits(for: partition), until: limit)
         if case .waiting = outcome { isIn = true }
         return (partition, claim.asker, outcome, news)
@@ -365,7 +365,7 @@ public final class WaitingLine: Service, Sendable {
     /// For a call that left while another one was entering, which does not wait now. In a task of its own, for both may be cancelled.
     private func giveUp(_ name: RequestName, asker: Int64) {
         Task {
-            defer { doorway.hasLeft(name) }
+            defer { submissions.hasLeft(name) }
             guard board.observers(of: name) == 0 else { return }
             do throws(StoreError) {
                 _ = try await store.withdraw(name, asker: asker)

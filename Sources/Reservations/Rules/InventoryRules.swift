@@ -33,7 +33,7 @@ package struct InventoryRules {
         guard tooLow.isEmpty else { return .belowCommitments(tooLow) }
         guard !dryRun else { return .done(changes) }
         let moves = changes.map { Move(bucket: $0.bucket, kind: .stock, capacity: $0.after - ($0.before ?? 0)) }
-        try rows.book(moves, of: nil, actor: actor)
+        try rows.post(moves, of: nil, actor: actor)
         for terms in terms { try rows.write(terms) }
         try rows.write(locationsOf: levels.filter { $0.location != nil })
         return .done(changes)
@@ -67,7 +67,7 @@ package struct InventoryRules {
     package func setClosed(_ isClosed: Bool, item: String, actor: String) throws -> Bool {
         guard let first = try rows.states(ofItem: item, after: nil, limit: 1).first else { return false }
         guard try rows.restrictions(of: item).isClosed != isClosed else { return true }
-        try rows.book([Move(bucket: first.bucket, kind: .stock)], of: nil, actor: actor)
+        try rows.post([Move(bucket: first.bucket, kind: .stock)], of: nil, actor: actor)
         try rows.write(isClosed: isClosed, item: item)
         return true
     }

@@ -22,7 +22,7 @@ package struct Rules {
         let (capacity, isBeyond) = (before?.capacity ?? 0).addingReportingOverflow(change.delta)
         if isBeyond ? change.delta < 0 : capacity < committed { return .belowCommitments(committed: committed) }
         if isBeyond || capacity > change.bucket.maximumCapacity { return .aboveMaximum }
-        try rows.book([Move(bucket: change.bucket, kind: .stock, capacity: change.delta)], of: nil, actor: change.actor)
+        try rows.post([Move(bucket: change.bucket, kind: .stock, capacity: change.delta)], of: nil, actor: change.actor)
         try remember(change.request, .bucket(change.bucket))
         return .done(try state(of: change.bucket))
     }
@@ -169,7 +169,7 @@ package struct Rules {
     private func make(_ new: Reservation, actor: String, _ request: RequestKey?) throws -> ResolutionOutcome {
         try rows.insert(new)
         let states: [Reservation.State] = new.state == .held ? [.held] : [.held, .confirmed]
-        try rows.book(states.flatMap { state in new.lines.map { Move($0, to: state) } }, of: new.id, actor: actor)
+        try rows.post(states.flatMap { state in new.lines.map { Move($0, to: state) } }, of: new.id, actor: actor)
         try remember(request, .reservation(new.id))
         return .done(new)
     }
@@ -197,7 +197,7 @@ package struct Rules {
     }
 
     private func write(_ ended: Reservation, actor: String) throws {
-        try rows.book(ended.lines.map { Move($0, to: ended.state) }, of: ended.id, actor: actor)
+        try rows.post(ended.lines.map { Move($0, to: ended.state) }, of: ended.id, actor: actor)
         try rows.update(ended)
     }
 

@@ -62,7 +62,7 @@ extension StoreTransaction {
         try ids.map { try stored($0)?.lines.map(\.bucket) ?? [] }
     }
 
-    func book(_ moves: [Move], of reservation: ReservationID?, actor: String) throws {
+    func post(_ moves: [Move], of reservation: ReservationID?, actor: String) throws {
         try apply(moves, fence: 0)
         try enter(moves, of: reservation, actor: actor, fence: 0)
     }

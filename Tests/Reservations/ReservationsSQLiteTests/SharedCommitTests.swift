@@ -261,7 +261,7 @@ struct SharedCommitTests {
     }
 
     @Test("A call that is cancelled during a failed shared commit is told so, with one attempt")
-    func riderCancelled() async throws {
+    func followerCancelled() async throws {
         try await Self.withRide { _, ride in
             ride.buyers[0].cancel()
             ride.leader.cancel()

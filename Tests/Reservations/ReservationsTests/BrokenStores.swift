@@ -58,7 +58,7 @@ struct HasCompany: StoreWrapper {
     }
 }
 
-extension Book {
+extension MemoryTables {
     /// Writes a hold without asking anything: what an application does whose schema has no constraints.
     mutating func writeUnchecked(_ claim: Claim, at now: Date) {
         for line in claim.cart.lines { rows[line.bucket]?.held += line.quantity }
@@ -127,8 +127,8 @@ struct ChecksThenWrites: StoreWrapper {
         for line in claim.cart.lines.prefix(1) {
             await buckets.rendezvous(at: line.bucket).meet(available[line.bucket, default: 0] / line.quantity + 1)
         }
-        return try memory.withBook { book, now in
-            book.writeUnchecked(claim, at: now)
+        return try memory.withTables { tables, now in
+            tables.writeUnchecked(claim, at: now)
             return .held(claim.reservation(at: now))
         }
     }
@@ -140,11 +140,11 @@ struct ChecksLineByLine: StoreWrapper {
     var inner: any ReservationStore { memory }
 
     func claim(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimOutcome {
-        try memory.withBook { book, now throws(StoreError) in
-            for line in claim.cart.lines where (book.state(of: line.bucket)?.available ?? 0) < line.quantity {
-                return try book.transaction(at: now) { try Rules($0).claim(claim, by: rule) }
+        try memory.withTables { tables, now throws(StoreError) in
+            for line in claim.cart.lines where (tables.state(of: line.bucket)?.available ?? 0) < line.quantity {
+                return try tables.transaction(at: now) { try Rules($0).claim(claim, by: rule) }
             }
-            book.writeUnchecked(claim, at: now)
+            tables.writeUnchecked(claim, at: now)
             return .held(claim.reservation(at: now))
         }
     }
@@ -206,8 +206,8 @@ struct CancelsWithoutFreeing: StoreWrapper {
     func resolve(_ resolution: Resolution) async throws(StoreError) -> ResolutionOutcome {
         let outcome = try await inner.resolve(resolution)
         if case .done(let reservation) = outcome, resolution.kind == .cancel {
-            try memory.withBook { book, _ in
-                for line in reservation.lines { book.rows[line.bucket]?.held += line.quantity }
+            try memory.withTables { tables, _ in
+                for line in reservation.lines { tables.rows[line.bucket]?.held += line.quantity }
             }
         }
         return outcome
@@ -227,10 +227,10 @@ struct CountsOverdueHolds: StoreWrapper {
     var inner: any ReservationStore { memory }
 
     func claim(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimOutcome {
-        try memory.withBook { book, now throws(StoreError) in
-            let current = book.holds.count { book.reservations[$0]?.holder == claim.holder }
+        try memory.withTables { tables, now throws(StoreError) in
+            let current = tables.holds.count { tables.reservations[$0]?.holder == claim.holder }
             if let limit = claim.maximumLiveHolds, current >= limit { return .holdLimit(current: current) }
-            return try book.transaction(at: now) { try Rules($0).claim(claim.with(limit: .some(nil)), by: rule) }
+            return try tables.transaction(at: now) { try Rules($0).claim(claim.with(limit: .some(nil)), by: rule) }
         }
     }
 }
@@ -261,9 +261,9 @@ struct ConfirmsLateInSilence: StoreWrapper {
     var inner: any ReservationStore { memory }
 
     func resolve(_ resolution: Resolution) async throws(StoreError) -> ResolutionOutcome {
-        try memory.withBook { book, now in
-            if resolution.kind == .confirm, let old = book.reservations[resolution.id], old.state == .held {
-                book.reservations[resolution.id] = old.held(until: now.addingTimeInterval(60))
+        try memory.withTables { tables, now in
+            if resolution.kind == .confirm, let old = tables.reservations[resolution.id], old.state == .held {
+                tables.reservations[resolution.id] = old.held(until: now.addingTimeInterval(60))
             }
         }
         return try await inner.resolve(resolution)

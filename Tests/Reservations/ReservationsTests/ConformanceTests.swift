@@ -25,23 +25,23 @@ struct ConformanceTests {
             let (old, new) = (try #require(ids[.cancelled]), try #require(ids[.held]))
             let (sale, returned) = (try #require(ids[.confirmed]), try #require(ids[.returned]))
             switch forgery {
-            case .noSuccessor: try harness.memory.withBook { book, _ in book.reservations[old]?.replacedBy = nil }
-            case .noPredecessor: try harness.memory.withBook { book, _ in book.reservations[new]?.replaces = nil }
+            case .noSuccessor: try harness.memory.withTables { tables, _ in tables.reservations[old]?.replacedBy = nil }
+            case .noPredecessor: try harness.memory.withTables { tables, _ in tables.reservations[new]?.replaces = nil }
             case .laterDeadline: try await harness.age(old, by: .seconds(1))
             case .greaterRest:
-                try harness.memory.withBook { book, _ in
-                    book.reservations[sale]?.replaces = returned
-                    book.reservations[returned]?.replacedBy = sale
+                try harness.memory.withTables { tables, _ in
+                    tables.reservations[sale]?.replaces = returned
+                    tables.reservations[returned]?.replacedBy = sale
                 }
             case .ignoredLimit:
                 try await ShopChecker(Rig(harness)).limit("a", to: 2)
-                try harness.memory.withBook { book, _ in book.items[.counted("a")]?.limitedAt = .distantPast }
-            case .falseExchange: try harness.memory.withBook { book, _ in book.reservations[new]?.isExchange = true }
+                try harness.memory.withTables { tables, _ in tables.items[.counted("a")]?.limitedAt = .distantPast }
+            case .falseExchange: try harness.memory.withTables { tables, _ in tables.reservations[new]?.isExchange = true }
             case .ignoredWindow:
                 try await ShopChecker(Rig(harness)).schedule("hall", closes: -1)
-                try harness.memory.withBook { book, _ in book.items[.counted("hall")]?.scheduledAt = .distantPast }
+                try harness.memory.withTables { tables, _ in tables.items[.counted("hall")]?.scheduledAt = .distantPast }
             case .doubledSeat:
-                try harness.memory.withBook { book, _ in book.locations[.seat("hall", "2")]?.position = 1 }
+                try harness.memory.withTables { tables, _ in tables.locations[.seat("hall", "2")]?.position = 1 }
             }
         }
     }

@@ -28,11 +28,11 @@ struct FeedTests {
         let store = InMemoryReservationStore()
         let service = try ReservationService(store: store)
         let lines = [Line(try await service.restock(.counted("a"), by: 9, actor: "x", key: "k").bucket)]
-        let backup = try store.withBook { book, _ in book }
+        let backup = try store.withTables { tables, _ in tables }
         _ = try await service.reserve(lines, for: "ann", key: "k")
         var events = service.feed.events()
         #expect(try await events.next()?.actor == "ann")
-        try store.withBook { book, _ in book = backup }
+        try store.withTables { tables, _ in tables = backup }
         for holder in ["bob", "cid"] { _ = try await service.reserve(lines, for: holder, key: "k") }
         #expect(try await refusalCode { try await events.next() }?.name == "invalid-request")
     }

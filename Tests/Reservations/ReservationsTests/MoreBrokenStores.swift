@@ -21,8 +21,8 @@ struct RaisesFencesInVain: StoreWrapper {
     func claim(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimOutcome {
         let outcome = try await inner.claim(claim, by: rule)
         if case .fenced(let token) = rule, case .short = outcome {
-            try memory.withBook { book, _ in
-                for bucket in claim.cart.buckets { book.rows[bucket]?.fence = token }
+            try memory.withTables { tables, _ in
+                for bucket in claim.cart.buckets { tables.rows[bucket]?.fence = token }
             }
         }
         return outcome
@@ -55,8 +55,8 @@ struct CountsHoldsApart: StoreWrapper {
     var inner: any ReservationStore { memory }
 
     func claim(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimOutcome {
-        let current = try memory.withBook { book, _ in
-            book.holds.count { book.reservations[$0]?.holder == claim.holder }
+        let current = try memory.withTables { tables, _ in
+            tables.holds.count { tables.reservations[$0]?.holder == claim.holder }
         }
         if let limit = claim.maximumLiveHolds, current >= limit { return .holdLimit(current: current) }
         if let limit = claim.maximumLiveHolds { await rendezvous.meet(limit + 1) }
@@ -75,10 +75,10 @@ struct ReadsThenWritesSums: StoreWrapper {
         let states = try await inner.states(of: claim.cart.buckets)
         let held = Dictionary(states.map { ($0.bucket, $0.held) }, uniquingKeysWith: { $1 })
         guard await rendezvous.meet(2) else { return try await inner.claim(claim, by: rule) }
-        let reservation = try memory.withBook { book, now in
-            book.writeReservation(of: claim, at: now)
+        let reservation = try memory.withTables { tables, now in
+            tables.writeReservation(of: claim, at: now)
             for line in claim.cart.lines {
-                book.rows[line.bucket]?.held = held[line.bucket, default: 0] + line.quantity
+                tables.rows[line.bucket]?.held = held[line.bucket, default: 0] + line.quantity
             }
             return claim.reservation(at: now)
         }
@@ -111,7 +111,7 @@ struct RecordsApart: StoreWrapper {
 
     func claim(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimOutcome {
         guard let request = claim.request else { return try await inner.claim(claim, by: rule) }
-        let known = try memory.withBook { book, _ in book.requests[request.name] }
+        let known = try memory.withTables { tables, _ in tables.requests[request.name] }
         if case .reservation(let id) = known?.state, let found = try await inner.reservation(id, holder: nil) {
             return .replayed(found)
         }
@@ -120,7 +120,7 @@ struct RecordsApart: StoreWrapper {
         if mishap == .death, crashes.add() == 1 {
             throw StoreError(.unavailable, "The process died.", effect: .unknown)
         }
-        try memory.withBook { book, now in book.write(RequestRow(request, .reservation(claim.id), since: now)) }
+        try memory.withTables { tables, now in tables.write(RequestRow(request, .reservation(claim.id), since: now)) }
         return outcome
     }
 }
@@ -133,7 +133,7 @@ struct RecordsRefusals: StoreWrapper {
     func claim(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimOutcome {
         let outcome = try await inner.claim(claim, by: rule)
         if case .short = outcome, let request = claim.request {
-            try memory.withBook { book, now in book.write(RequestRow(request, .bucket(.counted("refused")), since: now))
+            try memory.withTables { tables, now in tables.write(RequestRow(request, .bucket(.counted("refused")), since: now))
             }
         }
         return outcome
@@ -160,9 +160,9 @@ struct HoldsInPart: StoreWrapper {
     func claim(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimOutcome {
         let outcome = try await inner.claim(claim, by: rule)
         if case .short(let shortages) = outcome {
-            try memory.withBook { book, _ in
+            try memory.withTables { tables, _ in
                 for line in claim.cart.lines where !shortages.contains(where: { $0.bucket == line.bucket }) {
-                    book.rows[line.bucket]?.held += line.quantity
+                    tables.rows[line.bucket]?.held += line.quantity
                 }
             }
         }
@@ -170,14 +170,14 @@ struct HoldsInPart: StoreWrapper {
     }
 }
 
-/// Changes counters without a line in the book.
+/// Changes counters without an entry in the ledger.
 struct KeepsNoLedger: StoreWrapper {
     let memory: InMemoryReservationStore
     var inner: any ReservationStore { memory }
 
     func resolve(_ resolution: Resolution) async throws(StoreError) -> ResolutionOutcome {
         let outcome = try await inner.resolve(resolution)
-        if case .done = outcome { try memory.withBook { book, _ in _ = book.ledger.popLast() } }
+        if case .done = outcome { try memory.withTables { tables, _ in _ = tables.ledger.popLast() } }
         return outcome
     }
 }
@@ -189,8 +189,8 @@ struct ExpiresTwice: StoreWrapper {
 
     func expire(_ buckets: [Bucket]?, limit: Int) async throws(StoreError) -> [Reservation] {
         let ended = try await inner.expire(buckets, limit: limit)
-        try memory.withBook { book, _ in
-            for line in ended.flatMap(\.lines) { book.rows[line.bucket]?.held -= line.quantity }
+        try memory.withTables { tables, _ in
+            for line in ended.flatMap(\.lines) { tables.rows[line.bucket]?.held -= line.quantity }
         }
         return ended
     }

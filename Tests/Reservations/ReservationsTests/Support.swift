@@ -15,10 +15,10 @@ struct MemoryHarness: StoreHarness {
     }
 
     func age(_ id: ReservationID, by duration: Duration) async throws {
-        try memory.withBook { book, _ in
-            guard let old = book.reservations[id] else { return }
+        try memory.withTables { tables, _ in
+            guard let old = tables.reservations[id] else { return }
             let seconds = -(duration / .seconds(1))
-            book.reservations[id] = Reservation(
+            tables.reservations[id] = Reservation(
                 id: old.id, holder: old.holder, lines: old.lines, state: old.state,
                 expiresAt: old.expiresAt.addingTimeInterval(seconds),
                 hardDeadline: old.hardDeadline.addingTimeInterval(seconds),
@@ -30,10 +30,10 @@ struct MemoryHarness: StoreHarness {
     }
 
     func ageRequests(by duration: Duration) async throws {
-        try memory.withBook { book, _ in
-            for var row in book.requests.values {
+        try memory.withTables { tables, _ in
+            for var row in tables.requests.values {
                 row.since.addTimeInterval(-(duration / .seconds(1)))
-                book.write(row)
+                tables.write(row)
             }
         }
     }

@@ -44,39 +44,39 @@ struct PartitionOwner {
         let size = BatchSize(maximum: line.configuration.maximumBatch, time: line.configuration.batchTime)
         // Give the lease up in good order, before the lock client ends it after `maximumHold`.
         let end = line.locks.maximumHold.map { ContinuousClock.now + $0 / 2 }
-        // Buyers show their presence to the queue, whichever process owns the line: reigns may be shorter than `silence`.
-        var reign = Reign(lease, size: size, listeningSince: line.presentSince(), until: end)
+        // Buyers show their presence to the queue, whichever process owns the line: ownerships may be shorter than `silence`.
+        var ownership = Ownership(lease, size: size, listeningSince: line.presentSince(), until: end)
         let result: Result<Void, any Error>
         do {
-            try await decide(&reign)
+            try await decide(&ownership)
             result = .success(())
         } catch {
             result = .failure(error)
         }
-        await reign.announcement?.value
+        await ownership.announcement?.value
         try result.get()
     }
 
-    private func decide(_ reign: inout Reign) async throws {
+    private func decide(_ ownership: inout Ownership) async throws {
         while !Task.isCancelled {
             do {
-                guard try await takeOver(&reign) else { return }
-                while !reign.isOver, try await serve(&reign) {}
+                guard try await takeOver(&ownership) else { return }
+                while !ownership.isOver, try await serve(&ownership) {}
                 return
             } catch let error as QueueError {
                 // If only this line has a problem, buyers in the other lines can still show their presence.
                 if error.code == .unavailable { line.interruptPresence() }
-                try await recover(from: error, "The queue cannot be read", &reign)
+                try await recover(from: error, "The queue cannot be read", &ownership)
             } catch let error as StoreError {
                 // The batch may be too much for one transaction, so make it smaller: a timeout must not stop the line.
-                if error.code == .busy { reign.size.halve() }
-                try await recover(from: error, "The store cannot decide on a batch", &reign)
+                if error.code == .busy { ownership.size.halve() }
+                try await recover(from: error, "The store cannot decide on a batch", &ownership)
             }
         }
     }
 
     /// The state of an owner.
-    struct Reign {
+    struct Ownership {
         let lease: Lease
         var token: Int64 { lease.fencingToken }
         /// When to give up the lock, for another process or for this one again.
@@ -108,95 +108,95 @@ struct PartitionOwner {
         }
     }
 
-    private func recover(from error: any Error, _ sentence: String, _ reign: inout Reign) async throws {
+    private func recover(from error: any Error, _ sentence: String, _ ownership: inout Ownership) async throws {
         // Cancellation is no failure.
         try Task.checkCancellation()
-        reign.failures += 1
+        ownership.failures += 1
         // Callers may have been unable to show their presence.
-        reign.listeningSince = line.now()
+        ownership.listeningSince = line.now()
         line.observer.trouble(sentence, error)
-        guard await RetryDelay(shortest: .milliseconds(20), longest: .seconds(1)).wait(after: reign.failures) else {
+        guard await RetryDelay(shortest: .milliseconds(20), longest: .seconds(1)).wait(after: ownership.failures) else {
             throw CancellationError()
         }
     }
 
     /// Finds the position to go on from. `false` when another owner has a greater token.
-    private func takeOver(_ reign: inout Reign) async throws -> Bool {
-        switch try await store.takePartition(partition, token: reign.token) {
+    private func takeOver(_ ownership: inout Ownership) async throws -> Bool {
+        switch try await store.takePartition(partition, token: ownership.token) {
         case .staleFence(let seen):
             // The lease is valid, but the store has seen a greater token: Redis has lost its tokens. Raise them, and
             // give up: the next owner gets a greater one.
-            line.observer.staleToken(partition, token: reign.token, seen: seen)
-            await line.locks.raiseTokens(of: reign.lease, above: seen)
+            line.observer.staleToken(partition, token: ownership.token, seen: seen)
+            await line.locks.raiseTokens(of: ownership.lease, above: seen)
             try await Task.sleep(for: .seconds(1))
             return false
         case .taken(let position, let served):
-            (reign.position, reign.served) = (position, served)
+            (ownership.position, ownership.served) = (position, served)
         }
-        line.observer.took(partition, token: reign.token)
-        return try await hasLostEntries(reign) ? rewind(&reign) : true
+        line.observer.took(partition, token: ownership.token)
+        return try await hasLostEntries(ownership) ? rewind(&ownership) : true
     }
 
     /// If the queue's last entry is before our position, the queue has lost its entries.
-    private func hasLostEntries(_ reign: Reign) async throws -> Bool {
-        try await queue.lastPosition(of: partition) ?? .start < reign.position
+    private func hasLostEntries(_ ownership: Ownership) async throws -> Bool {
+        try await queue.lastPosition(of: partition) ?? .start < ownership.position
     }
 
     /// Puts all waiting requests into the queue again, and restarts there. `false` when another process owns the line.
-    private func rewind(_ reign: inout Reign) async throws -> Bool {
+    private func rewind(_ ownership: inout Ownership) async throws -> Bool {
         // It would trim the new entries.
-        await reign.announcement?.value
-        guard try await store.rewind(partition, token: reign.token) else { return false }
-        reign.position = .start
-        reign.requeued = []
+        await ownership.announcement?.value
+        guard try await store.rewind(partition, token: ownership.token) else { return false }
+        ownership.position = .start
+        ownership.requeued = []
         line.observer.queueLost(partition)
-        try await requeue(through: .max, longerThan: .zero, &reign)
+        try await requeue(through: .max, longerThan: .zero, &ownership)
         return true
     }
 
     // MARK: One batch
 
     /// `false` when somebody else owns the line.
-    private func serve(_ reign: inout Reign) async throws -> Bool {
+    private func serve(_ ownership: inout Ownership) async throws -> Bool {
         let entries = try await queue.read(
-            partition, after: reign.position, limit: reign.size.limit, wait: .seconds(1))
+            partition, after: ownership.position, limit: ownership.size.limit, wait: .seconds(1))
         guard !entries.isEmpty else {
-            reign.failures = 0
+            ownership.failures = 0
             // Check this before requests are put there again: new entries beyond our position would hide the loss.
-            if try await hasLostEntries(reign) { return try await rewind(&reign) }
+            if try await hasLostEntries(ownership) { return try await rewind(&ownership) }
             // The queue is empty: requests that still wait in the store are missing from it.
-            reign.requeued = []
-            try await requeue(through: .max, longerThan: line.configuration.intakeGrace, &reign)
+            ownership.requeued = []
+            try await requeue(through: .max, longerThan: line.configuration.intakeGrace, &ownership)
             return true
         }
-        let (start, before) = (ContinuousClock.now, reign.served)
-        let next = try await next(entries, reign)
-        var batches = [Batch(turns: try await turns(for: next, reign))]
+        let (start, before) = (ContinuousClock.now, ownership.served)
+        let next = try await next(entries, ownership)
+        var batches = [Batch(turns: try await turns(for: next, ownership))]
         var decided: [RequestName] = []
         while !batches.isEmpty {
             let batch = batches.removeFirst()
-            switch try await decide(batch, reign) {
+            switch try await decide(batch, ownership) {
             case .superseded: return false
             case .split(let halves): batches = halves + batches
             case .decided(let served, let verdicts, let through):
-                (reign.position, reign.served) = (through, max(reign.served, served))
+                (ownership.position, ownership.served) = (through, max(ownership.served, served))
                 decided += verdicts.map(\.request)
                 line.observer.decided(verdicts, in: partition)
                 line.board.settle(verdicts, in: partition, served: served)
                 await bury(verdicts)
             }
         }
-        reign.failures = 0
-        reign.requeued.subtract(next.map(\.entry.request))
-        if reign.position >= reign.requeuedThrough { reign.requeued = [] }
+        ownership.failures = 0
+        ownership.requeued.subtract(next.map(\.entry.request))
+        if ownership.position >= ownership.requeuedThrough { ownership.requeued = [] }
         // Count those who left the line, too: buyers' positions are differences of numbers, and include them.
         let progress = QueueProgress(
-            served: reign.served, decided: max(decided.count, Int(clamping: reign.served - before)), took: .now - start)
-        reign.size.note(next.count, took: progress.took)
-        await note(progress, decided, &reign)
-        if .now - reign.sweptAt > line.configuration.intakeGrace {
+            served: ownership.served, decided: max(decided.count, Int(clamping: ownership.served - before)), took: .now - start)
+        ownership.size.note(next.count, took: progress.took)
+        await note(progress, decided, &ownership)
+        if .now - ownership.sweptAt > line.configuration.intakeGrace {
             // The line has passed their numbers: they are missing from the queue.
-            try await requeue(through: reign.served, longerThan: line.configuration.intakeGrace, &reign)
+            try await requeue(through: ownership.served, longerThan: line.configuration.intakeGrace, &ownership)
         }
         return true
     }
@@ -206,41 +206,41 @@ struct PartitionOwner {
 
     /// What was read, and before each entry the requests with smaller numbers that are missing from the queue: or newcomers would take what
     /// others have waited for. As many as one transaction takes; the rest is read again.
-    private func next(_ entries: [QueueEntry], _ reign: Reign) async throws -> [Place] {
-        var missed = try await missed(among: entries, reign)[...]
+    private func next(_ entries: [QueueEntry], _ ownership: Ownership) async throws -> [Place] {
+        var missed = try await missed(among: entries, ownership)[...]
         var next: [Place] = []
         for entry in entries {
-            let position = next.last?.position ?? reign.position
+            let position = next.last?.position ?? ownership.position
             while let first = missed.first, first.number < entry.number {
                 next.append((position, QueueEntry(position: .start, request: first.name, number: first.number)))
                 missed.removeFirst()
             }
             next.append((entry.position, entry))
         }
-        return Array(next.prefix(reign.size.limit))
+        return Array(next.prefix(ownership.size.limit))
     }
 
     /// Requests that wait with smaller numbers than one that was read, and are not in the queue: it has lost them, or gets them a moment
     /// later.
-    private func missed(among entries: [QueueEntry], _ reign: Reign) async throws -> [WaitingRequest] {
-        let numbers = Set(entries.map(\.number).filter { $0 > reign.served })
+    private func missed(among entries: [QueueEntry], _ ownership: Ownership) async throws -> [WaitingRequest] {
+        let numbers = Set(entries.map(\.number).filter { $0 > ownership.served })
         // Mostly they are the next ones.
-        guard let last = numbers.max(), last - reign.served > numbers.count else { return [] }
+        guard let last = numbers.max(), last - ownership.served > numbers.count else { return [] }
         let read = Set(entries.map(\.request))
         return try await store.waiting(
-            in: partition, after: reign.served, through: last, longerThan: .zero,
-            limit: reign.size.limit + entries.count
+            in: partition, after: ownership.served, through: last, longerThan: .zero,
+            limit: ownership.size.limit + entries.count
         ).filter { !read.contains($0.name) }
     }
 
     private func turns(
-        for places: [Place], _ reign: Reign
+        for places: [Place], _ ownership: Ownership
     ) async throws -> [(QueuePosition, QueueBatch.Turn)] {
         var silent: Set<RequestName> = []
         if let silence = line.configuration.silence {
             // Always ask, even if the answer is not used: the queue sees its clock jump only if it reads it regularly.
             let found = try await queue.silent(among: places.map(\.entry), of: partition, for: silence)
-            if line.now() - max(reign.listeningSince, line.presentSince()) > silence { silent = found }
+            if line.now() - max(ownership.listeningSince, line.presentSince()) > silence { silent = found }
         }
         return places.map { position, entry in
             let treatment: QueueBatch.Treatment = silent.contains(entry.request) ? .skip : .decide
@@ -260,14 +260,14 @@ struct PartitionOwner {
         case superseded
     }
 
-    private func decide(_ batch: Batch, _ reign: Reign) async throws -> Step {
+    private func decide(_ batch: Batch, _ ownership: Ownership) async throws -> Step {
         guard let through = batch.turns.last?.position else { return .split([]) }
         var looks = 0
         var end: ContinuousClock.Instant?
         var isFinal = false
         while true {
             let attempt = QueueBatch(
-                partition: partition, token: reign.token, from: reign.position, through: through,
+                partition: partition, token: ownership.token, from: ownership.position, through: through,
                 turns: batch.turns.map(\.turn), isFinal: isFinal)
             do throws(StoreError) {
                 switch try await store.decide(attempt) {
@@ -343,13 +343,13 @@ struct PartitionOwner {
         }
     }
 
-    private func note(_ progress: QueueProgress, _ decided: [RequestName], _ reign: inout Reign) async {
+    private func note(_ progress: QueueProgress, _ decided: [RequestName], _ ownership: inout Ownership) async {
         line.board.note(progress, of: partition)
         // Announce while the next batch is decided, one at a time. Unstructured, since a committed batch must be
         // announced even if the lease is lost meanwhile; `own` waits for it.
-        await reign.announcement?.value
-        let position = reign.position
-        reign.announcement = Task { await announce(progress, through: position, decided) }
+        await ownership.announcement?.value
+        let position = ownership.position
+        ownership.announcement = Task { await announce(progress, through: position, decided) }
     }
 
     /// Tells other processes, and trims the queue. A failure of either is only logged.
@@ -370,17 +370,17 @@ struct PartitionOwner {
 
     /// Puts waiting requests that are missing from the queue there again, the oldest first. Some may be in it after
     /// all: a second entry does nothing.
-    private func requeue(through last: Int64, longerThan age: Duration, _ reign: inout Reign) async throws {
-        reign.sweptAt = .now
+    private func requeue(through last: Int64, longerThan age: Duration, _ ownership: inout Ownership) async throws {
+        ownership.sweptAt = .now
         var number: Int64 = 0
         while !Task.isCancelled {
             let found = try await store.waiting(
                 in: partition, after: number, through: last, longerThan: age, limit: Self.requeueLimit)
-            let missing = found.filter { !reign.requeued.contains($0.name) }
+            let missing = found.filter { !ownership.requeued.contains($0.name) }
             if !missing.isEmpty {
                 try await queue.append(missing, to: partition)
-                reign.requeued.formUnion(missing.map(\.name))
-                reign.requeuedThrough = try await queue.lastPosition(of: partition) ?? .start
+                ownership.requeued.formUnion(missing.map(\.name))
+                ownership.requeuedThrough = try await queue.lastPosition(of: partition) ?? .start
                 line.observer.requeued(missing.count, partition)
             }
             guard found.count == Self.requeueLimit, let furthest = found.last?.number else { return }

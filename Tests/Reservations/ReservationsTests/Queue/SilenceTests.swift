@@ -140,10 +140,10 @@ struct SilenceTests {
     }
 
     @Test(
-        "An owner whose reigns are shorter than the silence skips silent buyers, too, but not after an outage of the queue",
+        "An owner whose ownerships are shorter than the silence skips silent buyers, too, but not after an outage of the queue",
         arguments: [false, true])
-    func shortReigns(isAfterOutage: Bool) async throws {
-        let (hand, store) = (Hand(), LongReignTests.CountedStore())
+    func shortOwnerships(isAfterOutage: Bool) async throws {
+        let (hand, store) = (Hand(), LongOwnershipTests.CountedStore())
         var configuration = RedisLocks.Configuration()
         configuration.maximumHold = .seconds(2)
         (configuration.ttl, configuration.maximumTTL) = (.seconds(1), .seconds(1))
@@ -159,7 +159,7 @@ struct SilenceTests {
             let before = store.takeovers
             if isAfterOutage { queue.failures.add(1) }
             // The first of them may have begun before that, and another is the recovery from the outage.
-            try await waitUntil("a later reign has begun") { store.takeovers >= before + 3 }
+            try await waitUntil("a later ownership has begun") { store.takeovers >= before + 3 }
             #expect(try await rig.outcome(of: "silent") == (isAfterOutage ? "held" : "turn-missed"))
             #expect(try await rig.outcome(of: "present") == "held")
         }

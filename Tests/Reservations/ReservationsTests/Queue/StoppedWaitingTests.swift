@@ -169,14 +169,14 @@ struct StoppedWaitingTests {
 
     @Test("is not taken out of the line, having come back, by what an earlier call owed")
     func owedWithdrawal() {
-        let (name, doorway) = (RequestName(caller: "ann", key: "k"), Doorway())
-        #expect(!doorway.comes(name))
-        #expect(!doorway.leaves(name, asker: 7) { false }, "another call is entering")
-        #expect(doorway.hasCome(name, isIn: false) == 7)
-        #expect(doorway.comes(name), "a new call gets an asker of its own")
-        doorway.hasLeft(name)
-        #expect(doorway.hasCome(name, isIn: true) == nil)
-        #expect(!doorway.comes(name))
+        let (name, submissions) = (RequestName(caller: "ann", key: "k"), SubmissionTracker())
+        #expect(!submissions.comes(name))
+        #expect(!submissions.leaves(name, asker: 7) { false }, "another call is entering")
+        #expect(submissions.hasCome(name, isIn: false) == 7)
+        #expect(submissions.comes(name), "a new call gets an asker of its own")
+        submissions.hasLeft(name)
+        #expect(submissions.hasCome(name, isIn: true) == nil)
+        #expect(!submissions.comes(name))
     }
 
     @Test("while another call of the same buyer comes, which then fails, leaves nothing in the line")

@@ -2,7 +2,7 @@ import Synchronization
 
 /// Counts the calls of this process that are entering or leaving a line. To the store, calls of one process under the
 /// same name look alike: a call that leaves must not withdraw the request of one that has just entered.
-final class Doorway: Sendable {
+final class SubmissionTracker: Sendable {
     private struct Count {
         var coming = 0
         var leaving = 0

@@ -1,5 +1,5 @@
 /// Finds lines in which requests wait and none is decided.
-package struct Standstill {
+package struct StallDetector {
     /// How long a line may stand still unreported.
     private let patience: Duration
     /// Up to which number a line was served, and since when it was no further.

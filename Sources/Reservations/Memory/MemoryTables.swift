@@ -5,7 +5,7 @@
 #endif
 
 /// The tables of the in-memory store. Tests write to them as one may write to a database by hand, and so break the rules.
-package struct Book: Sendable {
+package struct MemoryTables: Sendable {
     /// One bucket.
     package struct Row: Sendable {
         package var capacity = 0

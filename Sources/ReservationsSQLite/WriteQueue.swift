@@ -3,7 +3,7 @@ import Reservations
 import Synchronization
 
 /// The changes of a waiting call, which another call may commit in its own transaction.
-protocol Passenger: Sendable {
+protocol PendingWrite: Sendable {
     /// Writes inside that transaction. Returns whether to keep the changes.
     func write(_ db: Database) throws -> Bool
     /// Nobody knows what became of the transaction.
@@ -12,7 +12,7 @@ protocol Passenger: Sendable {
 
 /// The line of this process's calls that want to write: first come, first served, with a maximum length, and a deadline
 /// for each call. A call that waits here holds no thread.
-final class WriterLine: Sendable {
+final class WriteQueue: Sendable {
     fileprivate enum Entry {
         case turn, over, full, late, cancelled
     }
@@ -20,13 +20,13 @@ final class WriterLine: Sendable {
     fileprivate struct Waiter {
         let call: BusyWait.Call
         /// `nil` for a call that must commit alone.
-        var passenger: (any Passenger)?
+        var pendingWrite: (any PendingWrite)?
         let continuation: CheckedContinuation<Entry, Never>
     }
 
     /// A call that was taken out of the line to join a transaction. It still waits: answer it, or put it back, once.
-    struct Rider {
-        let passenger: any Passenger
+    struct Follower {
+        let pendingWrite: any PendingWrite
         fileprivate let waiter: Waiter
 
         /// Its changes are committed, or it made none.
@@ -34,7 +34,7 @@ final class WriterLine: Sendable {
 
         /// Nobody knows whether its changes are committed.
         func isLost(_ error: StoreError) {
-            passenger.isLost(error.after(attempts: waiter.call.attempts))
+            pendingWrite.isLost(error.after(attempts: waiter.call.attempts))
             isOver()
         }
     }
@@ -56,15 +56,15 @@ final class WriterLine: Sendable {
 
     /// Returns when it is the call's turn, which ``leave()`` ends, or when another call has committed it.
     ///
-    /// - Parameter passenger: `nil` for a call that must commit alone.
+    /// - Parameter pendingWrite: `nil` for a call that must commit alone.
     /// - Returns: whether it is its turn: otherwise all is done.
-    func enter(_ call: BusyWait.Call, _ passenger: (any Passenger)?) async throws(StoreError) -> Bool {
+    func enter(_ call: BusyWait.Call, _ pendingWrite: (any PendingWrite)?) async throws(StoreError) -> Bool {
         let isFree = state.withLock { state in
             defer { state.isTaken = true }
             return !state.isTaken
         }
         if isFree { return true }
-        switch await wait(call, passenger) {
+        switch await wait(call, pendingWrite) {
         case .turn: return true
         case .over: return false
         case .full:
@@ -77,7 +77,7 @@ final class WriterLine: Sendable {
         }
     }
 
-    private func wait(_ call: BusyWait.Call, _ passenger: (any Passenger)?) async -> Entry {
+    private func wait(_ call: BusyWait.Call, _ pendingWrite: (any PendingWrite)?) async -> Entry {
         let alarm = Task {
             try await Task.sleep(until: call.deadline, clock: .continuous)
             self.dismiss(call, .late)
@@ -85,7 +85,7 @@ final class WriterLine: Sendable {
         defer { alarm.cancel() }
         return await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
-                let waiter = Waiter(call: call, passenger: passenger, continuation: continuation)
+                let waiter = Waiter(call: call, pendingWrite: pendingWrite, continuation: continuation)
                 let entry = state.withLock { $0.append(waiter, maximumWaiters) }
                 if let entry { continuation.resume(returning: entry) }
             }
@@ -104,32 +104,32 @@ final class WriterLine: Sendable {
     }
 
     /// The next call, if it may join the transaction of the one whose turn it is.
-    func takePassenger() -> Rider? {
+    func takePendingWrite() -> Follower? {
         state.withLock { state in
-            guard let next = state.waiting.first, let passenger = next.passenger, !next.call.isCancelled else {
+            guard let next = state.waiting.first, let pendingWrite = next.pendingWrite, !next.call.isCancelled else {
                 return nil
             }
             state.waiting.removeFirst()
             next.call.countTry()
-            return Rider(passenger: passenger, waiter: next)
+            return Follower(pendingWrite: pendingWrite, waiter: next)
         }
     }
 
     /// Calls that were not committed return to the front of the line, however many wait.
     ///
     /// - Parameter isAlone: whether each must commit alone from now on, since one of them may be faulty.
-    func putBack(_ riders: [Rider], isAlone: Bool) {
-        guard !riders.isEmpty else { return }
+    func putBack(_ followers: [Follower], isAlone: Bool) {
+        guard !followers.isEmpty else { return }
         let gone = state.withLock { state in
             var (back, gone): ([Waiter], [(Waiter, Entry)]) = ([], [])
-            for var waiter in riders.map(\.waiter) {
+            for var waiter in followers.map(\.waiter) {
                 // A timeout or cancellation meanwhile did not find the call.
                 if waiter.call.isCancelled {
                     gone.append((waiter, .cancelled))
                 } else if waiter.call.isLate {
                     gone.append((waiter, .late))
                 } else {
-                    if isAlone { waiter.passenger = nil }
+                    if isAlone { waiter.pendingWrite = nil }
                     back.append(waiter)
                 }
             }
@@ -150,9 +150,9 @@ final class WriterLine: Sendable {
     }
 }
 
-extension WriterLine.State {
+extension WriteQueue.State {
     /// The answer, if it is known at once; `nil` if the call waits.
-    fileprivate mutating func append(_ waiter: WriterLine.Waiter, _ maximum: Int) -> WriterLine.Entry? {
+    fileprivate mutating func append(_ waiter: WriteQueue.Waiter, _ maximum: Int) -> WriteQueue.Entry? {
         if waiter.call.isCancelled { return .cancelled }
         // Even if the call is late: nobody was before it, so it may try once.
         if !isTaken {

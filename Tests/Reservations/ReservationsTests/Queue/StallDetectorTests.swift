@@ -2,28 +2,28 @@ import Reservations
 import Testing
 
 @Suite("Waiting lines that stand still")
-struct StandstillTests {
+struct StallDetectorTests {
     @Test("A line in which somebody waits and nobody is served is told of, again and again")
     func tells() {
         let start = ContinuousClock.now
-        var standstill = Standstill(patience: .seconds(30))
+        var detector = StallDetector(patience: .seconds(30))
         let lags = [
             LineLag(waiting: 3, oldest: .seconds(40)), LineLag(waiting: 3, oldest: .seconds(400)),
             LineLag(waiting: 0, oldest: nil),
         ]
-        let isPossible = standstill.isPossible(lags)
+        let isPossible = detector.isPossible(lags)
         #expect(isPossible)
         // The second one moves, and in the third nobody waits.
-        let look = { (clock: inout Standstill, second: Int64) in
+        let look = { (clock: inout StallDetector, second: Int64) in
             clock.note(served: [7, second, 9], lags, at: start + .seconds(second))
         }
-        let told = (0..<14).map { look(&standstill, Int64($0) * 5) }
+        let told = (0..<14).map { look(&detector, Int64($0) * 5) }
         #expect(told.enumerated().filter { !$0.element.isEmpty }.map(\.offset) == [6, 12])
         #expect(told[6] == [0] && told[12] == [0])
-        let isStill = standstill.isPossible([
+        let isStill = detector.isPossible([
             LineLag(waiting: 9, oldest: .seconds(29)), LineLag(waiting: 0, oldest: nil),
         ])
-        let later = look(&standstill, 70)
+        let later = look(&detector, 70)
         #expect(!isStill && later == [], "It begins anew.")
     }
 }

@@ -9,8 +9,8 @@ import TestSupport
 import Testing
 
 /// A line's owner has a lock, and locks may not be held for ever.
-@Suite("Long reigns", .timeLimit(.minutes(5)))
-struct LongReignTests {
+@Suite("Long ownerships", .timeLimit(.minutes(5)))
+struct LongOwnershipTests {
     /// Counts who takes the line over.
     final class CountedStore: QueueingStoreWrapper {
         let queueing: any QueueingReservationStore = InMemoryReservationStore()

@@ -4,7 +4,7 @@
     import Foundation
 #endif
 
-extension Book {
+extension MemoryTables {
     package func audit(grace: Duration, now: Date) -> AuditReport {
         var findings: [AuditReport.Finding] = []
         let held = sums { $0.state == .held }
@@ -43,7 +43,7 @@ extension Book {
         // The gravest first, for there is room for some only.
         findings += strayRequests() + overdue(before: now.addingTimeInterval(-(grace / .seconds(1))))
         return AuditReport(
-            findings: findings, orderFindings: OrderAudit(book: self, now: now, grace: grace).findings,
+            findings: findings, orderFindings: OrderAudit(tables: self, now: now, grace: grace).findings,
             buckets: rows.count, reservations: reservations.count)
     }
 

@@ -76,9 +76,8 @@ public struct BenchCommand: AsyncParsableCommand {
         if let seconds { options.seconds = seconds }
         options.peersPython = peersPython
         options.service = service
-        if let against {
-            options.builds = zip(["library", "library at \(against)"], clients).map { Build(name: $0, program: $1) }
-        }
+        options.clients = zip(["library", "library at \(against ?? "")"], clients).map { Build(name: $0, program: $1) }
+        if against != nil { options.builds = options.clients }
         return options
     }
 

@@ -28,7 +28,7 @@ struct Main {
         guard words.count >= 8, let seconds = Double(words[4]), let buyers = Int(words[5]), let count = Int(words[6]),
             let processes = Int(words[7])
         else {
-            throw Failure(message: "This program is for scripts/bench --against.")
+            throw Failure(message: "This program is for scripts/bench.")
         }
         var lockSettings = RedisLocks.Configuration()
         // As in the harness: the server may belong to a fleet that runs.

@@ -11,6 +11,8 @@ struct RunOptions: Sendable, Equatable {
     var service: String?
     /// The libraries that run in processes of their own: that of this program, or with `--against` ours and then the other one.
     var builds = [Build(name: "library", program: ContenderProcess.ownProgram)]
+    /// The builds of Benchmarks/Against: ours, and with `--against` also the other one.
+    var clients: [Build] = []
 
     var isComparison: Bool { builds.count > 1 }
 

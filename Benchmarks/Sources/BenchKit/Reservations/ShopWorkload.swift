@@ -1,10 +1,10 @@
 import Foundation
 import TestSupport
 
-/// Holds per second with two versions of the library, in alternating rounds: `--against`.
+/// Measures shops that run in processes of their own, with one version of the library, or with two in alternating rounds.
 ///
 /// Each round of each version has new processes of `reservation-client`, on a new schema with that version's functions.
-struct VersionComparison {
+struct ShopWorkload {
     private struct Situation {
         let title: String
         let buyers: Int
@@ -14,6 +14,8 @@ struct VersionComparison {
         var options: [String] = []
         var strategies: [String] = ["atomic", "locked"]
         var store: Store = .postgreSQL
+        /// Whether it is a point in the chart of the rate against the number of processes.
+        var isCharted: Bool = false
     }
 
     private enum Store {
@@ -32,7 +34,25 @@ struct VersionComparison {
         var mebibytes: Double = 0
     }
 
-    private static let situations: [Situation] = [
+    static let workload: Workload = Workload(
+        name: "shop", title: "Confirmed carts per second in several processes", nodes: 1, isDefault: false
+    ) { context in
+        guard !context.options.clients.isEmpty else {
+            throw BenchmarkError("The workload shop needs its client built; use it through scripts/bench.")
+        }
+        return try await ShopWorkload(name: "shop", context: context).run(ordinary)
+    }
+
+    private static let ordinary: [Situation] = [1, 2, 4, 8, 16].map { count in
+        var situation: Situation = carts(count == 1 ? "1 process" : "\(count) processes", processes: count, options: ["confirm"])
+        situation.isCharted = true
+        return situation
+    } + [
+        carts("4 processes", processes: 4, options: ["confirm"], strategies: ["pessimistic", "optimistic"]),
+        carts("SQLite, 1 process", processes: 1, options: ["confirm"], store: .sqlite),
+    ]
+
+    private static let compared: [Situation] = [
         Situation(
             title: "one item, 512 buyers", buyers: 512, items: 1,
             strategies: ["atomic", "pessimistic", "optimistic", "locked"]),
@@ -63,9 +83,12 @@ struct VersionComparison {
             options: ["zipf", "carts"] + options, strategies: strategies, store: store)
     }
 
+    let name: String
     let context: Context
 
-    func run() async throws -> Outcome {
+    func compareVersions() async throws -> Outcome { try await run(Self.compared) }
+
+    private func run(_ situations: [Situation]) async throws -> Outcome {
         guard let redis = context.servers(1, for: "A reservation workload") else { return Outcome() }
         // It tells new nodes that they are new.
         try await OpenedLibrary.with(redis) { _ in }
@@ -73,7 +96,7 @@ struct VersionComparison {
         options.isDurable = true
         return try await PostgreSQLTestCluster.with(options) { cluster in
             var outcome = Outcome()
-            for situation in Self.situations {
+            for situation in situations {
                 let delay: Duration = redis.delay + (situation.store == .distant ? .milliseconds(2) : .zero)
                 try await Relay.with([Int(cluster.port)], adding: delay) { ports in
                     let places = [
@@ -126,15 +149,15 @@ struct VersionComparison {
         _ strategy: String, _ situation: Situation, at places: [String], _ cluster: PostgreSQLTestCluster
     ) async throws -> [ResultRow] {
         let options = context.options
-        var rounds: [[Figures]] = options.builds.map { _ in [] }
+        var rounds: [[Figures]] = options.clients.map { _ in [] }
         for round in 1...options.rounds {
             context.progress.step(
-                ComparisonWorkload.name, "round \(round) of \(options.rounds), \(strategy), \(situation.title)")
-            let order = options.builds.indices
+                name, "round \(round) of \(options.rounds), \(strategy), \(situation.title)")
+            let order = options.clients.indices
             for index in round.isMultiple(of: 2) ? order.reversed() : Array(order) {
                 // scripts/bench builds it beside the client of locks.
                 let program =
-                    URL(filePath: options.builds[index].program).deletingLastPathComponent().path
+                    URL(filePath: options.clients[index].program).deletingLastPathComponent().path
                     + "/reservation-client"
                 let numbers = [situation.buyers / situation.processes, situation.items, situation.processes]
                 let arguments =
@@ -153,9 +176,9 @@ struct VersionComparison {
             }
         }
         let speeds: [[Double]] = rounds.map { $0.map(\.speed) }
-        return options.builds.enumerated().map { index, build in
+        return options.clients.enumerated().map { index, build in
             var row = ResultRow(
-                workload: ComparisonWorkload.name, impl: "\(build.name), \(strategy), \(situation.title)", nodes: 1,
+                workload: name, impl: "\(build.name), \(strategy), \(situation.title)", nodes: 1,
                 workers: situation.buyers)
             row.unit = .hold
             row.rounds = options.rounds
@@ -163,7 +186,8 @@ struct VersionComparison {
             row.p99 = Spread(rounds[index].map(\.p99))?.median
             row.extra["failed_percent"] = rounds[index].reduce(0) { $0 + $1.failedPercent } / Double(options.rounds)
             row.extra["peak_mib"] = Spread(rounds[index].map(\.mebibytes))?.median
-            if index == 0 { row.set("ratio_to_against", to: Spread.ratio(of: speeds[0], to: speeds[1])) }
+            if situation.isCharted { row.point = .init(curve: strategy, axis: "processes", x: Double(situation.processes)) }
+            if index == 0, options.isComparison { row.set("ratio_to_against", to: Spread.ratio(of: speeds[0], to: speeds[1])) }
             return row
         }
     }

@@ -69,7 +69,11 @@ struct Main {
     }
 
     private static func open(_ place: String) async throws -> any ReservationStore {
-        if place.hasPrefix("/") { return try await SQLiteReservationStore.open(place) }
+        if place.hasPrefix("/") {
+            let store: SQLiteReservationStore = try await .open(place)
+            try await store.migrate()
+            return store
+        }
         let store = try PostgreSQLReservationStore(url: place)
         try await store.migrate()
         return store

@@ -10,7 +10,8 @@ struct BackOff {
         self.ceiling = ceiling
     }
 
-    /// Counts a failure and tells the wait: uniform from zero to the base doubled per failure before, ceiling at most.
+    /// Counts a failure and returns a uniformly random delay. Its upper bound starts at `base`, and doubles with each
+    /// failure up to `ceiling`.
     mutating func next(using generator: inout some RandomNumberGenerator) -> Duration {
         let doublings = min(failures, 30)
         failures += 1

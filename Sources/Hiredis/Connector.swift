@@ -18,7 +18,7 @@ final class Connector: LinkDelegate {
     /// More addresses than this would leave none of them a fair share of the connect timeout.
     private static let maximumAddresses = 8
 
-    /// With the endpoint and the credentials of the present attempt.
+    /// The URL, with the endpoint and the credentials of the current attempt.
     private var url: RedisURL
     private let endpoints: any EndpointProvider
     private let defaultUser: String?
@@ -41,12 +41,12 @@ final class Connector: LinkDelegate {
     /// How many handshakes have succeeded.
     private(set) var generation: UInt64 = 0
     private(set) var health = RedisHealth.idle
-    /// How long the last handshake took: a round trip, and what the server needs.
+    /// How long the last handshake took: a round trip plus the server's processing time.
     private(set) var latency: Duration = .zero
-    private var greeted = Instant.now
-    /// Why there is no connection, since the last one was ready.
+    private var handshakeStart = Instant.now
+    /// The latest transient failure since a connection was last ready.
     private var lastFailure: RedisError?
-    /// How often in a row timeouts have waited for what is to be read.
+    /// For how many consecutive turns timeouts have been postponed because of unread input.
     private var unreadTurns = 0
 
     init(
@@ -65,7 +65,7 @@ final class Connector: LinkDelegate {
 
     // MARK: What the owner asks
 
-    /// Says that there is something to do. Starts an attempt unless one is under way or must wait.
+    /// Requests a connection. Starts an attempt unless one is under way or must wait.
     ///
     /// - Returns: the error of a server that refused us lately; then no attempt is made.
     func demand(by owner: any ConnectorOwner) -> RedisError? {
@@ -95,8 +95,8 @@ final class Connector: LinkDelegate {
         }
     }
 
-    /// Whether timeouts are to wait for another turn, as there is more to read: a turn reads 16 KiB. A server that
-    /// never stops sending cannot put them off for ever.
+    /// Whether timeouts should wait another turn because there is unread input; a turn reads only 16 KiB. The number of
+    /// turns is limited, so that a server that never stops sending cannot postpone timeouts for ever.
     func mustReadFirst() -> Bool {
         unreadTurns = unreadTurns < 64 && readyLink?.hasUnread == true ? unreadTurns + 1 : 0
         return unreadTurns > 0
@@ -119,13 +119,13 @@ final class Connector: LinkDelegate {
         case .ready: replace(because: error)
         case .resolving, .connecting, .shakingHands, .backingOff:
             currentLink?.close()
-            abandonQuestions()
+            abandonLookups()
             startAttempt()
         case .idle, .refused, .closed: break
         }
     }
 
-    /// Gives up the ready connection after something that nobody asked for. An error is what a server says before it closes.
+    /// Replaces the ready connection after an unsolicited reply. A server sends an unsolicited error before it closes.
     func replace(afterUnasked value: RedisValue) {
         guard case .error(let error) = value else {
             return replace(
@@ -142,7 +142,7 @@ final class Connector: LinkDelegate {
     func release() {
         if case .closed = state { return }
         currentLink?.close()
-        abandonQuestions()
+        abandonLookups()
         cancelTimer()
         state = .idle
         setHealth(.idle)
@@ -152,7 +152,7 @@ final class Connector: LinkDelegate {
         if case .closed = state { return }
         self.owner = owner
         currentLink?.close()
-        abandonQuestions()
+        abandonLookups()
         cancelTimer()
         state = .closed
         setHealth(.closed)
@@ -210,7 +210,7 @@ final class Connector: LinkDelegate {
         }
     }
 
-    private func abandonQuestions() {
+    private func abandonLookups() {
         if let question { resolver.abandon(question) }
         question = nil
         endpointRequest.take()?.abandon()
@@ -260,7 +260,7 @@ final class Connector: LinkDelegate {
     /// One address did not work. After a permanent refusal by the server, the others are not tried.
     private func attemptFailed(_ error: RedisError) {
         currentLink?.close()
-        // What a server has said tells more than that nobody answers at another address.
+        // Prefer a server's own error, which is more informative than a failure to reach another address.
         if lastError == nil || error.serverError != nil || error.code == .refused { lastError = error }
         if error.isPermanent { return fail(error) }
         tryNextAddress()
@@ -268,7 +268,7 @@ final class Connector: LinkDelegate {
 
     private func fail(_ error: RedisError) {
         cancelTimer()
-        abandonQuestions()
+        abandonLookups()
         addresses = []
         enterBackOff(after: error)
         owner?.connectorDidFail(error)
@@ -303,7 +303,7 @@ final class Connector: LinkDelegate {
         guard case .connecting(let current) = state, current === link else { return }
         let handshake = Handshake(url: url, clientName: configuration.clientName, preamble: preamble)
         state = .shakingHands(link, handshake)
-        greeted = reactor.now
+        handshakeStart = reactor.now
         for command in handshake.commands { _ = link.send(command) }
     }
 
@@ -329,7 +329,7 @@ final class Connector: LinkDelegate {
         cancelTimer()
         addresses = []
         generation += 1
-        latency = reactor.now - greeted
+        latency = reactor.now - handshakeStart
         lastFailure = nil
         state = .ready(link, since: reactor.now)
         setHealth(.ready)
@@ -347,7 +347,7 @@ final class Connector: LinkDelegate {
 
     private func lose(_ error: RedisError) {
         if case .ready(_, let since) = state, reactor.now - since > configuration.backOffCeiling { backOff.reset() }
-        // Even if nobody needs a connection now: after a server has dropped us, the next attempt must wait a little.
+        // Back off even if nobody needs a connection now: after a server has dropped us, the next attempt must wait.
         enterBackOff(after: error)
         owner?.connectorDidLose(error)
     }
@@ -376,18 +376,18 @@ final class Connector: LinkDelegate {
 }
 
 extension Connector {
-    /// While the name service is being asked, whoever gives up waiting has this to tell.
+    /// The error for a timeout during name resolution.
     private var unresolvedError: RedisError {
         RedisError(.resolutionFailed, "The name service did not find \(location) in time.")
     }
 
-    /// What is told to a request whose time is up.
+    /// The error for a request whose deadline has passed.
     func timeOutError(of request: Request) -> RedisError {
         if request.sentAt != nil {
             return RedisError(
                 .timedOut, "\(location) did not reply to \(request.name) in time.", mayHaveBeenExecuted: true)
         }
-        // A lookup that has just begun is not to blame for what has failed before.
+        // Blame a running lookup only if the previous failure, if any, was also one of name resolution.
         if question != nil, lastFailure == nil || lastFailure?.code == .resolutionFailed { return unresolvedError }
         guard case .backingOff(_, let reason) = health else {
             return RedisError(.timedOut, "\(request.name) could not be sent to \(location) in time.")

@@ -17,12 +17,12 @@ package struct FixedEndpoint: EndpointProvider {
     }
 }
 
-/// Another of several equal servers at each attempt. Guard: it is used on the Reactor only.
+/// Cycles through equivalent servers, one for each attempt. Guard: it is used on the Reactor only.
 final class RotatingEndpoint: EndpointProvider, @unchecked Sendable {
     private let servers: () -> [RedisURL.Endpoint]
     private var turn = -1
 
-    /// - Parameter servers: never none.
+    /// - Parameter servers: must return at least one endpoint.
     init(_ servers: @escaping () -> [RedisURL.Endpoint]) { self.servers = servers }
 
     func endpoint(completion: @escaping (Result<RedisURL.Endpoint, RedisError>) -> Void) {
@@ -32,7 +32,7 @@ final class RotatingEndpoint: EndpointProvider, @unchecked Sendable {
     }
 }
 
-/// One question to an ``EndpointProvider``. Belongs to the Reactor.
+/// One request to an ``EndpointProvider``. Belongs to the Reactor.
 final class EndpointRequest {
     private var completion: ((Result<RedisURL.Endpoint, RedisError>) -> Void)?
 

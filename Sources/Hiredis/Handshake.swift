@@ -1,4 +1,4 @@
-/// What is said on a new connection before anything else, and what the replies mean. Sent as one pipeline.
+/// The first commands on a new connection, sent as one pipeline, and the check of their replies.
 struct Handshake {
     enum Progress {
         case more
@@ -19,7 +19,7 @@ struct Handshake {
     private var received = 0
     private var preambleReplies: [RedisValue] = []
     private let preamble: RedisPreamble
-    /// Keeps the password to itself when it is printed.
+    /// The password is kept inside the URL, which hides it when printed.
     private let url: RedisURL
 
     init(url: RedisURL, clientName: String?, preamble: RedisPreamble) {
@@ -60,8 +60,8 @@ struct Handshake {
         return preamble.verify(preambleReplies).map { .failed($0) } ?? .done
     }
 
-    /// A server, or a proxy, may repeat the password in any form. So only sentences that are known are passed on, in our own copy; of
-    /// others the first word, if it is a known code.
+    /// A server or a proxy may echo the password in any form. So a known message is replaced with our own copy of it,
+    /// and any other message is reduced to its error code, if that code is known.
     private func withoutPassword(_ error: RedisServerError) -> RedisServerError {
         guard let password = url.password, !password.isEmpty else { return error }
         if let sentence = Self.sentences.first(where: error.message.hasPrefix) { return RedisServerError(sentence) }

@@ -1,6 +1,6 @@
 import CHiredis
 
-/// What a server's reply may cost us. Each is enforced while the reply is read, before memory is spent on it.
+/// Limits on the size of a reply. Each is enforced while the reply is read, before memory is allocated for it.
 package struct RedisLimits: Sendable, Equatable {
     /// How deep arrays may nest. hiredis 0.14 itself stops at 7.
     package var depth = 7
@@ -17,8 +17,8 @@ package struct RedisLimits: Sendable, Equatable {
 
     package init() {}
 
-    /// More bytes than this cannot wait unparsed unless an element is longer than allowed: after each read all complete
-    /// replies are taken out, so what is left is one element and its header.
+    /// The most bytes that can remain unparsed unless an element is too long. All complete replies are consumed after
+    /// each read, which leaves at most one element and its header.
     var unparsedBytes: Int { max(bulkBytes, lineBytes) + 64 }
 
     /// - Returns: a guard for one connection. The caller frees it, after the context that refers to it.
@@ -34,7 +34,7 @@ package struct RedisLimits: Sendable, Equatable {
         return pointer
     }
 
-    /// What to tell of a reply that the guard refused; `nil` when it refused none.
+    /// The error for a reply that the guard refused; `nil` if it refused none.
     func error(for trip: CInt, at location: String) -> RedisError? {
         switch redis_locks_trip(rawValue: UInt32(trip)) {
         case REDIS_LOCKS_TRIP_NONE: nil

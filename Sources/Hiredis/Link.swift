@@ -1,16 +1,16 @@
 import CHiredis
 import Reactor
 
-/// Where one socket goes: resolution is done.
+/// The resolved address of a socket.
 enum LinkAddress: Equatable {
     case tcp(address: String, port: Int)
     case unix(path: String)
 }
 
-/// Hears of one link, on the Reactor.
+/// Receives the events of one link, on the Reactor.
 protocol LinkDelegate: AnyObject {
     func linkDidConnect(_ link: Link)
-    /// Something came in, in the order in which the server sent it. May send, and close the link.
+    /// Delivers values in the order in which the server sent them. The delegate may send commands or close the link.
     func link(_ link: Link, didReceive value: RedisValue)
     /// The link is gone. Called once, and not after ``Link/close(forgetsUnsent:)``.
     func link(_ link: Link, didFail error: RedisError)
@@ -18,8 +18,8 @@ protocol LinkDelegate: AnyObject {
 
 /// One hiredis context and its socket.
 ///
-/// hiredis encodes commands, buffers them, and parses replies; when, is decided here. Its own asynchronous side would look for
-/// subscriptions in each command, and trust the server's replies more than its parser does.
+/// hiredis encodes commands, buffers them, and parses replies, but this class decides when. The asynchronous API of
+/// hiredis would check each command for subscriptions, and trust the server's replies more than its parser does.
 ///
 /// The memory rules, which the whole of `Hiredis` rests on:
 /// - The context has one owner, this link, which frees it exactly once: see ``free()``. No C code keeps a pointer into Swift.
@@ -28,29 +28,29 @@ protocol LinkDelegate: AnyObject {
 /// - The guard that `reader->privdata` points to is allocated with the link and freed with it: after the context. So is `input`.
 final class Link: ReadinessHandler {
     private var context: UnsafeMutablePointer<redisContext>?
-    private let guardian: UnsafeMutablePointer<redis_locks_guard>
-    /// Takes what one read brings, of which nothing stays here.
+    private let replyGuard: UnsafeMutablePointer<redis_locks_guard>
+    /// A scratch buffer for one read.
     private let input = UnsafeMutableRawBufferPointer.allocate(byteCount: 16 * 1_024, alignment: 1)
     private let limits: RedisLimits
     private let earlyWriteSize: Int
     private let location: String
     private let reactor: Reactor
-    /// Whom to reach by TLS, if the connection is to be encrypted.
+    /// The expected TLS peer; `nil` for an unencrypted connection.
     private let peer: TLSPeer?
     private var tls: TLSChannel?
     private var watch: Watch?
-    /// Strong, so that whoever waits for a reply is told; the cycle ends with the link.
+    /// The reference is strong so that pending requests always get a result. Closing the link breaks the cycle.
     private var delegate: (any LinkDelegate)?
     private var isConnected = false
     private var isFlushScheduled = false
     private var isClosed = false
-    /// A command could not be added to what is to be sent. Those behind it must not be sent either, or their replies would be taken for
-    /// others'.
+    /// Set when a command could not be buffered. Later commands must not be sent either, or their replies would be
+    /// matched to the wrong requests.
     private var isBroken = false
     /// Whether bytes that the server has not received yet must never reach it: their commands count as lost, and are
     /// repeated elsewhere. True for every end but an ordinary ``close(forgetsUnsent:)``.
     private var forgetsUnsent = true
-    /// When what is delivered now had arrived at the latest. One look at the clock serves many replies.
+    /// The time of the last read, by which the current reply had arrived. It saves reading the clock for each reply.
     private(set) var lastRead = Instant.now
     /// How often bytes were handed to the socket: for tests of how commands are gathered.
     private(set) var writeCount = 0
@@ -65,11 +65,11 @@ final class Link: ReadinessHandler {
         self.location = location
         self.reactor = reactor
         self.delegate = delegate
-        guardian = limits.makeGuard()
+        replyGuard = limits.makeGuard()
     }
 
     deinit {
-        guardian.deallocate()
+        replyGuard.deallocate()
         input.deallocate()
     }
 
@@ -90,11 +90,11 @@ final class Link: ReadinessHandler {
             throw RedisError(.connectFailed, "Could not connect to \(location): \(reason).")
         }
         redis_locks_tune_socket(created.pointee.fd, CInt(clamping: keepalive.components.seconds))
-        redis_locks_install_guard(created.pointee.reader, guardian)
+        redis_locks_install_guard(created.pointee.reader, replyGuard)
         context = created
         let watch = reactor.watch(created.pointee.fd, handler: self)
         self.watch = watch
-        // That is how the end of the attempt shows.
+        // The socket becomes writable when the attempt to connect has finished.
         reactor.setInterest(.writable, of: watch)
     }
 
@@ -119,7 +119,7 @@ final class Link: ReadinessHandler {
         return true
     }
 
-    /// Writes what was sent in this turn before the turn ends: for a command that others race for.
+    /// Writes the buffered commands without waiting for the end of the turn, because other clients may be racing us.
     func hurry() {
         guard isFlushScheduled, !isSocketFull, !isClosed, let context else { return }
         write(context)
@@ -127,8 +127,8 @@ final class Link: ReadinessHandler {
 
     /// Closes the connection: at once for the delegate, and at the end of the turn for the socket.
     ///
-    /// - Parameter forgetsUnsent: for a connection that is given up. By default what was written is still delivered, if the
-    ///   network allows: the last releases of a process that ends.
+    /// - Parameter forgetsUnsent: discards unsent bytes, for a connection that is abandoned. By default they are still
+    ///   delivered if the network allows, because they may be the last releases of an exiting process.
     func close(forgetsUnsent: Bool = false) {
         guard !isClosed else { return }
         isClosed = true
@@ -137,7 +137,7 @@ final class Link: ReadinessHandler {
         if context != nil { reactor.atEndOfTurn { self.free() } }
     }
 
-    /// Bytes read and not understood yet.
+    /// The number of bytes that have been read but not parsed yet.
     var unparsedBytes: Int { context.map { redis_locks_unparsed($0) } ?? 0 }
 
     /// The connection's socket: for tests of its settings.
@@ -195,11 +195,11 @@ final class Link: ReadinessHandler {
     private func parse(_ bytes: UnsafeRawBufferPointer) {
         lastRead = .now
         guard !isClosed, let context else { return }
-        // If there is no memory for them, the reader says so below.
+        // If this runs out of memory, `redisReaderGetReply` reports it below.
         redisReaderFeed(context.pointee.reader, bytes.baseAddress?.assumingMemoryBound(to: CChar.self), bytes.count)
         while !isClosed, let reader = self.context?.pointee.reader {
             var reply: UnsafeMutableRawPointer?
-            guard redisReaderGetReply(reader, &reply) == REDIS_OK else { return fail(misreading(by: reader)) }
+            guard redisReaderGetReply(reader, &reply) == REDIS_OK else { return fail(parseError(of: reader)) }
             guard let reply else { break }
             let value = RedisValue(reply.assumingMemoryBound(to: redisReply.self).pointee)
             freeReplyObject(reply)
@@ -208,15 +208,15 @@ final class Link: ReadinessHandler {
         if !isClosed, unparsedBytes > limits.unparsedBytes { fail(limits.tooLong(at: location)) }
     }
 
-    private func misreading(by reader: UnsafeMutablePointer<redisReader>) -> RedisError {
-        if let error = limits.error(for: guardian.pointee.trip, at: location) { return error }
+    private func parseError(of reader: UnsafeMutablePointer<redisReader>) -> RedisError {
+        if let error = limits.error(for: replyGuard.pointee.trip, at: location) { return error }
         let text = Self.text(reader.pointee.errstr)
         return RedisError(.protocolViolation, "\(location) does not speak the Redis protocol: \(text).")
     }
 
     // MARK: Writing
 
-    /// Then the Reactor waits until there is room.
+    /// Whether the Reactor is waiting for room in the socket's send buffer.
     private var isSocketFull: Bool { watch?.interest.contains(.writable) ?? true }
 
     private func flush() {
@@ -227,7 +227,7 @@ final class Link: ReadinessHandler {
     private func write(_ context: UnsafeMutablePointer<redisContext>) {
         guard redis_locks_unwritten(context) > 0 || tls?.hasUnsent == true else { return setInterest(.readable) }
         if redis_locks_unwritten(context) > 0 { writeCount += 1 }
-        // Whatever may have broken it, the next read finds out; `poll` tells of a descriptor that is none any more.
+        // Write errors are ignored: the next read detects a broken connection, and `poll` an invalid descriptor.
         let isFull = (tls.map { flush(context, through: $0) } ?? redis_locks_flush(context)) == 0
         setInterest(isFull ? [.readable, .writable] : .readable)
     }
@@ -288,7 +288,7 @@ final class Link: ReadinessHandler {
         fail(RedisError(.connectFailed, "\(location) ended the connection during the TLS handshake."))
     }
 
-    /// Like `redis_locks_flush`. Encrypts piece by piece, for OpenSSL keeps the room that the largest has needed.
+    /// Like `redis_locks_flush`. Encrypts in chunks, because OpenSSL's buffer stays as large as the largest write.
     private func flush(_ context: UnsafeMutablePointer<redisContext>, through tls: TLSChannel) -> CInt {
         while true {
             let state = tls.flush()
@@ -303,16 +303,16 @@ final class Link: ReadinessHandler {
         RedisError(.connectionLost, "The connection to \(location) was lost: \(reason).")
     }
 
-    // MARK: The end
+    // MARK: Closing
 
     private func free() {
         guard let context = context.take() else { return }
-        // Before the socket is closed: its number may be another's right afterwards.
+        // Stop watching before the socket is closed, because its descriptor may be reused immediately.
         if let watch { reactor.unwatch(watch) }
         watch = nil
         if forgetsUnsent { redis_locks_forget_unsent(tls?.socket ?? context.pointee.fd) }
         tls?.close(isPolite: !forgetsUnsent)
-        // hiredis 0.14 takes the descriptor 0 for none.
+        // Close the socket ourselves, because hiredis 0.14 treats descriptor 0 as no socket.
         if context.pointee.fd >= 0 { redis_locks_close(context.pointee.fd) }
         context.pointee.fd = -1
         redisFree(context)
@@ -326,7 +326,7 @@ final class Link: ReadinessHandler {
         delegate?.link(self, didFail: error)
     }
 
-    /// One of hiredis' buffers with a sentence.
+    /// Converts a hiredis error buffer to printable text.
     private static func text<Buffer>(_ buffer: Buffer) -> String {
         withUnsafeBytes(of: buffer) { RedisServerError(line: $0.prefix { $0 != 0 }).message }
     }

@@ -73,7 +73,7 @@ package actor RedisClient {
 
     /// Sends commands in a row, and waits for all their results, which come in the same order.
     ///
-    /// Cancelling the task makes `cancelled` of those without a reply.
+    /// If the task is cancelled, the commands that have no reply yet fail with `cancelled`.
     package func pipeline(_ commands: [RedisCommand], timeout: Duration) async -> [Result<RedisValue, RedisError>] {
         guard !Task.isCancelled else {
             return commands.map { .failure(RedisError(.cancelled, "\($0.name) was cancelled.")) }
@@ -135,7 +135,7 @@ package actor RedisClient {
     /// See ``RedisConnection/replaceConnection(because:)``.
     package func replaceConnection(because reason: RedisError) { connection.replaceConnection(because: reason) }
 
-    // MARK: The end
+    // MARK: Closing
 
     /// Takes no more commands, waits for those under way, at most for `timeout`, and closes.
     ///

@@ -8,7 +8,7 @@ package struct RedisCommand: Sendable, Equatable, CustomStringConvertible, Custo
 
     /// - Parameter verb: the command's name, such as `GET`.
     package init(verb: String) {
-        // Room for a lock's script call: to grow step by step takes ten allocations.
+        // Reserve room for a lock's script call, which would otherwise take ten allocations.
         bytes.reserveCapacity(256)
         ends.reserveCapacity(16)
         append(verb)
@@ -66,7 +66,7 @@ package struct RedisCommand: Sendable, Equatable, CustomStringConvertible, Custo
 
     package var description: String { name }
 
-    /// Nothing but the verb, lest a dump of something that holds a command show its arguments.
+    /// Shows only the verb, so that a dump of a value that holds a command does not reveal the arguments.
     package var customMirror: Mirror { Mirror(self, children: ["name": name]) }
 
     /// Makes a server with `CLIENT TRACKING` register what the next command reads.

@@ -4,20 +4,20 @@ import Reactor
 package struct RedisConfiguration: Sendable {
     /// How long one attempt may take, from name resolution to the last reply of the handshake, all addresses together.
     package var connectTimeout: Duration = .seconds(2)
-    /// What `CLIENT LIST` shows, `nil` for nothing. A server that does not allow `CLIENT SETNAME` is no obstacle.
+    /// The name in `CLIENT LIST`, or `nil` for none. The connection works even if the server refuses `CLIENT SETNAME`.
     package var clientName: String? = "swift-redis-locks"
     package var limits = RedisLimits()
     /// The wait after the first failed attempt is random between zero and this; it doubles with each further one.
     package var backOffBase: Duration = .milliseconds(50)
-    /// The longest wait between attempts; also how long a refusal is believed before the next command tries again.
+    /// The longest wait between attempts; also how long a refusal is cached before the next command tries again.
     package var backOffCeiling: Duration = .seconds(2)
-    /// A connection whose oldest unanswered command was abandoned (timed out or cancelled), and was sent longer ago than
-    /// this, is replaced; sooner when that command had little time: after four times as much, and a quarter of a second at least.
+    /// A connection is replaced if its oldest unanswered command was abandoned (timed out or cancelled) and was sent
+    /// longer ago than this. A short timeout lowers the bound to four times that timeout, but not below 250 ms.
     package var stallBound: Duration = .seconds(2)
     /// How many commands may wait for a connection or for their reply, abandoned ones included.
     package var maximumPending = 16_384
-    /// The commands of a turn leave together; but once so many bytes wait, they leave before its end: the server works on the first while
-    /// the next are written. Each write costs as much as some commands.
+    /// The commands of a turn are written together, or as soon as this many bytes are buffered, so that the server can
+    /// start on them while we prepare the rest. Each write costs as much as several commands.
     package var earlyWriteSize = 6_000
     /// When the system starts to probe a silent connection, in whole seconds.
     package var keepalive: Duration = .seconds(15)
@@ -25,7 +25,8 @@ package struct RedisConfiguration: Sendable {
     package var unsafeAllowPlaintextPasswords = false
     /// Asked for each connection, in place of the URL's password.
     package var credentials: RedisCredentials.Provider?
-    /// Asked for each connection where the server is; `nil`: where the URL says. Connections with one configuration share it.
+    /// Supplies the server's address for each connection; `nil` uses the URL's. Connections with the same configuration
+    /// share the provider.
     package var endpoints: (any EndpointProvider)?
     /// Finds a host's addresses; tests have their own.
     package var lookup: Resolver.Lookup = Resolver.systemLookup
@@ -35,13 +36,13 @@ package struct RedisConfiguration: Sendable {
     /// How long a request may stay unanswered before its connection is replaced, once nobody waits for it any more.
     ///
     /// - Parameters:
-    ///   - time: how long it had. One with little time, such as the renewal of a short lease, needs a new connection sooner.
+    ///   - time: the request's timeout. With a short one, as for renewing a short lease, we must reconnect sooner.
     ///   - latency: how long the connection's handshake took.
     package func longestSilence(toRequestWith time: Duration, latency: Duration = .zero) -> Duration {
         min(stallBound, max(time * 4, latency * 4, Self.shortestStall))
     }
 
-    /// Servers that stand still for so long, to fork for a snapshot, are nothing unusual.
+    /// A healthy server may stall for this long when it forks for a snapshot.
     private static let shortestStall: Duration = .milliseconds(250)
 
     /// - Throws: ``RedisError`` `invalidURL` for settings that make no sense.
@@ -63,7 +64,7 @@ package struct RedisConfiguration: Sendable {
     }
 }
 
-/// What an owner wants said on each new connection before its commands are.
+/// Commands that are sent on each new connection before the owner's other commands.
 package struct RedisPreamble: Sendable {
     /// Sent in one pipeline with the handshake.
     package var commands: [RedisCommand]
@@ -96,7 +97,7 @@ package enum RedisHealth: Sendable, Equatable {
     case connecting
     case ready
     case backingOff(until: Instant, RedisError)
-    /// The server does not want us; the next command after the cool-down tries once more.
+    /// The server refused the connection. The next command after the cool-down tries again.
     case refused(RedisError)
     case closed
 }

@@ -1,6 +1,6 @@
 import Reactor
 
-/// Who we are on one connection. Without a user, the URL's is meant.
+/// The credentials for one connection. If `user` is `nil`, the URL's user applies.
 package struct RedisCredentials: Sendable {
     /// Gets the server's host and port, or its path.
     package typealias Provider = @Sendable (_ location: String) async throws -> RedisCredentials
@@ -14,7 +14,7 @@ package struct RedisCredentials: Sendable {
     }
 }
 
-/// One question to a provider of credentials, which runs in a task of its own. Guard: all else happens on the Reactor.
+/// One call of a credentials provider, which runs in its own task. Guard: all else happens on the Reactor.
 final class CredentialsRequest: @unchecked Sendable {
     private var completion: ((Result<RedisCredentials, RedisError>) -> Void)?
     private var task: Task<Void, Never>?
@@ -29,7 +29,7 @@ final class CredentialsRequest: @unchecked Sendable {
             do {
                 result = .success(try await provider(location))
             } catch {
-                // Only its type: the text of such an error may have a secret.
+                // Report only the error's type, because its text may contain a secret.
                 let sentence = "The provider of credentials for \(location) has thrown \(type(of: error))."
                 result = .failure(RedisError(.connectFailed, sentence))
             }

@@ -1,6 +1,6 @@
 /// Why a command got no reply.
 ///
-/// A reply that is an error is a reply: see ``RedisServerError``. Messages are one sentence each and hold no secret.
+/// An error reply is a ``RedisServerError`` instead. Messages are one sentence each and hold no secret.
 package struct RedisError: Error, Sendable, Equatable, CustomStringConvertible {
     package enum Code: String, Sendable {
         /// The URL, or a setting beside it, cannot be used.
@@ -63,7 +63,7 @@ package struct RedisError: Error, Sendable, Equatable, CustomStringConvertible {
         return isPermanent ? .misconfigured : .notApplied
     }
 
-    /// The same trouble, told to a command that had, or had not, left.
+    /// A copy of this error for a particular command, which may already have been sent.
     func told(sent: Bool) -> RedisError {
         RedisError(
             code, message, serverError: serverError, mayHaveBeenExecuted: sent, isPermanent: isPermanent && !sent)
@@ -77,7 +77,7 @@ package struct RedisError: Error, Sendable, Equatable, CustomStringConvertible {
                 "\(server) wants a password (NOAUTH): put it into the URL, as in redis://:PASSWORD@HOST.",
                 serverError: error)
         }
-        // Some of its sentences end with a full stop.
+        // Some of the server's messages already end with a full stop.
         let words = error.message.hasSuffix(".") ? String(error.message.dropLast()) : error.message
         if error.isAuthenticationFailure {
             return RedisError(

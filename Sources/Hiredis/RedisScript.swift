@@ -3,7 +3,8 @@ import Reactor
 /// A Lua script and the name that the server knows it by.
 ///
 /// The digest is computed here rather than taken from `SCRIPT LOAD`'s reply: it must be known before the first
-/// connection exists, must not depend on what a server says, and costs some fifty lines. A class, for every call carries it.
+/// connection exists, must not depend on what a server says, and costs some fifty lines. This is a class because every
+/// call carries the script.
 package final class RedisScript: Sendable, Hashable {
     package let source: String
     /// SHA-1 of the source, 40 lower-case hexadecimal digits.
@@ -14,7 +15,7 @@ package final class RedisScript: Sendable, Hashable {
         sha1 = SHA1.hexadecimalDigest(of: Array(source.utf8))
     }
 
-    /// What puts the script into the server's cache; normally part of a ``Preamble``.
+    /// What puts the script into the server's cache; normally part of a ``RedisPreamble``.
     package var loadCommand: RedisCommand { RedisCommand("SCRIPT", "LOAD", source) }
 
     /// The refusal of a command inside this script, with the command's name: Redis tells only its line.
@@ -38,11 +39,11 @@ package final class RedisScript: Sendable, Hashable {
 /// (its `run_id`) is true of the process that gets them.
 package struct RedisScriptCall {
     package let script: RedisScript
-    /// Whether it follows a Cluster's `ASK`.
+    /// Whether the call follows a Cluster's `ASK`.
     package var isAsking = false
-    /// Whether it is meant for the present connection only: if that is lost before the call is sent, the call fails.
+    /// Whether the call fails if the current connection is lost before the call is sent.
     package var isBoundToConnection: Bool = false
-    /// Whether it is sent with the read-only commands of Redis 7, for a user who may only read its keys.
+    /// Whether the call uses the read-only commands of Redis 7, for a user who may only read its keys.
     package var isReadOnly: Bool = false
     private let keyCount: Int
     private let write: (inout RedisCommand) -> Void
@@ -60,7 +61,7 @@ package struct RedisScriptCall {
         }
     }
 
-    /// The same keys and arguments, and some more, for a script that wraps this one's.
+    /// A call of `script`, which wraps this call's script, with the same keys and additional arguments.
     package func wrapped(in script: RedisScript, adding arguments: [String]) -> RedisScriptCall {
         RedisScriptCall(script, keys: keyCount) { [write] command in
             write(&command)
@@ -88,10 +89,10 @@ extension RedisConnection {
     /// load the script in the preamble.
     ///
     /// - Parameters:
-    ///   - patience: how long it may stay unanswered once it is sent. For a request that may wait long for a
-    ///     connection, but must not keep a silent one.
-    ///   - trackedKeys: are read right before it, after `CLIENT CACHING YES`, so that a server with `CLIENT TRACKING` registers them:
-    ///     by the script itself Redis 7.0 would register all keys that it is given.
+    ///   - patience: how long the call may stay unanswered once it is sent. It suits a request that may wait long for a
+    ///     connection, but must not delay the replacement of a silent one.
+    ///   - trackedKeys: keys to register for `CLIENT TRACKING`. They are read just before the script, after
+    ///     `CLIENT CACHING YES`. If the script itself were tracked, Redis 7.0 would register all its keys.
     @discardableResult
     package func evaluate(
         _ call: RedisScriptCall,

@@ -12,8 +12,8 @@ package enum RedisOutcome: Sendable, Equatable {
 package struct RedisServerError: Error, Sendable, Equatable, CustomStringConvertible {
     /// The reply's first word: `ERR`, `MOVED`, `NOSCRIPT`, `OOM`...
     package let code: String
-    /// The whole reply, code included: printable ASCII, at most ``maximumLength`` characters. Of an error inside a script what the
-    /// command said. Without the arguments of a command that the server does not know: they may be anybody's secrets.
+    /// The whole reply, code included, in at most ``maximumLength`` printable ASCII characters. For an error inside a
+    /// script, this is the failed command's error. An unknown command's arguments are removed, as they may be secret.
     package let message: String
 
     package static let maximumLength = 256
@@ -46,7 +46,7 @@ package struct RedisServerError: Error, Sendable, Equatable, CustomStringConvert
 
     package var description: String { message }
 
-    /// Whether the server is a replica, most likely one that has been the master. It leaves its clients connected.
+    /// Whether the server is a replica, most likely a demoted master, which keeps its clients connected.
     package var isOfReplica: Bool { ["READONLY", "MASTERDOWN", "REDIRECT"].contains(code) }
 
     /// What the server's refusal says about the command it answers.
@@ -61,7 +61,7 @@ package struct RedisServerError: Error, Sendable, Equatable, CustomStringConvert
         case "ERR":
             genericOutcome
         default:
-            // UNBLOCKED among them: the write before it may be lost with the role.
+            // This includes UNBLOCKED: the master was demoted, so the preceding write may be lost.
             .ambiguous
         }
     }
@@ -75,7 +75,7 @@ package struct RedisServerError: Error, Sendable, Equatable, CustomStringConvert
             "ERR SELECT is not allowed", "ERR operation not permitted", "ERR CROSSSLOT",
         ]
         if misconfigurations.contains(where: message.hasPrefix) { return .misconfigured }
-        // Inside scripts, and wrapped by older servers.
+        // These denials come from inside scripts, and older servers wrap them in other text.
         let denials = ["The user executing the script", "ACL failure in script"]
         return deniesCommand || denials.contains(where: message.contains) ? .misconfigured : .ambiguous
     }

@@ -1,12 +1,12 @@
 import Reactor
 
-/// What a subscription tells.
+/// An event that a subscription's handler receives.
 package enum RedisSubscriptionEvent: Sendable, Equatable {
     /// From now on messages arrive. Comes again after each reconnect: what was published in between is lost.
     case subscribed
     /// A payload: a string, or, on `__redis__:invalidate`, an array of keys or null.
     case message(RedisValue)
-    /// No messages arrive until `subscribed` comes again. A permanent error says that it will not, by itself.
+    /// No messages arrive until `subscribed` comes again. After a permanent error, that needs outside intervention.
     case interrupted(RedisError)
 }
 
@@ -43,7 +43,7 @@ package final class RedisSubscriber {
 
         init(name: [UInt8]) { self.name = name }
 
-        /// One that was told before may have ended another.
+        /// A handler may end another subscription, which then does not get the event.
         func tellAll(_ event: RedisSubscriptionEvent) {
             for subscription in subscriptions { subscription.tell(event) }
         }
@@ -54,21 +54,21 @@ package final class RedisSubscriber {
     private let reactor: Reactor
     private let connector: Connector
 
-    /// Mostly one or a few, so they are compared: to hash a name for each message would take longer.
+    /// There are usually few channels, so a linear search is faster than hashing the name of each message.
     private var channels: [Channel] = []
     private var lastID: UInt64 = 0
     private var timer: (id: TimerID, deadline: Instant)?
-    private var hasHeard = false
+    private var hasReceived = false
     private var isProbing = false
     private var isClosed = false
 
-    /// Told each change of ``health``.
+    /// Called whenever ``health`` changes.
     package var onHealthChange: ((RedisHealth) -> Void)?
-    /// Told when a probe got no answer, before the connection is replaced.
+    /// Called when a probe got no answer, before the connection is replaced.
     package var onSilence: ((RedisError) -> Void)?
 
     /// - Parameters:
-    ///   - preamble: as for ``RedisConnection``; the place for `CLIENT TRACKING`'s partner to ask for its id.
+    ///   - preamble: as for ``RedisConnection``. The target of a `CLIENT TRACKING` redirect can ask for its id here.
     ///   - probeInterval: a connection that was silent for this long is probed, and replaced if it stays silent for as
     ///     long again. It costs one wake-up per interval.
     /// - Throws: ``RedisError`` `insecureCredentials`, `invalidURL`.
@@ -189,7 +189,7 @@ package final class RedisSubscriber {
     private func find(_ name: [UInt8]) -> Channel? { channels.first { $0.name == name } }
 
     private func receive(_ value: RedisValue) {
-        hasHeard = true
+        hasReceived = true
         guard case .array(let parts) = value, parts.count == 3, case .bulk(let kind) = parts[0],
             case .bulk(let name) = parts[1], !name.isEmpty
         else { return connector.replace(afterUnasked: value) }
@@ -240,13 +240,13 @@ package final class RedisSubscriber {
         timer = nil
         defer { scheduleProbe() }
         guard connector.isReady else {
-            // In a back-off, or refused: after a whole probe interval, it may be tried again.
+            // The connector is backing off or was refused. After a whole probe interval, it may try again.
             _ = connector.demand(by: self)
             return
         }
-        // After this process stood still, the answer may lie unread.
-        if hasHeard || connector.mustReadFirst() {
-            hasHeard = false
+        // If this process was stalled, the reply may have arrived without being read yet.
+        if hasReceived || connector.mustReadFirst() {
+            hasReceived = false
             isProbing = false
         } else if isProbing {
             isProbing = false
@@ -266,7 +266,7 @@ package final class RedisSubscriber {
 }
 
 extension [UInt8] {
-    /// Without a string made for the comparison.
+    /// Compares the bytes without creating a string.
     fileprivate func isWord(_ word: StaticString) -> Bool {
         word.withUTF8Buffer { $0.elementsEqual(self) }
     }
@@ -276,7 +276,7 @@ extension RedisSubscriber: ConnectorOwner {
     var wantsConnection: Bool { !channels.isEmpty }
 
     func connectorIsReady() {
-        hasHeard = true
+        hasReceived = true
         isProbing = false
         for channel in channels { sendSubscribe(channel.name) }
     }

@@ -1,8 +1,8 @@
-/// Where a server is and who we are there.
+/// A server's address and the credentials for it.
 ///
 /// - `redis://[user[:password]@]host[:port][/db]`, IPv6 hosts in brackets; port 6379 and database 0 by default.
 /// - `rediss://` in the same form: encrypted by TLS. The server's certificate must be valid, and made out to the host.
-///   `?cacert=FILE` names the authorities to trust instead of the system's; `cert=FILE&key=FILE` say who we are.
+///   `?cacert=FILE` names the authorities to trust instead of the system's; `cert=FILE&key=FILE` identify the client.
 /// - Other clients' `?db=N`, `ssl=true` and `ssl_...` are understood: see ``RedisURLQuery``.
 /// - `unix://[user[:password]@]/path/to.sock[?db=N]`.
 /// - `redis+sentinel://[user:password@]host[:26379][,host...]/service[/db]`: the hosts are Sentinels, the credentials those of the
@@ -37,7 +37,7 @@ package struct RedisURL: Sendable, Hashable, CustomStringConvertible, CustomRefl
     package internal(set) var user: String?
     package internal(set) var password: String?
     package let database: Int
-    /// What encrypts the connection; `nil`: nothing does.
+    /// The TLS settings; `nil` for an unencrypted connection.
     package let tls: TLSContext?
 
     package init(
@@ -55,7 +55,7 @@ package struct RedisURL: Sendable, Hashable, CustomStringConvertible, CustomRefl
         self = try RedisURLParser(text).parse()
     }
 
-    /// Where the server is, without who we are: `redis://host:port/db` or `unix:///path?db=N`.
+    /// The URL with its credentials hidden: `redis://host:port/db` or `unix:///path?db=N`.
     package var description: String {
         let credentials = user == nil && password == nil ? "" : "***@"
         let scheme = tls == nil ? "redis" : "rediss"
@@ -72,12 +72,12 @@ package struct RedisURL: Sendable, Hashable, CustomStringConvertible, CustomRefl
     /// All addresses.
     package var seeds: [Endpoint] { [endpoint] + furtherSeeds }
 
-    /// One server, to which we are the same.
+    /// The URL of a single server, with the same credentials, database and TLS settings.
     package func at(_ server: Endpoint) -> RedisURL {
         RedisURL(endpoint: server, user: user, password: password, database: database, tls: tls)
     }
 
-    /// The same addresses, as the first servers of a Cluster.
+    /// The same addresses, as the seeds of a Cluster.
     package func asCluster() throws(RedisError) -> RedisURL {
         if case .sentinel = topology { throw .invalidURL("names Sentinels, not a Cluster; write redis+cluster://") }
         guard case .tcp = endpoint else { throw .invalidURL("names a socket, but a Cluster is reached by TCP") }
@@ -87,7 +87,7 @@ package struct RedisURL: Sendable, Hashable, CustomStringConvertible, CustomRefl
         return url
     }
 
-    /// The same addresses, with who we are to Sentinels.
+    /// The same addresses, with the Sentinels' credentials instead of the master's.
     var ofSentinels: RedisURL {
         guard case .sentinel(let service) = topology else { return self }
         var url = RedisURL(endpoint: endpoint, user: service.user, password: service.password, tls: tls)
@@ -105,7 +105,7 @@ package struct RedisURL: Sendable, Hashable, CustomStringConvertible, CustomRefl
         }
     }
 
-    /// Whom an encrypted connection must reach.
+    /// The peer that an encrypted connection must verify.
     var tlsPeer: TLSPeer? {
         guard let tls, case .tcp(let host, _) = endpoint else { return nil }
         return TLSPeer(context: tls, host: host)
@@ -132,7 +132,8 @@ package struct RedisURL: Sendable, Hashable, CustomStringConvertible, CustomRefl
         }
     }
 
-    /// Refuses a user without a password, and to send a password over a network in the clear, unless told that it may.
+    /// Rejects a user without a password. Also rejects a password that would cross a network unencrypted, unless the
+    /// configuration allows that.
     package func checkCredentials(for configuration: RedisConfiguration) throws(RedisError) {
         let hasPassword = password != nil || configuration.credentials != nil
         guard user == nil || hasPassword else {

@@ -2,7 +2,7 @@
 struct RedisURLParser {
     private let text: Substring
 
-    /// Without what a file of secrets or of variables leaves around it.
+    /// Strips the whitespace, byte order mark and quotes that a secrets or environment file may leave around a URL.
     init(_ text: String) {
         var text = text.drop { $0.isWhitespace || $0 == "\u{FEFF}" }
         while text.last?.isWhitespace == true { text.removeLast() }
@@ -133,7 +133,7 @@ struct RedisURLParser {
         return try url(.unix(path: path), user: user, password: password, database: nil, query, tls: nil)
     }
 
-    /// With what the query says of the database.
+    /// Builds the URL, taking the database number from the path or the query.
     private func url(
         _ endpoint: RedisURL.Endpoint, user: String?, password: String?, database: String?, _ query: RedisURLQuery,
         tls: TLSContext?

@@ -1,4 +1,5 @@
-/// The parameters of a URL, in our spelling and in those of other clients. Never quotes one: it may be the rest of a password.
+/// The parameters of a URL, in our spelling and in those of other clients. Errors never quote a parameter, because it
+/// may be the rest of a password.
 struct RedisURLQuery {
     private(set) var database: String?
     /// `nil` where the query does not say.

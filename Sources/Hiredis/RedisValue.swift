@@ -37,7 +37,7 @@ package enum RedisValue: Sendable, Equatable {
             guard !isTooLarge, !overflows else { return nil }
             value = sum
         }
-        // Summed up below zero, where there is one number more.
+        // The value was accumulated as a negative number, because `Int64.min` has no positive counterpart.
         if digits.count < bytes.count { return value }
         return value == .min ? nil : -value
     }

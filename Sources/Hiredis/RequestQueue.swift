@@ -18,15 +18,15 @@ final class Request {
     let id: RequestID
     private let work: Work
     private(set) var deadline: Instant
-    /// How long it may stay unanswered once it is sent, if that is less; `nil`: until its deadline.
+    /// How long the request may stay unanswered once it is sent. It can only bring the deadline forward.
     let patience: Duration?
-    /// Keys that are to be registered for client tracking right before it.
+    /// Keys to register for client tracking just before the request is sent.
     let trackedKeys: [[UInt8]]
     /// `nil` once called: what is left is a slot in the pipeline, whose reply will be dropped.
     private var completion: Completion?
     /// When it was handed to the socket, `nil` while it waits.
     var sentAt: Instant?
-    /// Ends its wait for a connection.
+    /// The timer that limits the wait for a connection.
     var timer: TimerID?
     /// Whether it went out as `EVAL`.
     var isBySource = false
@@ -110,7 +110,7 @@ final class RequestQueue {
     /// Whether somebody waits for a command that has not been sent.
     var hasUnsent: Bool { waiting.contains { !$0.isAbandoned } }
 
-    /// The request is in neither line yet.
+    /// Creates a request without enqueuing it.
     func makeRequest(
         _ work: Request.Work, deadline: Instant, patience: Duration? = nil, trackedKeys: [[UInt8]] = [],
         completion: @escaping Request.Completion
@@ -126,7 +126,7 @@ final class RequestQueue {
         waiting.append(request)
     }
 
-    /// Takes the next command to send, and forgets the abandoned before it.
+    /// Takes the next command to send, and drops any abandoned commands ahead of it.
     func popUnsent() -> Request? {
         while let request = waiting.popFirst() {
             if !request.isAbandoned { return request }
@@ -139,7 +139,7 @@ final class RequestQueue {
         waiting.prepend(request)
     }
 
-    /// A request that was refused goes once more, behind those that wait.
+    /// Enqueues a refused request again, behind the other unsent requests.
     func appendUnsent(_ request: Request) {
         request.sentAt = nil
         waiting.append(request)
@@ -185,7 +185,7 @@ final class RequestQueue {
         return waiting.filter { !$0.isAbandoned }
     }
 
-    /// Those that must not wait for another connection.
+    /// The unsent requests that must not wait for another connection.
     var boundUnsent: [Request] { waiting.filter(\.isBoundToConnection) }
 
     /// Requests that were sent and whose deadline has passed, earliest first.
@@ -197,8 +197,8 @@ final class RequestQueue {
     /// When an abandoned command at the head of the pipeline will have been unanswered for too long.
     ///
     /// - Parameters:
-    ///   - latency: how long the connection's handshake took. One that is slow by itself is not replaced for that.
-    ///   - givenUp: commands that are about to be told that their time is up.
+    ///   - latency: how long the handshake took, so that a connection is not replaced merely for being slow.
+    ///   - givenUp: commands that are about to fail with a timeout.
     func stallInstant(_ configuration: RedisConfiguration, latency: Duration, givenUp: [RequestID] = []) -> Instant? {
         guard let oldest = oldestSent, let sentAt = oldest.sentAt else { return nil }
         guard oldest.isAbandoned || givenUp.contains(oldest.id) else { return nil }

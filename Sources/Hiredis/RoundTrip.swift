@@ -15,6 +15,6 @@ package struct RoundTrip: Sendable {
         count += 1
     }
 
-    /// Whether there were several replies, and none came within `limit`: that is distance, and no passing load.
+    /// Whether there were several replies and none came within `limit`, which indicates distance, not temporary load.
     package func hasAlwaysExceeded(_ limit: Duration) -> Bool { count >= 4 && shortest > limit }
 }

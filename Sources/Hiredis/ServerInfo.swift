@@ -2,7 +2,7 @@
 package struct ServerInfo: Sendable, Equatable {
     package enum Eviction: Sendable, Equatable {
         case never
-        /// With the settings that say so, as far as they are told.
+        /// The text lists the settings that allow eviction, as far as the server reports them.
         case possible(String)
         case unknown
     }
@@ -10,7 +10,7 @@ package struct ServerInfo: Sendable, Equatable {
     private var fields: [String: String] = [:]
     private var answerToRole: String?
 
-    /// Reads replies to `INFO` and `ROLE`, in any order. Refusals say nothing.
+    /// Reads replies to `INFO` and `ROLE`, in any order. Error replies are ignored.
     package init(_ replies: some Sequence<RedisValue>) {
         for reply in replies where reply.serverError == nil {
             if let elements = reply.array { answerToRole = elements.first?.string }
@@ -23,16 +23,16 @@ package struct ServerInfo: Sendable, Equatable {
 
     package subscript(field: String) -> String? { fields[field] }
 
-    /// Either tells the role.
+    /// Either of these commands reports the server's role.
     package static let roleCommands = [RedisCommand("ROLE"), RedisCommand("INFO", "replication")]
 
     /// `master`, `slave` or `sentinel`.
     package var role: String? { answerToRole ?? fields["role"] }
 
-    /// The command that has told the role, to ask again.
+    /// The command that reported the role, and so can be used to check it again.
     package var roleCommand: RedisCommand? { role.map { _ in Self.roleCommands[answerToRole == nil ? 1 : 0] } }
 
-    /// By `INFO memory`. A limit that is not told may be there.
+    /// Whether the server may evict keys, according to `INFO memory`. A limit may exist even if it is not reported.
     package var eviction: Eviction {
         let (limit, policy) = (fields["maxmemory"], fields["maxmemory_policy"])
         if limit == "0" || policy == "noeviction" { return .never }

@@ -8,7 +8,7 @@
 struct TLSFiles: Hashable, Sendable {
     /// Certificates of the authorities to trust instead of the system's.
     var authorities: String?
-    /// The certificate, with those that vouch for it, and its private key: for servers that ask who we are.
+    /// The client's certificate chain and its private key, for servers that require client authentication.
     var certificate: String?
     var key: String?
 }
@@ -16,7 +16,7 @@ struct TLSFiles: Hashable, Sendable {
 #if TLS
     import CTLS
 
-    /// What all encrypted connections to one server share: whom to trust, and who we are. The files are read once.
+    /// The trusted authorities and the client certificate, shared by all connections to a server. Files are read once.
     package final class TLSContext: Sendable {
         /// An `SSL_CTX`, ours until `deinit`. Guarded by OpenSSL, which counts references to it, and locks what changes.
         nonisolated(unsafe) let pointer: OpaquePointer
@@ -45,7 +45,7 @@ struct TLSFiles: Hashable, Sendable {
 
         private func trust(_ authorities: String?) throws(RedisError) {
             guard let authorities else {
-                // A machine without any trusts nobody, which is an answer, too.
+                // The result is ignored: on a machine without root certificates, no server is trusted.
                 SSL_CTX_set_default_verify_paths(pointer)
                 return
             }
@@ -67,7 +67,7 @@ struct TLSFiles: Hashable, Sendable {
         private func use(_ file: String, as part: String, _ load: (String) -> CInt) throws(RedisError) {
             ERR_clear_error()
             guard load(file) != 1 else { return }
-            // OpenSSL has no words for what the system says.
+            // OpenSSL has no text for system errors, such as a missing file.
             let reason = access(file, R_OK) == 0 ? Self.lastError() : String(cString: strerror(errno))
             let hint = part == "key" ? "; it must be in the PEM format, without a password" : ""
             throw RedisError(.invalidURL, "The Redis URL has a \(part) that cannot be used, \(file): \(reason)\(hint).")
@@ -85,7 +85,7 @@ struct TLSFiles: Hashable, Sendable {
         package func hash(into hasher: inout Hasher) { hasher.combine(files) }
     }
 #else
-    /// Without the package trait `TLS` there are none.
+    /// Without the package trait `TLS`, no context can be created.
     package struct TLSContext: Hashable, Sendable {
         init(_ files: TLSFiles) throws(RedisError) {
             throw RedisError(

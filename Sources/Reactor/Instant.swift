@@ -6,14 +6,15 @@
 
 /// A moment of `ContinuousClock`, whose time goes on while the machine sleeps.
 ///
-/// The compiler does not know the size of that clock's own type: whatever holds one is laid out, copied and compared
-/// through tables that are read at run time, and a lock does so a hundred times. So public interfaces use that type,
-/// and the locks and the clients use this one inside.
+/// The compiler does not know the size of `ContinuousClock.Instant`, so values that contain one are laid out, copied
+/// and compared through witness tables at run time, a hundred times for each lock. Public interfaces therefore use that
+/// type, while the locks and the clients use this one internally.
 ///
-/// One word, not the 128 bits of a `Duration`: objects that hold those are aligned to 16 bytes, for which Linux takes the
-/// slow way to memory.
+/// An instant is one word instead of a 128-bit `Duration`. Objects that contain a `Duration` need 16-byte alignment,
+/// which takes the allocator's slow path on Linux.
 ///
-/// Inlinable, as other modules would compare it through tables, too: the compiler does not look into `package` code by itself.
+/// The operators are inlinable because the compiler does not otherwise optimize `package` code across modules, and
+/// other modules would compare instants through witness tables, too.
 @usableFromInline
 package struct Instant: Hashable, Comparable, Sendable {
     /// Nanoseconds since the machine started, the same for all its processes (but not across time namespaces).
@@ -24,7 +25,7 @@ package struct Instant: Hashable, Comparable, Sendable {
 
     package static var now: Instant {
         var time = timespec()
-        // The one that `ContinuousClock` reads.
+        // This is the system clock that `ContinuousClock` reads.
         #if canImport(Darwin)
             let result = clock_gettime(CLOCK_MONOTONIC_RAW, &time)
         #else
@@ -40,7 +41,7 @@ package struct Instant: Hashable, Comparable, Sendable {
     @inlinable
     package static func < (left: Instant, right: Instant) -> Bool { left.nanoseconds < right.nanoseconds }
 
-    /// What is further away than this clock counts becomes the last instant, or the first one.
+    /// A result that is out of range is clamped to the first or the last instant.
     @inlinable
     package static func + (instant: Instant, duration: Duration) -> Instant {
         Instant(nanoseconds: clamped(instant.nanoseconds.addingReportingOverflow(duration.nanoseconds)))
@@ -61,7 +62,7 @@ package struct Instant: Hashable, Comparable, Sendable {
         Self.clamped(nanoseconds.subtractingReportingOverflow(other.nanoseconds))
     }
 
-    /// After an overflow, the sign is the wrong one.
+    /// An overflow flips the sign, so a negative partial value means that the result was too large.
     @inlinable
     static func clamped(_ result: (partialValue: Int64, overflow: Bool)) -> Int64 {
         guard result.overflow else { return result.partialValue }
@@ -75,14 +76,14 @@ package struct Instant: Hashable, Comparable, Sendable {
 }
 
 extension Duration {
-    /// `.nanoseconds(_:)` does the same, through generic code.
+    /// Equivalent to `.nanoseconds(_:)`, but avoids its generic code.
     @inlinable
     package init(nanoseconds: Int64) { self.init(attoseconds: Int128(nanoseconds) &* 1_000_000_000) }
 
-    /// Without what is less than one; the nearest number there is for more than 292 years.
+    /// The duration in whole nanoseconds, truncated. It is clamped beyond 292 years.
     @inlinable
     package var nanoseconds: Int64 {
-        // A division of 128 bits is dear. But 10^9 = 2^9 x 1,953,125, and after the shift, 78 minutes fit 64 bits.
+        // A 128-bit division is slow. But 10^9 = 2^9 x 1,953,125, and after the shift, 78 minutes fit in 64 bits.
         let units = attoseconds >> 9
         let small = Int64(truncatingIfNeeded: units)
         if small >= 0, Int128(truncatingIfNeeded: small) == units { return small / 1_953_125 }
@@ -90,20 +91,20 @@ extension Duration {
     }
 }
 
-// MARK: In the interface
+// MARK: Converting to and from ContinuousClock
 
 extension Instant {
-    /// The start of this clock on `ContinuousClock`, which does not tell it in older standard libraries. Read once for
-    /// each process, and early by the time between two readings, less than a microsecond: so no deadline looks later
-    /// than it is.
-    private static let beginning: ContinuousClock.Instant = {
+    /// This clock's zero on `ContinuousClock`, which older standard libraries do not expose. It is measured once for
+    /// each process. The result is early by the time between two readings, less than a microsecond, so no deadline
+    /// appears later than it is.
+    private static let origin: ContinuousClock.Instant = {
         (0..<32).map { _ in
             let other = ContinuousClock.now
             return other - now.age
         }.max() ?? .now
     }()
 
-    package init(_ instant: ContinuousClock.Instant) { self.init(nanoseconds: (instant - Self.beginning).nanoseconds) }
+    package init(_ instant: ContinuousClock.Instant) { self.init(nanoseconds: (instant - Self.origin).nanoseconds) }
 
-    package var onContinuousClock: ContinuousClock.Instant { Self.beginning + age }
+    package var onContinuousClock: ContinuousClock.Instant { Self.origin + age }
 }

@@ -9,11 +9,11 @@
 /// At most one lookup runs at a time, and whoever asks meanwhile shares its answer; so a resolver is for one list of hosts,
 /// and one that hangs costs one thread, however often it is asked. Belongs to the Reactor.
 package final class Resolver {
-    /// Addresses in text form, best first, or what is wrong.
+    /// Returns a host's addresses in text form, best first.
     package typealias Lookup = @Sendable (_ host: String) -> Result<[String], LookupFailure>
-    /// What became of each host.
+    /// The result of the lookup for each host.
     package typealias Answer = [String: Result<[String], LookupFailure>]
-    /// Names one who asked.
+    /// Identifies one call of `resolve`, so that it can be abandoned.
     package typealias Question = UInt64
 
     package struct LookupFailure: Error {
@@ -30,9 +30,9 @@ package final class Resolver {
     private var lastQuestion: Question = 0
     /// Whether a lookup is under way.
     package private(set) var isRunning = false
-    /// Addresses that were found when nobody waited any more: for the next who asks.
-    private var unheard: (answer: Answer, until: Instant)?
-    /// Longer than anybody pauses between two attempts.
+    /// Addresses that were found after all callers had given up. They are kept for the next caller.
+    private var unclaimed: (answer: Answer, until: Instant)?
+    /// How long `unclaimed` stays valid, which is longer than any back-off between two attempts.
     private static let freshness: Duration = .seconds(10)
 
     package init(reactor: Reactor, lookup: @escaping Lookup = Resolver.systemLookup) {
@@ -50,8 +50,8 @@ package final class Resolver {
         waiters[lastQuestion] = completion
         guard !isRunning else { return lastQuestion }
         isRunning = true
-        if let unheard = unheard.take(), reactor.now < unheard.until {
-            reactor.atEndOfTurn { self.finish(unheard.answer) }
+        if let unclaimed = unclaimed.take(), reactor.now < unclaimed.until {
+            reactor.atEndOfTurn { self.finish(unclaimed.answer) }
             return lastQuestion
         }
         let (reactor, lookup, receiver) = (reactor, lookup, Receiver(self))
@@ -76,7 +76,7 @@ package final class Resolver {
     private func finish(_ answer: Answer) {
         isRunning = false
         if waiters.isEmpty, answer.values.contains(where: { (try? $0.get()) != nil }) {
-            unheard = (answer, reactor.now + Self.freshness)
+            unclaimed = (answer, reactor.now + Self.freshness)
         }
         let waiters = waiters
         self.waiters = [:]

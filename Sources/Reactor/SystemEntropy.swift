@@ -6,18 +6,19 @@
 
 /// The system's random numbers, a page at a time: the standard library's generator asks the kernel for each eight bytes.
 ///
-/// As unpredictable as the kernel's. A number is handed out once; a process that is forked without `exec` must make a new one.
+/// The numbers are as unpredictable as the kernel's, and each is handed out once. A process that is forked without
+/// `exec` must create a new generator.
 package struct SystemEntropy: RandomNumberGenerator {
     /// `getentropy` gives at most 256 bytes at once.
     private var words = [UInt64](repeating: 0, count: 32)
-    /// How many of them have not been handed out.
+    /// How many of `words` have not been handed out.
     private var left = 0
 
     package init() {}
 
     package mutating func next() -> UInt64 {
         if left == 0, words.withUnsafeMutableBytes(Self.fill) { left = words.count }
-        // The system has none to give in this way.
+        // If `getentropy` has failed, fall back to the standard generator.
         guard left > 0 else { return UInt64.random(in: .min ... .max) }
         left -= 1
         return words[left]

@@ -5,16 +5,16 @@ package final class ClusterDiscovery {
     /// Asks that server for its map, and answers once, in bounded time and not before it has returned.
     package typealias Fetch = (RedisURL.Endpoint, @escaping (Result<SlotMap, RedisError>) -> Void) -> Void
 
-    /// `nil` until a server has told one with enough masters.
+    /// `nil` until a server has reported a map with enough masters.
     package private(set) var map: SlotMap?
-    /// `map` as a server told it. What `MOVED` adds is true of one slot, and says nothing of a master's other slots.
+    /// The map as a server reported it, without updates from `MOVED`, which says nothing of a master's other slots.
     package private(set) var wholeMap: SlotMap?
-    /// Grows when `wholeMap` gets other owners.
+    /// Incremented when the slot owners in `wholeMap` change.
     package private(set) var version: Int = 0
-    /// Told when a server's map has other owners than the one before.
+    /// Called when a fetched map has different slot owners from the previous one.
     package var onChange: (() -> Void)?
 
-    /// Every request that fails asks for a refresh, in every process.
+    /// Limits the rate of refreshes, because every failed request in every process asks for one.
     private static let interval: Duration = .milliseconds(100)
 
     private let seeds: [RedisURL.Endpoint]
@@ -23,7 +23,7 @@ package final class ClusterDiscovery {
     private let fetch: Fetch
     private let patience: Duration
     private var query: SlotMapQuery?
-    /// Who waits for the refresh that is planned or under way; `nil` while there is none.
+    /// The callers that wait for the planned or running refresh; `nil` while there is no refresh.
     private var waiting: [(RedisError?) -> Void]?
     private var timer: TimerID?
     private var earliest: Instant
@@ -34,8 +34,8 @@ package final class ClusterDiscovery {
     private var isClosed = false
 
     /// - Parameters:
-    ///   - fewestMasters: 2 leaves a Cluster of one shard at the address that the user gave, which may be the only one that leads
-    ///     there.
+    ///   - fewestMasters: how many masters the first map must have. With 2, a Cluster of one shard stays at the address
+    ///     that the user gave, which may be its only reachable one.
     ///   - patience: how long a server may be silent before others are asked, too.
     package init(
         seeds: [RedisURL.Endpoint], fewestMasters: Int = 1, patience: Duration = .milliseconds(200),
@@ -72,7 +72,7 @@ package final class ClusterDiscovery {
             RedisError(.refused, "\(server.location) is not a Redis Cluster; use a redis:// URL for it."))
     }
 
-    /// A server has said `MOVED`. Slots seldom move alone.
+    /// Applies a `MOVED` reply, and refreshes the map because slots seldom move alone.
     package func moved(_ slot: Int, to master: RedisURL.Endpoint) {
         map?.assign(slot...slot, to: master)
         newOwner = master
@@ -90,7 +90,7 @@ package final class ClusterDiscovery {
         if !isPlanned { timer = timers.schedule(at: earliest) { self.begin() } }
     }
 
-    /// In turn, for a server that is cut off goes on telling an old map.
+    /// Rotates the server that is asked first, because one that is cut off keeps reporting an old map.
     private func begin() {
         timer = nil
         var servers: [RedisURL.Endpoint] = []

@@ -2,7 +2,7 @@
 package enum HashSlot {
     package static let count = 16_384
 
-    /// What stands between the first `{` and the next `}`, if that is anything; otherwise the whole key.
+    /// The bytes between the first `{` and the next `}`, if there are any; otherwise the whole key.
     package static func tag(of key: [UInt8]) -> ArraySlice<UInt8> {
         guard let open = key.firstIndex(of: UInt8(ascii: "{")),
             let close = key[open...].firstIndex(of: UInt8(ascii: "}")), close > open + 1
@@ -10,7 +10,7 @@ package enum HashSlot {
         return key[open + 1..<close]
     }
 
-    /// By CRC-16/XMODEM of the tag.
+    /// The key's slot, computed from the CRC-16/XMODEM of its tag.
     package static func of(_ key: [UInt8]) -> Int {
         var crc: UInt16 = 0
         for byte in tag(of: key) {

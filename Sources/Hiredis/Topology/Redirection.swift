@@ -2,9 +2,9 @@
 package enum Redirection: Sendable, Equatable {
     /// The slot belongs to that server. An empty host is the host of the server that said so.
     case moved(slot: Int, to: RedisURL.Endpoint)
-    /// The slot is being moved, and the key has gone ahead: ask there, after `ASKING`.
+    /// The slot is being moved, and the key is not on this server. Send the command to that one, after `ASKING`.
     case ask(slot: Int, at: RedisURL.Endpoint)
-    /// The slot is being moved, and only some of the keys have gone ahead.
+    /// The slot is being moved, and only some of the keys have moved so far.
     case tryAgain
     case clusterDown
     /// The slot belongs to a server whose address the Cluster does not tell.
@@ -31,7 +31,7 @@ package enum Redirection: Sendable, Equatable {
 }
 
 extension RedisURL.Endpoint {
-    /// An address as a server tells it; `nil` if its port makes no sense.
+    /// An address that a server reported; `nil` if the host or the port is invalid.
     package init?(host: some StringProtocol, port: Int?) {
         guard let port, (1...65_535).contains(port), host.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else {
             return nil
@@ -39,7 +39,7 @@ extension RedisURL.Endpoint {
         self = .tcp(host: String(host), port: port)
     }
 
-    /// What to tell somebody who needs a server that ``isUnknown``.
+    /// The error text for a request that needs a server whose address ``isUnknown``.
     package static let unknownAdvice: String =
         "the Cluster announces \"?\" as the address of a master; set cluster-announce-hostname on every server, or "
         + "cluster-preferred-endpoint-type ip."
@@ -47,10 +47,10 @@ extension RedisURL.Endpoint {
     /// A Cluster that prefers host names says `?` for a server that has none. That may be any machine.
     package var isUnknown: Bool { if case .tcp("?", _) = self { true } else { false } }
 
-    /// A server that does not know by which name it is reached leaves the host out.
-    package func relative(to teller: RedisURL.Endpoint) -> RedisURL.Endpoint {
+    /// Fills in an empty host with the sender's. A server omits the host if it does not know how clients reach it.
+    package func relative(to sender: RedisURL.Endpoint) -> RedisURL.Endpoint {
         guard case .tcp(let host, let port) = self, host.isEmpty else { return self }
-        guard case .tcp(let known, _) = teller else { return .tcp(host: "localhost", port: port) }
+        guard case .tcp(let known, _) = sender else { return .tcp(host: "localhost", port: port) }
         return .tcp(host: known, port: port)
     }
 }

@@ -1,6 +1,6 @@
 import Reactor
 
-/// Asks servers one thing each, on connections of their own: Sentinels, replicas, any server of a Cluster.
+/// Sends one-off queries to Sentinels, replicas or Cluster servers, each on a connection of its own.
 ///
 /// Unlike a ``RedisConnection`` it gives up at the first failure to connect, so that the next server can be asked. Belongs to the
 /// Reactor, and must be closed by whoever made it.
@@ -11,7 +11,7 @@ package final class RedisQuerier {
     private var open: [ObjectIdentifier: RedisConnection] = [:]
     private var isClosed = false
 
-    /// - Parameter url: says who we are, and how to encrypt.
+    /// - Parameter url: supplies the credentials and the TLS settings.
     package init(_ url: RedisURL, configuration: RedisConfiguration, reactor: Reactor) {
         var configuration = configuration
         // Each slot of a Cluster may be a range of its own.

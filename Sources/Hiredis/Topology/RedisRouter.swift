@@ -8,7 +8,7 @@ package actor RedisRouter {
     package typealias Replies = [Result<RedisValue, RedisError>]
 
     private struct Route: Hashable {
-        /// `nil`: where the URL leads.
+        /// `nil` stands for the server that the URL leads to.
         var master: RedisURL.Endpoint?
         var lane: Int?
     }
@@ -102,7 +102,7 @@ package actor RedisRouter {
             case .failure(let error) where error.code != .cancelled: suspect(route.master)
             case .success(.error(let error)) where error.code == "CLUSTERDOWN": suspect(route.master)
             case .success(.error(let error)) where error.isOfReplica:
-                // On a former master, reading and listening go on without an error, and find nothing any more.
+                // On a demoted master, reads and subscriptions do not fail, but they no longer get any data.
                 reconnect(because: RedisError(.connectionLost, "The server is a replica: \(error.message)"))
                 return results
             case .success, .failure: break
@@ -178,7 +178,7 @@ package actor RedisRouter {
 
     // MARK: Channels
 
-    /// Any master of a Cluster hears what is published on another. `nil` when this is closed.
+    /// Subscribes on any master, because a Cluster forwards messages to all. Returns `nil` if the router is closed.
     package func subscribe(
         to channel: String, handler: @escaping @Sendable (RedisSubscriptionEvent) -> Void
     ) -> SubscriptionID? {
@@ -198,7 +198,7 @@ package actor RedisRouter {
         reactor.execute { self.assumeIsolated { $0.subscriber?.unsubscribe(id) } }
     }
 
-    // MARK: The end
+    // MARK: Closing
 
     /// Waits for commands that are under way and do not block, at most for `timeout`.
     package func close(timeout: Duration) async {

@@ -17,12 +17,12 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
         var timer: TimerID?
     }
 
-    /// Told when the master is another server than before.
+    /// Called when another server has become the master.
     package var onSwitch: ((RedisError) -> Void)?
 
-    /// How long the others may take after the first has answered. What they say later still counts.
+    /// How long to wait for the other Sentinels after the first has answered. Later answers still count.
     private static let grace: Duration = .milliseconds(50)
-    /// Between two questions that no connection waits for.
+    /// The delay before a poll that no connection is waiting for.
     private static let interval: Duration = .milliseconds(100)
 
     private let url: RedisURL
@@ -58,7 +58,7 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
         ask()
     }
 
-    /// Asks again soon, as something suggests that the master is none any more.
+    /// Polls the Sentinels again soon, because there are signs that the master has been replaced.
     package func refresh() {
         guard !isClosed, planned == nil else { return }
         planned = reactor.schedule(at: reactor.now + Self.interval) {
@@ -80,7 +80,7 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
         guard poll == nil, !isClosed else { return }
         let poll = Poll()
         self.poll = poll
-        // While a failover ends, only the second one tells the promoted server.
+        // Near the end of a failover, only the second command reports the promoted server.
         let commands = ["MASTER", "GET-MASTER-ADDR-BY-NAME"].map { RedisCommand("SENTINEL", $0, service) }
         for sentinel in url.seeds {
             querier.ask(sentinel, commands) { [self] result in
@@ -104,7 +104,8 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
     private func decide(_ poll: Poll) {
         let isLate = poll !== self.poll
         if let best = poll.answers.max(by: { $0.epoch < $1.epoch }) {
-            // Epochs start again when Sentinels are set up anew. But a minority that is behind must not lead us back.
+            // A majority may lower the epoch, which restarts when Sentinels are set up again. An outdated minority must
+            // not lead us back to an old master.
             let isAgreed = !isLate && poll.answers.count > url.seeds.count / 2
             if isAgreed || best.epoch > master?.epoch ?? -1 { follow(best) }
             listen()
@@ -112,11 +113,11 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
         guard !isLate else { return }
         if let timer = poll.timer { reactor.cancel(timer) }
         self.poll = nil
-        let told = waiting
+        let completions = waiting
         waiting = []
         // Without Sentinels the last master is the best guess: the handshake checks its role.
         let result = master.map { Result.success($0.endpoint) } ?? .failure(failure(of: poll))
-        for completion in told { completion(result) }
+        for completion in completions { completion(result) }
     }
 
     private func follow(_ next: Master) {
@@ -126,7 +127,7 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
         onSwitch?(RedisError(.connectionLost, "The master of \(service) is \(url.at(next.endpoint).location) now."))
     }
 
-    /// Permanent only if all refuse: one that is away may know the service.
+    /// The failure is permanent only if all Sentinels refuse, because an unreachable one may know the service.
     private func failure(of poll: Poll) -> RedisError {
         let reason = poll.failures.first(where: \.isPermanent) ?? poll.failures.first
         let isPermanent = poll.failures.allSatisfy(\.isPermanent)
@@ -135,7 +136,7 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
             "No Sentinel reported the master of \(service): \(reason?.message ?? "none answered.")")
     }
 
-    /// The usual advice, to put a password before the host, would change the master's.
+    /// Replaces the usual advice to put a password before the host, which would set only the master's password.
     private static func explained(_ error: RedisError, of sentinel: String) -> RedisError {
         guard error.code == .authenticationFailed else { return error }
         let trouble = error.serverError?.code == "NOAUTH" ? "\(sentinel) wants a password (NOAUTH)." : error.message
@@ -163,7 +164,7 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
 
     // MARK: Listening
 
-    /// To one Sentinel, and to the next when that one fails. Each announces each failover.
+    /// Subscribes to one Sentinel, and to the next when that one fails. Every Sentinel announces every failover.
     private func listen() {
         guard subscriber == nil, !isClosed else { return }
         var configuration = configuration
@@ -174,7 +175,7 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
             // What was announced before the subscription is lost.
             case .subscribed: self?.refresh()
             case .message(let text) where text.string?.hasPrefix("\(service) ") == true:
-                // A question that is under way may have been answered before the switch.
+                // A poll that is under way may have been answered before the switch.
                 if self?.poll == nil { self?.ask() } else { self?.refresh() }
             case .message, .interrupted: break
             }

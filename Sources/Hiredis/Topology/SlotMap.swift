@@ -1,24 +1,24 @@
 /// Which master of a Cluster serves which slot.
 package struct SlotMap: Sendable, Equatable {
-    /// All that have had a slot in this map, in the order of their first ones.
+    /// All masters that have had a slot in this map, in the order of their first slots.
     package private(set) var masters: [RedisURL.Endpoint] = []
     package private(set) var replicas: [RedisURL.Endpoint] = []
     /// Whether a master was left out because its address is unknown.
     package private(set) var hasUnknownMaster = false
-    /// Places in `masters`; -1 for a slot that nobody serves.
+    /// Each slot's index into `masters`; -1 for a slot that nobody serves.
     private var owners = [Int16](repeating: -1, count: HashSlot.count)
 
     package init() {}
 
     /// Reads the reply to `CLUSTER SLOTS`; `nil` for anything else.
-    package init?(_ reply: RedisValue, from teller: RedisURL.Endpoint) {
+    package init?(_ reply: RedisValue, from sender: RedisURL.Endpoint) {
         guard let rows = reply.array else { return nil }
         var ranges: [(slots: ClosedRange<Int>, servers: [RedisURL.Endpoint])] = []
         for row in rows {
             guard let row = row.array, row.count >= 3, let first = row[0].integer, let last = row[1].integer,
                 first >= 0, first <= last, last < HashSlot.count
             else { return nil }
-            let servers = row.dropFirst(2).map { Self.server($0)?.relative(to: teller) }
+            let servers = row.dropFirst(2).map { Self.server($0)?.relative(to: sender) }
             if servers[0]?.isUnknown == true { hasUnknownMaster = true }
             // A master that has failed may have no address left.
             guard servers[0]?.isUnknown == false else { continue }
@@ -39,7 +39,7 @@ package struct SlotMap: Sendable, Equatable {
         owners[slot] < 0 ? nil : masters[Int(owners[slot])]
     }
 
-    /// Why this slot, or any, has no master.
+    /// Explains why `slot` has no master, or with `nil`, why no slot has one.
     package func whyUnserved(_ slot: Int?) -> String {
         if hasUnknownMaster { return RedisURL.Endpoint.unknownAdvice }
         return "no server of the Cluster serves \(slot.map { "slot \($0)" } ?? "any slot")"

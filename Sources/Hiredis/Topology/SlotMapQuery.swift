@@ -1,8 +1,8 @@
 import Reactor
 
-/// Gets the slot map from the first of several servers that tells one. Belongs to the Reactor.
+/// Gets the slot map from the first of several servers that reports one. Belongs to the Reactor.
 ///
-/// A server that is silent uses up no other server's time: after `patience`, twice as many more are asked beside it.
+/// A silent server does not hold up the query: after `patience`, two more servers are asked for each silent one.
 final class SlotMapQuery {
     private var unasked: ArraySlice<RedisURL.Endpoint>
     private let patience: Duration
@@ -11,7 +11,7 @@ final class SlotMapQuery {
     private var completion: ((Result<SlotMap, RedisError>) -> Void)?
     private var unanswered: Int = 0
     private var timer: TimerID?
-    /// The answer if no server tells a map with masters.
+    /// The result if no server reports a map with masters.
     private var fallback: Result<SlotMap, RedisError>?
 
     /// - Parameter servers: in the order in which they are asked; at least one.
@@ -55,7 +55,7 @@ final class SlotMapQuery {
         if unasked.isEmpty, unanswered == 0 { finish(best) } else { askNext(1) }
     }
 
-    /// What a server has said tells more than that another one is away.
+    /// Ranks results by how informative they are. A server's own answer outranks a failure to reach another server.
     private static func rank(_ result: Result<SlotMap, RedisError>) -> Int {
         switch result {
         case .success(let map): map.hasUnknownMaster ? 3 : 1

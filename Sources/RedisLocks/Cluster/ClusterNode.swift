@@ -1,13 +1,14 @@
 import Hiredis
 import Reactor
 
-/// A Redis Cluster as one node: divides each request among the masters that have its names. One that fails delays no other.
+/// A Redis Cluster as one node. Each request is divided among the masters that serve its names, so a failing master
+/// does not delay the others.
 package final class ClusterNode: LockNode {
     package typealias Completion = MasterNode.Completion
 
     package let label: String
     package let isDurable: Bool
-    /// Called when it is closed.
+    /// Called when the node is closed.
     var onClose: () -> Void = {}
 
     /// How long the other masters are waited for, when one has answered a ping.
@@ -15,10 +16,10 @@ package final class ClusterNode: LockNode {
 
     let shards: Shards
     private let timers: any TimerScheduler
-    /// Whether a seed that is part of a Cluster has been asked for the others.
+    /// Whether a seed that is part of a Cluster has been asked for the slot map.
     private var hasAskedSeed = false
 
-    /// - Parameter seed: a plain address, which may turn out to be no Cluster; then it gets all requests as they are.
+    /// - Parameter seed: the server at a plain address. If it is not part of a Cluster, it gets all requests unchanged.
     package init(
         label: String, isDurable: Bool = false, seed: (any MasterNode)? = nil, discovery: ClusterDiscovery,
         timers: any TimerScheduler, makeShard: @escaping (RedisURL.Endpoint) -> any MasterNode
@@ -43,7 +44,8 @@ package final class ClusterNode: LockNode {
         }
     }
 
-    /// The handshake will tell. Names of different tags must wait for that: they may share a slot, but not their tokens.
+    /// Sends a request before the handshake has shown whether the seed is part of a Cluster. An acquire of several
+    /// names waits for the handshake, because different hash tags may share a slot but never share tokens.
     private func greet(
         _ seed: any MasterNode, with request: NodeRequest, _ deadline: Instant, _ completion: @escaping Completion
     ) {
@@ -77,7 +79,7 @@ package final class ClusterNode: LockNode {
             _ = timers.schedule(at: timers.now) {
                 completion(.failure(NodeFailure(.permanent, .refused(Self.noRestartGuard))), nil)
             }
-        // One key each: only such a script can follow its key while a slot is moved.
+        // Each name is sent separately, because only a script with one key can follow it while its slot is moved.
         case .extend(let names, let owner, let ttl, let kind):
             sendEach(
                 names, { .extend(names: [$0], owner: owner, ttl: ttl, kind: kind) }, Self.extended, deadline, completion
@@ -130,7 +132,7 @@ package final class ClusterNode: LockNode {
         guard let failure = failures.first(where: { $0.effect == .ambiguous }) ?? failures.first else {
             return .reply(.released(counts.reduce(0) { $0 + min($1, 1) }))
         }
-        // A repetition will not find the names that are released.
+        // A partial release is ambiguous, because a retry will not find the names that are already released.
         return .failure(counts.isEmpty ? failure : NodeFailure(.ambiguous, failure.outcome))
     }
 
@@ -150,13 +152,13 @@ package final class ClusterNode: LockNode {
         }
     }
 
-    /// Unless all are needed, one master that answers is enough, and only a refusal for good counts against it.
+    /// Unless `needsAll` is set, one master's success is enough, provided that no master refuses permanently.
     private func ask(
         _ masters: [any MasterNode], _ request: NodeRequest, needsAll: Bool, _ deadline: Instant,
         _ completion: @escaping Completion
     ) {
         var (answers, clock) = ([NodeResponse](), ClockReading?.none)
-        // A master without an address is one that does not answer.
+        // A master whose address is unknown counts as failed.
         let unknown: [NodeResponse] =
             needsAll && shards.discovery.map?.hasUnknownMaster == true ? [.failure(shards.unserved(nil))] : []
         let finish = {
@@ -181,7 +183,7 @@ package final class ClusterNode: LockNode {
         }
     }
 
-    // MARK: The rest is the shards'
+    // MARK: Forwarding to the shards
 
     package var onEvent: ((NodeEvent) -> Void)? {
         get { shards.onEvent }
@@ -198,7 +200,7 @@ package final class ClusterNode: LockNode {
         set { shards.isWanted = newValue }
     }
 
-    /// The shortest: a slow shard must not make the engine stop asking the others.
+    /// The shortest round trip of any shard, because a slow shard must not make the engine stop asking the others.
     package var roundTrip: RoundTrip? {
         shards.seed?.roundTrip ?? shards.all.compactMap(\.roundTrip).min { $0.recent < $1.recent }
     }

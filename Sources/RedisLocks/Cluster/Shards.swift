@@ -16,14 +16,15 @@ final class Shards {
         didSet { for node in all { node.setWatched(isWatched) } }
     }
 
-    /// For the answers that a former master still owes.
-    private static let farewell: Duration = .milliseconds(100)
+    /// How long a former master has to answer its pending requests.
+    private static let drainTimeout: Duration = .milliseconds(100)
 
     private let timers: any TimerScheduler
     private let makeShard: (RedisURL.Endpoint) -> any MasterNode
     private var shards: [(address: RedisURL.Endpoint, node: any MasterNode)] = []
-    /// The engine follows one clock for each node, and would take those of several shards for one that jumps.
-    private weak var timekeeper: (any MasterNode)?
+    /// The only shard whose clock is reported. The engine tracks one clock for each node, and would mistake readings
+    /// from several shards for clock jumps.
+    private weak var clockSource: (any MasterNode)?
 
     init(
         seed: (any MasterNode)?, discovery: ClusterDiscovery, timers: any TimerScheduler,
@@ -37,20 +38,20 @@ final class Shards {
         discovery.onChange = { [weak self] in self?.mapChanged() }
     }
 
-    /// Those that have been made.
+    /// The nodes that have been created so far.
     var all: [any MasterNode] { seed.map { [$0] } ?? shards.map(\.node) }
 
-    /// Those of the map.
+    /// The nodes of all masters in the slot map, which are created if necessary.
     var masters: [any MasterNode] { seed.map { [$0] } ?? (discovery.map?.masters ?? []).compactMap(node) }
 
     func master(of slot: Int) -> (any MasterNode)? { seed ?? discovery.map?.master(of: slot).flatMap(node) }
 
-    /// Why this slot, or any, has no master.
+    /// The failure for a slot that has no master. Pass `nil` if the request is for no particular slot.
     func unserved(_ slot: Int?) -> NodeFailure {
         NodeFailure(.notApplied, .refused((discovery.map ?? SlotMap()).whyUnserved(slot)))
     }
 
-    /// `nil` once this is closed.
+    /// Finds or creates the node for `address`. After closing, it returns `nil` instead of creating one.
     func node(at address: RedisURL.Endpoint) -> (any MasterNode)? {
         if let known = shards.first(where: { $0.address == address }) { return known.node }
         guard !isClosed else { return nil }
@@ -63,14 +64,14 @@ final class Shards {
 
     func address(of node: any MasterNode) -> RedisURL.Endpoint? { shards.first { $0.node === node }?.address }
 
-    /// `reading`, if it is of the one clock that the engine is told of.
+    /// Returns `reading` only if it comes from `clockSource`.
     func filter(_ reading: ClockReading?, of node: any MasterNode) -> ClockReading? {
         guard reading != nil else { return nil }
-        if timekeeper !== node, !all.contains(where: { $0 === timekeeper }) { timekeeper = node }
-        return timekeeper === node ? reading : nil
+        if clockSource !== node, !all.contains(where: { $0 === clockSource }) { clockSource = node }
+        return clockSource === node ? reading : nil
     }
 
-    /// Asks for the map, and answers by `deadline`: with why there is no new one, or with `nil`.
+    /// Refreshes the slot map, and calls `completion` by `deadline` with the failure, or with `nil` on success.
     func refresh(by deadline: Instant, completion: @escaping (NodeFailure?) -> Void) {
         let answer = timers.once(by: deadline, or: NodeFailure(.notApplied, .timedOut), completion)
         discovery.refresh { [timers] error in
@@ -97,16 +98,16 @@ final class Shards {
         }
     }
 
-    /// What waits for a former master fails as not sent, and is routed anew.
+    /// Closes former masters. Their unsent requests fail as not applied, and are routed again.
     private func mapChanged() {
         let masters = discovery.map?.masters ?? []
         let former = (seed.take().map { [$0] } ?? []) + shards.filter { !masters.contains($0.address) }.map(\.node)
         shards.removeAll { !masters.contains($0.address) }
         for node in former {
             (node.onChange, node.onEvent) = (nil, nil)
-            node.close(deadline: timers.now + Self.farewell) {}
+            node.close(deadline: timers.now + Self.drainTimeout) {}
         }
-        // Whoever waits has registered with a master that may not have the name any more.
+        // Wake all waiters, because they may have registered with a master that no longer serves their name.
         onChange?(.emptied)
     }
 

@@ -9,7 +9,7 @@ final class SlotRequest {
     private let timers: any TimerScheduler
     private let deadline: Instant
     private let completion: MasterNode.Completion
-    /// No retry begins after this, when half of the time is over: one that has too little ends in doubt.
+    /// No retry begins after half of the time has passed, because a retry that times out has an unknown outcome.
     private let lastRetry: Instant
     private var redirections = 0
     private var delay = Duration.milliseconds(2)
@@ -47,7 +47,7 @@ final class SlotRequest {
 
     private func failed(_ failure: NodeFailure, at master: any MasterNode) {
         let address = shards.address(of: master)
-        // It was given up while the request waited for it.
+        // The master was removed from the slot map while the request waited to be sent.
         if failure.effect == .notApplied, address == nil, shards.seed == nil, mayRedirect() { return start() }
         if failure.effect != .permanent, shards.seed == nil { shards.discovery.refresh(suspecting: address) }
         fail(failure)
@@ -73,7 +73,8 @@ final class SlotRequest {
         }
     }
 
-    /// A server that receives a slot refuses a script unless all its keys are there, and the key of a free name is nowhere.
+    /// Whether the request can follow `ASK`. A server that imports a slot refuses a script unless it has all its keys,
+    /// and the key of a free name exists on neither server.
     private var mayFollowKeys: Bool {
         switch request {
         case .extend, .release, .breakLock, .occurrence, .readHolder, .readOwner, .lastRun, .lastAttempt: true

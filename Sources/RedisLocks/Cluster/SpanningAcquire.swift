@@ -2,7 +2,7 @@ import Reactor
 
 /// Takes names of several hash tags, which no script can do at once: tag by tag, and then aligns their tokens.
 ///
-/// All clients take tags in the same order, so that of two who want the same names one gets all.
+/// All clients take tags in the same order, so if two want the same names, one of them gets them all.
 final class SpanningAcquire {
     /// Sends a request whose keys have the tag of that name.
     typealias Send = (NodeRequest, LockName, _ deadline: Instant, @escaping (NodeResponse) -> Void) -> Void
@@ -13,7 +13,7 @@ final class SpanningAcquire {
     private let deadline: Instant
     private let send: Send
     private let completion: (NodeResponse) -> Void
-    /// The last token that each group has got, as far as they are taken.
+    /// The last token granted to each group that has been acquired so far.
     private var tops: [Int64] = []
 
     init(
@@ -29,7 +29,7 @@ final class SpanningAcquire {
             .sorted { $0.key.lexicographicallyPrecedes($1.key) }.map(\.value)
     }
 
-    /// Only names that are held are tracked: our own release of the others would wake us.
+    /// Only names held by others are tracked. Otherwise our own release of the names that we took would wake us.
     func takeNext(isTracked: Bool = false) {
         guard tops.count < groups.count else { return align() }
         var part = request
@@ -54,7 +54,7 @@ final class SpanningAcquire {
         var part = request
         part.owner = OwnerID(using: &generator)
         part.isTracked = false
-        // In case a name was lost meanwhile, and is granted.
+        // The ttl is minimal in case we have lost a name meanwhile, and this request acquires it.
         part.ttl = 1
         for names in groups[..<tops.count] {
             part.names = names
@@ -62,7 +62,8 @@ final class SpanningAcquire {
         }
     }
 
-    /// The block below the greatest token is above all that any of the names had. Their next holders must be above it, too.
+    /// Advances every group's sequence to the greatest token. The lease uses that token's block, which exceeds all
+    /// earlier tokens of the names, and their next holders must get greater tokens still.
     private func align() {
         let top = tops.max() ?? 0
         let behind = groups.indices.filter { tops[$0] < top }
@@ -81,14 +82,14 @@ final class SpanningAcquire {
         }
     }
 
-    /// No name stays held while another is waited for.
+    /// Releases the names taken so far, so that none stays held while we wait for another.
     private func giveUp(_ response: NodeResponse) {
         for name in groups[..<tops.count].joined() {
             let release = NodeRequest.release(names: [name], owner: request.owner, kind: request.kind)
             send(release, name, timers.now + .milliseconds(request.ttl)) { _ in }
         }
         guard var failure = response.failure else { return completion(response) }
-        // One of these releases could arrive behind a repetition, and take a name from its holder.
+        // One of these releases could arrive after a retry with the same owner value, and delete the new lock.
         failure.mayRepeat = false
         completion(.failure(failure))
     }

@@ -12,14 +12,14 @@ extension GuardStatus {
         }
     }
 
-    /// What its operator should know; `nil` when all is well.
+    /// A warning for the operator; `nil` when all is well.
     var warning: String? {
         if let surplus { return surplus }
         if lacksReplicas { return shortage(replication.replicas) }
         return pause > .zero ? pausing(pause) : nil
     }
 
-    /// A client cannot tell a lone new master from an old one that is cut off.
+    /// Warns about having only one replica: a client cannot tell a lone new master from an old one that is cut off.
     var caveat: String? {
         guard replication.replicas == 1, replication.neededConfirmations == 1 else { return nil }
         return

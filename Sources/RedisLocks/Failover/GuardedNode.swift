@@ -1,7 +1,8 @@
 import Hiredis
 import Reactor
 
-/// A master under the failover guard: its grants and renewals are confirmed by replicas, and name the term that may grant.
+/// A master under the failover guard. Replicas confirm its grants and renewals, and each acquire names the term in
+/// which it may be granted.
 package final class GuardedNode: MasterNode {
     package var onEvent: ((NodeEvent) -> Void)?
 
@@ -28,7 +29,7 @@ package final class GuardedNode: MasterNode {
         }
         node.onEvent = { [weak self] event in
             self?.onEvent?(event)
-            // Not within the handshake's own call: requests that waited for the connection come first.
+            // The inquiry is deferred, so that requests that waited for the connection are sent first.
             if event == .connected { turns.afterTurn { self?.terms.inquire() } }
         }
     }
@@ -102,7 +103,8 @@ package final class GuardedNode: MasterNode {
 
     // MARK: For operators
 
-    /// The first lock must not have to wait for the term. Why there is none is for that lock to tell.
+    /// Also fetches the term, so that the first acquire need not wait for it. A failure to fetch it is left for that
+    /// acquire to report.
     private func ping(deadline: Instant, _ completion: @escaping Completion) {
         node.send(.ping, deadline: deadline) { [self] response, reading in
             guard response.failure == nil else { return completion(response, reading) }
@@ -122,7 +124,7 @@ package final class GuardedNode: MasterNode {
 
     private func inspect(_ request: NodeRequest, deadline: Instant, _ completion: @escaping (NodeResponse) -> Void) {
         terms.inquire(by: deadline) { [self] result in
-            // Without its term, that a name is free there says nothing.
+            // Unless the master's term is known, a name that is free on this server may still be held.
             if case .failure(let failure) = result,
                 terms.status == nil || terms.status?.surplus != nil || failure.effect == .permanent && rules.needsTerm
             {
@@ -136,12 +138,12 @@ package final class GuardedNode: MasterNode {
         }
     }
 
-    /// A group that has never granted a lock lacks none.
+    /// Ends the pause, because servers that have never granted a lock cannot have lost one.
     private func initialize(_ request: NodeRequest, deadline: Instant, _ completion: @escaping (NodeResponse) -> Void) {
         master.readMaster(deadline: deadline) { [self] result in
             let term: Term
             switch result {
-            // It may begin a new term when its first replica comes, and would pause after all.
+            // The master may begin a new term when its first replica connects, and would then pause after all.
             case .success(let reading) where rules.shortage(at: reading) != nil:
                 let reason =
                     "\(reading.address) has \(reading.replicas.count) of \(rules.confirmations) needed replicas; try again "
@@ -164,7 +166,7 @@ package final class GuardedNode: MasterNode {
                 completion(.failure(NodeFailure(.notApplied, .unreachable("its master has just changed; try again"))))
             case .failure(let failure): completion(.failure(failure))
             case .success:
-                // The first may have been under way before.
+                // Inquire twice, because the first call may join an inquiry that began before the record was written.
                 terms.inquire(by: deadline) { _ in
                     self.terms.inquire(by: deadline) { _ in completion(.reply(.initialized)) }
                 }
@@ -172,7 +174,7 @@ package final class GuardedNode: MasterNode {
         }
     }
 
-    // MARK: The rest is the node's
+    // MARK: Forwarding to the node
 
     package var label: String { node.label }
     package var isDurable: Bool { node.isDurable }

@@ -4,14 +4,14 @@ import Reactor
 /// The failover guard's commands, on the connection of one ``RedisLockNode``.
 final class RedisReplicatedMaster: ReplicatedMaster {
     private static let recordScript = RedisScript(source: LockScripts.recordTerm)
-    /// An idle server looks at its blocked clients ten times a second.
+    /// WAIT may time out late, because an idle server checks its blocked clients only ten times a second.
     private static let waitMargin: Duration = .milliseconds(500)
 
     private let node: RedisLockNode
     private let reactor: Reactor
     private let needsWait: Bool
     private let locator: TermsKeyLocator
-    /// Of the key of terms in a Cluster. The reading of the master finds it, and comes before each write.
+    /// The number of the terms key in a Cluster. `readMaster` sets it, and runs before each write.
     private var keyNumber: Int?
 
     /// - Parameter shard: which master of a Cluster this is, if its address comes from a slot map.
@@ -56,7 +56,7 @@ final class RedisReplicatedMaster: ReplicatedMaster {
     // MARK: Reading
 
     func readMaster(deadline: Instant, completion: @escaping (Result<MasterReading, NodeFailure>) -> Void) {
-        // Only the handshake tells whether it is a Cluster, and so where the terms are.
+        // Only the handshake shows whether the server is part of a Cluster, which decides the terms key.
         guard node.isCluster != nil else {
             return node.send(.ping, deadline: deadline) { [self] (response: NodeResponse) in
                 if let failure = response.failure { return completion(.failure(failure)) }
@@ -77,20 +77,20 @@ final class RedisReplicatedMaster: ReplicatedMaster {
     ) {
         self.keyNumber = keyNumber
         let key = termsKey
-        // WAIT is tried, as a group that is known needs none before its first grant.
+        // Test WAIT here. If the term is already recorded, nothing else would use WAIT before the first grant.
         let commands =
             ["replication", "server", "stats"].map { RedisCommand("INFO", $0) } + [
                 RedisCommand("CLIENT", "LIST", "TYPE", "replica"), RedisCommand("HGETALL", key.name),
                 RedisCommand("TIME"),
             ] + (needsWait ? [RedisCommand("WAIT", "0", "1")] : [])
         node.connection.submit(commands, deadline: deadline) { [self] results in
-            // A replica refuses some of the rest.
+            // Check the role first, because a replica refuses some of the other commands.
             if ServerInfo([(try? results[0].get()) ?? .null]).role == "slave" {
                 return completion(.failure(leaveReplica()))
             }
             var replies: [RedisValue] = []
             for (index, result) in results.enumerated() {
-                // Without CLIENT LIST, a term that nobody has met pauses in full.
+                // CLIENT LIST is optional. Without it, a term that no client has recorded gets the full pause.
                 switch index == 3 ? .success((try? result.get()) ?? .null) : reply(result, key: key.number) {
                 case .success(let value): replies.append(value)
                 case .failure(let failure) where index == 6 && failure.effect == .permanent:
@@ -177,7 +177,7 @@ final class RedisReplicatedMaster: ReplicatedMaster {
         .seconds(info["uptime_in_seconds"].flatMap { Int32($0) } ?? 0)
     }
 
-    /// In ms, and small enough to calculate with.
+    /// Parses a time in ms, and rejects values that could overflow in calculations.
     private static func time(_ value: RedisValue) -> Int64? {
         value.integer.flatMap { (0..<1 << 46).contains($0) ? $0 : nil }
     }

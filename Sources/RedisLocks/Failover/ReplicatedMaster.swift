@@ -9,25 +9,25 @@ package protocol ReplicatedMaster: AnyObject {
     /// Changes with each new connection.
     var connectionNumber: UInt64 { get }
 
-    /// What to report when it does not answer in time.
+    /// The outcome to report when the master does not answer in time.
     var silence: NodeReport.Outcome { get }
 
     /// `WAIT`: how many replicas have all that was written on this connection before.
     func waitForReplicas(_ count: Int, timeout: Duration, completion: @escaping (Result<Int, NodeFailure>) -> Void)
 
-    /// Writes something of no meaning, for replicas to confirm. Answers `pong`.
+    /// Makes a dummy write for the replicas to confirm. Answers `pong`.
     func writeProbe(deadline: Instant, completion: @escaping (NodeResponse) -> Void)
 
     func readMaster(deadline: Instant, completion: @escaping (Result<MasterReading, NodeFailure>) -> Void)
 
-    /// Asks a replica itself; `nil` if it does not answer, or is none.
+    /// Queries a replica directly; `nil` if the server does not answer or is not a replica.
     func readReplica(at address: RedisURL.Endpoint, completion: @escaping (ReplicaReading?) -> Void)
 
-    /// Keeps the end of a term's pause for other clients, unless an earlier one is kept. Answers with what is kept then; with
-    /// `nil` if the master has another term.
+    /// Records the end of a term's pause for other clients, unless an earlier end is already recorded. Answers with the
+    /// resulting record, or with `nil` if the master is in another term.
     func record(_ term: Term, deadline: Instant, completion: @escaping (Result<Term?, NodeFailure>) -> Void)
 
-    /// Confirmations are missing: it may have been replaced, and not know.
+    /// Called when confirmations are missing, because the master may have been replaced without knowing it.
     func suspect()
 }
 
@@ -39,7 +39,7 @@ extension ReplicatedMaster {
 package struct Term: Sendable, Equatable {
     /// `master_replid`. A server that is promoted twice has one `run_id`, but two of these.
     package let id: String
-    /// Nothing is granted before: ms of the master's clock.
+    /// The time before which nothing is granted, in ms on the master's clock.
     package let pauseEnd: Int64
 
     package init(id: String, pauseEnd: Int64) {
@@ -47,7 +47,7 @@ package struct Term: Sendable, Equatable {
         self.pauseEnd = pauseEnd
     }
 
-    /// As the scripts take it.
+    /// The term as script arguments.
     var arguments: [String] { [id, "\(pauseEnd)"] }
 }
 
@@ -57,18 +57,18 @@ package struct MasterReading: Sendable, Equatable {
     package var term: String
     /// `master_replid2`: the term that it followed until its promotion.
     package var predecessor = ""
-    /// Its clock in ms, read after all else.
+    /// The master's clock in ms, read after the other fields.
     package var now: Int64
     /// The ends of the pauses that are recorded for this term, and for its predecessor.
     package var pauseEnd: Int64?
     package var predecessorPauseEnd: Int64?
-    /// Those that are online.
+    /// The replicas that are online.
     package var replicas: [RedisURL.Endpoint] = []
-    /// For how long each of them has been connected, in whole seconds; empty where that is not known.
+    /// How long each replica has been connected, in whole seconds; empty if unknown.
     package var linkAges: [Duration] = []
     /// In whole seconds.
     package var uptime = Duration.zero
-    /// How many it has served since its process started; `nil` where it does not say.
+    /// The number of full resynchronizations served since the process started; `nil` if the server does not report it.
     package var fullResyncs: Int?
 
     package init(address: String, term: String, now: Int64) {
@@ -82,7 +82,8 @@ package struct MasterReading: Sendable, Equatable {
         replicas.reduce(into: []) { if !$0.contains($1) { $0.append($1) } }
     }
 
-    /// The oldest first. Any two links may be those of one replica, so each duplicate costs the oldest link after the first.
+    /// The link ages, oldest first. We cannot tell which links belong to the same replica, so for each duplicate the
+    /// oldest link after the first is dropped.
     var agesOfDistinctLinks: [Duration] {
         let ages = linkAges.sorted(by: >)
         return Array(ages.prefix(1) + ages.dropFirst(1 + replicas.count - distinctReplicas.count))
@@ -106,14 +107,14 @@ package struct ReplicaReading: Sendable, Equatable {
     }
 }
 
-/// The failover guard's view of one master, for people.
+/// The failover guard's view of one master, for status reports, logs and errors.
 package struct GuardStatus: Sendable, Equatable {
     package let replication: LockStatus.Replication
     /// What was left of the pause when the master was read.
     package let pause: Duration
     /// How long a whole pause is.
     let fullPause: Duration
-    /// Why it has too many replicas to grant; `nil` if it has not.
+    /// The explanation if the master has too many replicas to grant locks; otherwise `nil`.
     var surplus: String?
 
     var lacksReplicas: Bool { replication.replicas < replication.neededConfirmations }

@@ -4,9 +4,9 @@ import Reactor
 final class TermKeeper {
     typealias Completion = (Result<Term, NodeFailure>) -> Void
 
-    /// Told each change of ``status``.
+    /// Called whenever ``status`` changes.
     var onStatus: (GuardStatus) -> Void = { _ in }
-    /// Whether leases are held or tasks wait: then a failed inquiry is repeated unasked.
+    /// Whether leases are held or tasks wait, in which case a failed inquiry is retried automatically.
     var isWanted: () -> Bool = { false }
 
     private let master: any ReplicatedMaster
@@ -15,7 +15,7 @@ final class TermKeeper {
     private let timers: any TimerScheduler
     private let timeout: Duration
     private var machine: TermStateMachine
-    /// Who waits for the inquiry that is under way.
+    /// The requests that wait for the current inquiry.
     private var waiting: [Completion] = []
     private var timer: TimerID?
     private var isClosed: Bool = false
@@ -41,13 +41,14 @@ final class TermKeeper {
         machine.used(at: timers.now).forEach(perform)
     }
 
-    /// Asks the master in any case.
+    /// Asks the master even if the term is known.
     func inquire(by deadline: Instant, _ completion: @escaping Completion) {
         inquire()
         awaitInquiry(by: deadline, completion)
     }
 
-    /// Also for each new connection: what spares a pause can be seen only until a server resynchronizes in full.
+    /// Also called for each new connection, because the evidence that makes a pause unnecessary is lost once a server
+    /// resynchronizes in full.
     func inquire() { machine.inquire(at: timers.now).forEach(perform) }
 
     /// Whether the master pauses, according to the inquiry that is under way, or else the last one.
@@ -94,7 +95,8 @@ final class TermKeeper {
 }
 
 extension TimerScheduler {
-    /// A function that passes its first answer on to `completion`. Without one by `deadline`, that gets `fallback`.
+    /// Returns a function that forwards only its first call to `completion`. If it is not called by `deadline`,
+    /// `completion` gets `fallback`.
     func once<Answer>(
         by deadline: Instant, or fallback: Answer, _ completion: @escaping (Answer) -> Void
     ) -> (Answer) -> Void {

@@ -1,25 +1,26 @@
 /// The failover guard's numbers, and when a term may begin to grant. `docs/failover.md` says why that is enough.
 package struct TermRules: Sendable, Equatable {
-    /// How many replicas make a majority with their master. Never counted at the server: one that is cut off counts none.
+    /// How many replicas make a majority with their master. This comes from the configuration, because a master that is
+    /// cut off would report no replicas.
     package let confirmations: Int
-    /// With more, two masters could both be confirmed; `nil` where none needs to be.
+    /// With more replicas than this, two masters could both get confirmations; `nil` if the guard only pauses.
     package let mostReplicas: Int?
-    /// After so long, all leases have ended that were granted before.
+    /// The time after which all previously granted leases have ended.
     package let pause: Duration
     /// Keys outlive their leases by this much: they expire at an instant, which a replica's clock may reach earlier.
     package let clockSkew: Duration
-    /// Whether the addresses that a master tells of its replicas can be reached: not so behind a managed endpoint.
+    /// Whether the replica addresses that a master reports are reachable. Behind a managed endpoint they are not.
     package let asksReplicas: Bool
     /// Whether the client takes locks. Otherwise it can do without recording a term.
     let needsTerm: Bool
 
-    /// Servers count whole seconds, by their clock's boundaries.
+    /// Servers report ages as differences of whole clock seconds, so an age may be up to a second too high.
     private static let rounding: Duration = .seconds(1)
 
     /// `nil` when the guard is off.
     ///
     /// - Parameters:
-    ///   - configuration: checked.
+    ///   - configuration: a validated configuration.
     ///   - isDiscovered: whether the URL is one of Sentinels or of a Cluster.
     package init?(_ configuration: RedisLocks.Configuration, isDiscovered: Bool) {
         switch configuration.failoverGuard.mode {
@@ -54,8 +55,9 @@ package struct TermRules: Sendable, Equatable {
         return ages.indices.contains(place) ? max(ages[place] - Self.rounding, .zero) : .zero
     }
 
-    /// One server of any majority has confirmed each live lease. If none of them has restarted or loaded another's data, it still
-    /// had that lease when it began to follow; and a replica resynchronizes partially only if it was not ahead.
+    /// Whether the master certainly has every live lease. Any majority includes a server that confirmed a given lease.
+    /// If none of the majority has restarted or loaded another server's data, that server still had the lease when it
+    /// joined this term. And a replica resynchronizes partially only if it was not ahead of its master.
     private func lacksNothing(_ master: MasterReading, _ replicas: [ReplicaReading]) -> Bool {
         let witnesses = replicas.count {
             $0.term == master.term && $0.predecessor == master.predecessor && hasOutlivedLeases($0.uptime)
@@ -67,8 +69,8 @@ package struct TermRules: Sendable, Equatable {
 
     private func hasOutlivedLeases(_ uptime: Duration) -> Bool { uptime - Self.rounding >= pause }
 
-    /// Why that master may not grant while it has all these replicas. That passes by itself when a server has been replaced, or
-    /// when a link that is half open has timed out. No link is discounted: one that seems stale may be a server that is cut off.
+    /// The failure for a master with too many replicas. It clears once a server's replacement is complete, or a
+    /// half-open link has timed out. Every link counts, because one that seems stale may be a server that is cut off.
     func surplus(at master: MasterReading) -> NodeFailure? {
         guard let mostReplicas, master.replicas.count > mostReplicas else { return nil }
         let count = master.replicas.count

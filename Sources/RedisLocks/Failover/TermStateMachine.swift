@@ -22,8 +22,8 @@ struct TermStateMachine {
     }
 
     /// While locks are taken, replicas are counted this often: somebody may add one.
-    private static let recount: Duration = .seconds(10)
-    private static let reread: Duration = .seconds(1)
+    private static let recountInterval: Duration = .seconds(10)
+    private static let rereadInterval: Duration = .seconds(1)
 
     private(set) var state: State = .unknown
     /// `nil` before the master was read.
@@ -31,7 +31,7 @@ struct TermStateMachine {
 
     private let rules: TermRules
     private var lastInquiry: Instant
-    /// By this machine's clock, as of the last reading.
+    /// The end of the pause on the local clock, as of the last reading.
     private var pauseEnd: Instant?
     private var failures: Int = 0
 
@@ -53,9 +53,11 @@ struct TermStateMachine {
     func isPausing(at now: Instant) -> Bool { pauseEnd.map { now < $0 } ?? false }
 
     /// A request has used the known term.
-    mutating func used(at now: Instant) -> [Action] { now - lastInquiry >= Self.recount ? inquire(at: now) : [] }
+    mutating func used(at now: Instant) -> [Action] {
+        now - lastInquiry >= Self.recountInterval ? inquire(at: now) : []
+    }
 
-    /// Nothing comes of it while an inquiry is under way.
+    /// Starts an inquiry, unless one is already under way.
     mutating func inquire(at now: Instant) -> [Action] {
         guard !isInquiring else { return [] }
         state = .inquiring(term)
@@ -63,12 +65,12 @@ struct TermStateMachine {
         return [.inquire]
     }
 
-    /// The master has another term, or this one's record has changed.
+    /// Discards a term, because the master is in another one or the term's record has changed.
     mutating func forget(_ id: String) {
         if term?.id == id { state = isInquiring ? .inquiring(nil) : .unknown }
     }
 
-    /// `reading` is the inquiry's last, if it had one. `isWanted`: whether leases are held or tasks wait.
+    /// Handles an inquiry's result and its last reading, if any. `isWanted` says whether leases are held or tasks wait.
     mutating func inquired(_ result: Result<Term, NodeFailure>, _ reading: MasterReading?, isWanted: Bool) -> [Action] {
         precondition(isInquiring, "A term that is \(state) gets the result of an inquiry.")
         let plan: [Action] =
@@ -83,7 +85,7 @@ struct TermStateMachine {
         let isPausing = reading.map { term.pauseEnd > $0.now } ?? false
         failures = 0
         state = isPausing ? .pausing(term) : .known(term)
-        return isPausing ? [.inquireAfter(Self.reread)] : []
+        return isPausing ? [.inquireAfter(Self.rereadInterval)] : []
     }
 
     private mutating func failed(_ failure: NodeFailure, _ reading: MasterReading?, isWanted: Bool) -> [Action] {
@@ -98,7 +100,7 @@ struct TermStateMachine {
             return []
         }
         state = .retrying
-        return [.inquireAfter(min(.milliseconds(25) * (1 << min(failures, 6)), Self.reread))]
+        return [.inquireAfter(min(.milliseconds(25) * (1 << min(failures, 6)), Self.rereadInterval))]
     }
 
     private mutating func note(_ reading: MasterReading) -> [Action] {

@@ -13,14 +13,15 @@ final class TermsKeyLocator {
 
     typealias Completion = (Result<Int, NodeFailure>) -> Void
 
-    /// A master with one slot takes thousands of tries, and leases must be renewed meanwhile.
+    /// The search is split into turns, because a master with one slot takes thousands of tries, and leases must be
+    /// renewed meanwhile.
     private static let triesInOneTurn: Int = 128
     /// A refresh that is under way may have asked a server that does not know the new master yet.
     private static let refreshes: Int = 2
 
     private let shard: Shard?
     private let timers: any TimerScheduler
-    /// The master serves the key of no smaller number, according to the map of `version`.
+    /// The next key number to try. The master serves no key with a smaller number, according to the map of `version`.
     private var number: Int = 0
     private var version: Int = 0
 
@@ -30,7 +31,7 @@ final class TermsKeyLocator {
         self.timers = timers
     }
 
-    /// Answers with the key's number by `deadline`: at once if it is known, but with a failure only later.
+    /// Answers with the key's number by `deadline`. A known number is passed synchronously, but a failure never is.
     func locate(by deadline: Instant, _ completion: @escaping Completion) {
         guard let shard else { return completion(.success(number)) }
         let answer = timers.once(by: deadline, or: .failure(NodeFailure(.notApplied, .timedOut)), completion)

@@ -1,4 +1,5 @@
-/// Who tells a client the address of a master. In a container or behind NAT, that is often an address which only the servers reach.
+/// The source from which a client learns a master's address. In a container or behind NAT, the announced address is
+/// often one that only the servers can reach.
 enum Announcer {
     case sentinels, cluster
 

@@ -24,7 +24,7 @@ final class ClientTracking {
     var onEvent: ((NodeEvent) -> Void)?
 
     private static let channel = "__redis__:invalidate"
-    /// How often a server that refused is asked again, and how long a silent subscription is believed.
+    /// How often a server that refused is asked again, and how long a subscription may be silent before a probe.
     private static let retryInterval: Duration = .seconds(10)
     private static let linger: Duration = .seconds(60)
     private static let enableTimeout: Duration = .seconds(2)
@@ -41,7 +41,8 @@ final class ClientTracking {
             url: url, configuration: configuration, reactor: reactor, preamble: subscriberID.preamble(for: url),
             probeInterval: Self.retryInterval)
         commands.onTrackingRefused = { [weak self] refusal in self?.handle(.trackingRevoked(refusal.message)) }
-        // What has silenced one connection has likely silenced both. One with requests under way finds that out by their deadlines.
+        // If the subscriber has gone silent, the command connection probably has, too. While it has pending requests,
+        // their deadlines detect that.
         subscriber.onSilence = { [weak commands] error in
             if commands?.pendingCount == 0 { commands?.replaceConnection(because: error) }
         }
@@ -54,20 +55,20 @@ final class ClientTracking {
         }
     }
 
-    /// Whether changes of what is read with `isTracked` are announced.
+    /// Whether the server announces changes to keys that are read with `isTracked`.
     var isWatching: Bool { machine.state == .active }
 
     func setWanted(_ isWanted: Bool) { handle(isWanted ? .wanted : .unwanted) }
 
-    /// The node's own connection is there. A new one tracks nothing yet.
+    /// Called when the node's own connection is ready. A new connection tracks nothing yet.
     func commandsAreReady() { handle(.connected) }
 
     func commandsAreGone() { handle(.disconnected) }
 
-    /// Finds silence within three eighths of the wait, which leaves time to connect and to ask.
+    /// Detects a silent connection within three eighths of `wait`, which leaves time to reconnect and try again.
     func checkSilence(within wait: Duration, until end: Instant) { subscriber.probe(every: wait / 8, until: end) }
 
-    /// The master has moved.
+    /// Reconnects the subscriber after the master has changed.
     func reconnect(because reason: RedisError) { subscriber.reconnect(because: reason) }
 
     func closeNow() {
@@ -113,7 +114,7 @@ final class ClientTracking {
 
     private func enable(_ attempt: UInt64) {
         let id = subscriberID.value
-        // Named like the keys of fencing tokens, which a user of the server may write. It is deleted at once.
+        // The key is named like those of fencing tokens, so that the Redis user may write it. It is deleted at once.
         let probe = "{redis-locks:told:\(id)}:fence"
         probeKey = Array(probe.utf8)
         // Without NOLOOP: when Redis drops a name from a full table during one of our commands, it takes that for our
@@ -131,7 +132,7 @@ final class ClientTracking {
         }
     }
 
-    /// - Parameter replies: to the two commands that turn tracking on, then to those of the probe.
+    /// - Parameter replies: the replies to the two commands that turn tracking on, then those to the probe.
     private static func result(of replies: [Result<RedisValue, RedisError>]) -> TrackingStateMachine.EnableResult {
         var result = TrackingStateMachine.EnableResult.accepted
         for (index, reply) in replies.enumerated() {
@@ -159,7 +160,7 @@ final class ClientTracking {
     }
 }
 
-/// The server's number for a connection. The handshake, which may run anywhere, sets it before anything is subscribed.
+/// A connection's `CLIENT ID`. The handshake, which may run on any thread, sets it before the first subscription.
 private final class ClientID: Sendable {
     private let id = Mutex<Int64>(0)
 

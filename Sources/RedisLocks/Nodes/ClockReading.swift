@@ -1,12 +1,12 @@
 import Reactor
 
-/// One look at a server's wall clock.
+/// One reading of a server's wall clock.
 package struct ClockReading: Sendable, Equatable {
-    /// What it showed, in microseconds.
+    /// The server's time, in microseconds.
     package var server: Int64
     /// Our clock before the request left.
     package var sent: Instant
-    /// Our clock when the answer was there.
+    /// Our clock when the reply arrived.
     package var received: Instant
 
     package init(server: Int64, sent: Instant, received: Instant) {

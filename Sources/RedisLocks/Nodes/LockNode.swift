@@ -1,7 +1,7 @@
 import Hiredis
 import Reactor
 
-/// One vote on who holds a name. Behind it may be one Redis master, several that divide the names among them, or memory.
+/// A party with one vote on who holds a name: a Redis master, a Cluster, or an in-memory server.
 ///
 /// A node belongs to the engine's executor: everything here is called there, and completions run there.
 package protocol LockNode: AnyObject {
@@ -12,37 +12,38 @@ package protocol LockNode: AnyObject {
     ///
     /// Requests for one name are executed in the order in which they were sent, as long as the connection lasts.
     ///
-    /// - Parameter completion: also gets the server's clock, if this answer told it: those to acquire, extend, ping and propose do.
+    /// - Parameter completion: also gets the server's clock if the reply includes it, as the replies to acquire,
+    ///   extend, ping and propose do.
     func send(_ request: NodeRequest, deadline: Instant, completion: @escaping (NodeResponse, ClockReading?) -> Void)
 
-    /// The requests that were sent in this turn leave now, before other work: somebody else may want the same.
+    /// Writes this turn's requests now, before other work, because another client may be racing for the same lock.
     func hurry()
 
-    /// Asked when a connection was lost: whether to replace it at once. For as long as leases are held or tasks wait.
+    /// Whether a lost connection should be replaced at once, which is so while leases are held or tasks wait.
     var isWanted: () -> Bool { get set }
 
-    /// What changes at the node that nobody asked for, for the log.
+    /// Reports changes in the node's state, for the log.
     var onEvent: ((NodeEvent) -> Void)? { get set }
 
-    /// Asks the node to tell of changes, or not to bother any more. It takes effect when `onChange` says so.
+    /// Turns change notifications on or off. `onChange` reports when that takes effect.
     func setWatched(_ isWatched: Bool)
 
-    /// Somebody counts on being told, for a wait of that length: a connection that has gone silent must be found out within it.
+    /// Makes the node detect a silent connection within `wait`, because a waiter relies on notifications until `end`.
     func checkSilence(within wait: Duration, until end: Instant)
 
-    /// How long its answers take; `nil` where that is not known.
+    /// How long the node's replies take; `nil` if unknown.
     var roundTrip: RoundTrip? { get }
 
-    /// Whether a tracked ACQUIRE, or a look, that is sent now makes the node tell when the name changes.
+    /// Whether a tracked ACQUIRE or a `look` that is sent now registers the name for a change notification.
     func isWatching(_ name: LockName) -> Bool
 
-    /// What the node tells without being asked, while it is watched.
+    /// Receives the node's notifications while it is watched.
     var onChange: ((NodeChange) -> Void)? { get set }
 
     /// Whether the server keeps what it acknowledged, whatever happens: `appendfsync always`.
     var isDurable: Bool { get }
 
-    /// What the failover guard last read of the master that has this name, or of any; `nil` without the guard.
+    /// The failover guard's last status of the master that serves `name`, or of any master; `nil` without the guard.
     func guardStatus(of name: LockName?) -> GuardStatus?
 
     /// Lets requests that were sent finish until `deadline`, then closes. `completion` is called exactly once.
@@ -53,7 +54,7 @@ package protocol LockNode: AnyObject {
 package protocol MasterNode: LockNode {
     typealias Completion = (NodeResponse, ClockReading?) -> Void
 
-    /// `nil` before it has said so.
+    /// Whether the server is part of a Cluster; `nil` before the first handshake.
     var isCluster: Bool? { get }
 
     /// - Parameter isAsking: whether the request follows a Cluster's `ASK`; only for one name's extend, release or break.
@@ -66,10 +67,10 @@ extension MasterNode {
     }
 }
 
-/// What a watched node tells.
+/// A notification from a watched node.
 package enum NodeChange: Sendable, Equatable {
-    /// Something has happened to these keys: deleted, expired, written, renewed, or forgotten by the node's own book-keeping.
-    /// Each must be read again to be told of again.
+    /// These keys were deleted, written or renewed, have expired, or were dropped from the server's tracking table. A
+    /// key must be read again to get another notification.
     case changed([[UInt8]])
     /// All keys are gone.
     case emptied
@@ -77,9 +78,9 @@ package enum NodeChange: Sendable, Equatable {
     case began
     /// Names that were read before are not announced any more.
     case ended
-    /// The ticket with this owner value is admitted. This and the next are told whether or not the node is watched.
+    /// The ticket with this owner value is admitted. This case and the next also come from a node that is not watched.
     case admitted([UInt8])
-    /// Admissions are announced from now on, or not any more. One may have been missed.
+    /// The node has started or stopped announcing admissions, so an admission may have been missed.
     case channelChanged
 }
 
@@ -90,7 +91,7 @@ extension LockNode {
     }
 }
 
-/// A node that keeps its connection in any case, and tells nothing of its own accord.
+/// Defaults for a node that is always connected and sends no notifications.
 extension LockNode {
     package func hurry() {}
     package func guardStatus(of name: LockName?) -> GuardStatus? { nil }
@@ -108,18 +109,18 @@ extension LockNode {
     }
 }
 
-/// What happens at a node that nobody asked for.
+/// A change in a node's state, which is reported independently of any request.
 package enum NodeEvent: Sendable, Equatable {
     case connected
     case disconnected(String)
     case refused(String)
-    /// The node serves, but not as well as it might: why.
+    /// The node is usable, with the limitation that the text describes.
     case caveat(String)
-    /// The node does not tell of changes: who waits asks again and again.
+    /// The node sends no change notifications, so waiters poll.
     case watchFailed(String)
-    /// It does now, after a failure.
+    /// The node sends notifications again after a failure.
     case watchRecovered
-    /// The failover guard has found another term, other replicas, or less of a pause.
+    /// The failover guard has found a different term, a different number of replicas, or a shorter remaining pause.
     case guardStatus(GuardStatus)
     /// Too few replicas have confirmed a batch of writes of this master.
     case unconfirmed(String?)

@@ -1,7 +1,7 @@
 import Hiredis
 import Reactor
 
-/// Checks what can be checked of a client's nodes without a connection, and then puts each together from its parts.
+/// Validates a client's nodes as far as is possible without a connection, and builds them.
 struct NodeFactory: Sendable {
     let identities: [NodeIdentity]
     /// `nil` without the failover guard.
@@ -15,9 +15,9 @@ struct NodeFactory: Sendable {
         connection.clientName = configuration.clientName
         connection.credentials = configuration.credentials.map(RedisLocks.Credentials.forConnections)
         connection.unsafeAllowPlaintextPasswords = configuration.unsafeAllowPlaintextPasswords
-        // One command for each waiter and each lease, and some to spare: the waiters' limit is the one that users meet.
+        // Allow a command for each waiter and each lease, plus a margin, so that users reach `maximumWaiters` first.
         connection.maximumPending = configuration.maximumWaiters * 2 + 65_536
-        // While one of several servers gets its part, the others work.
+        // Several nodes can afford larger writes: while we write to one server, the others are already working.
         if nodes.nodes.count > 1 { connection.earlyWriteSize = 1 << 16 }
         do throws(RedisError) {
             identities = try Self.identities(of: nodes, connection)
@@ -59,7 +59,7 @@ struct NodeFactory: Sendable {
         return identities
     }
 
-    /// On the reactor.
+    /// Must be called on the reactor.
     func makeNodes(on reactor: Reactor) -> [any LockNode] {
         identities.map { identity in
             if case .sentinel = identity.url.topology { return master(identity, on: reactor) }

@@ -6,10 +6,10 @@ struct NodeIdentity: Sendable {
     let index: Int
     var url: RedisURL
     let isDurable: Bool
-    /// Whether there is no other one.
+    /// Whether this is the client's only node.
     let isAlone: Bool
     let processes: ServerProcesses
-    /// Whether this is one master of that node, which is a Cluster.
+    /// Whether this identifies a single master within a Cluster node.
     var isShard = false
 }
 
@@ -17,7 +17,7 @@ struct NodeIdentity: Sendable {
 final class ServerProcesses: Sendable {
     private let runIDs = Mutex<[Int: String]>([:])
 
-    /// Notes what a node said at the handshake. Returns the other node that has the same process.
+    /// Records the `run_id` from a node's handshake. Returns the index of another node with that `run_id`, if any.
     func claim(_ runID: String, for index: Int) -> Int? {
         runIDs.withLock { runIDs in
             let other = runIDs.filter { $0.value == runID && $0.key != index }.keys.min()

@@ -3,17 +3,17 @@ package enum NodeRequest: Sendable, Equatable {
     case acquire(AcquireRequest)
     case extend(names: [LockName], owner: OwnerID, ttl: Int64, kind: LeaseKind = .exclusive)
     case release(names: [LockName], owner: OwnerID, kind: LeaseKind = .exclusive)
-    /// Lets the sequence from which a lone node issues tokens, for this name among others, go on behind `top`. No script.
+    /// Advances a single node's token sequence, which this name may share with others, past `top`. Uses no script.
     case raise(LockName, top: Int64)
-    /// The same for one of several nodes: an ACQUIRE that takes no name, and raises the lanes of these.
+    /// Raises tokens on a Redlock node: an ACQUIRE that locks nothing, and advances the lanes of these names.
     case propose(AcquireRequest, for: [LockName])
-    /// In a Cluster: lets the sequence of these names, of one hash tag, go on behind `top`. Answers as `extend` does.
+    /// Advances the sequence of these names, which share a Cluster hash tag, past `top`. Replies as `extend` does.
     case align(names: [LockName], owner: OwnerID, top: Int64)
-    /// Reads a name, and the last token, unless `tokens` is `nil`: no script.
+    /// Reads a name's state and, unless `tokens` is `nil`, the last token. Uses no script.
     case inspect(LockName, tokens: TokenStore?)
-    /// Reads whether somebody holds a name, so that a watched node tells when that changes.
+    /// Reads whether a name is held, and registers it for a change notification on a watched node.
     case look(LockName)
-    /// Reads the tickets of a name; if tracked, so that the node tells when they change.
+    /// Reads the tickets of a name. With `isTracked`, the node sends a notification when they change.
     case readQueue(LockName, isTracked: Bool)
     /// Reads or raises the record of a periodic job.
     indirect case occurrence(Occurrence)
@@ -21,13 +21,13 @@ package enum NodeRequest: Sendable, Equatable {
     case readHolder(LockName, mayBeLarge: Bool)
     /// Reads whatever value a name has, and when it expires.
     case readOwner(LockName)
-    /// Reads the record of a periodic job. If that is of the occurrence to forget, it is set back.
+    /// Reads the record of a periodic job. If it names the occurrence `forgetting`, it is set back to just before that.
     case lastRun(LockName, forgetting: Int64?)
     /// Reads the last attempt of a periodic job, or replaces it.
     indirect case lastAttempt(LockName, writing: RunAttempt?)
     /// Finds the keys that begin with this text, and could be the names of locks.
     case scan(prefix: String)
-    /// Deletes a name, whoever holds it. Never its tokens.
+    /// Deletes a lock, whoever holds it. Its fencing tokens are kept.
     case breakLock(LockName)
     /// Looks for fencing tokens: whether the node has ever voted, as far as it remembers.
     case findTokens
@@ -46,11 +46,11 @@ package struct AcquireRequest: Sendable, Equatable {
     package var ttl: Int64
     /// How many fencing tokens are asked for.
     package var block: Int64
-    /// The last of them, as the client proposes it to each of several nodes. 0: a lone node issues them.
+    /// The last token of the block that the client proposes to each Redlock node; 0 if a single node issues the tokens.
     package var top: Int64
     package var guardTime: Int64
     package var isDurable: Bool
-    /// Whether the node is to tell when the names change, if it can. No argument of the script.
+    /// Whether the node should send a notification when the names change, if it can. This is not passed to the script.
     package var isTracked: Bool
     package var kind: LeaseKind = .exclusive
     /// Under the failover guard: only a master in this term grants, and only after its pause.
@@ -86,8 +86,8 @@ extension AcquireRequest {
 
 /// Where a node has its fencing tokens.
 package enum TokenStore: Sendable, Equatable {
-    /// Alone.
+    /// The store of a client's only node.
     case sequence
-    /// One of several, with the restart guard on or off.
+    /// The store of a Redlock node, with the restart guard on or off.
     case lanes(isGuarded: Bool)
 }

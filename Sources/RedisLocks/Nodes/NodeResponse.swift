@@ -1,6 +1,6 @@
 import Hiredis
 
-/// What comes of a ``NodeRequest``.
+/// The result of a ``NodeRequest``.
 package enum NodeResponse: Sendable, Equatable {
     case reply(NodeReply)
     indirect case failure(NodeFailure)
@@ -20,7 +20,7 @@ package enum NodeResponse: Sendable, Equatable {
         }
     }
 
-    /// Of somebody who has kept an acquire from the lock.
+    /// The name of a holder that kept the acquire from succeeding.
     var holderName: String? {
         switch self {
         case .reply(.held(_, _, let name)): name
@@ -34,11 +34,12 @@ package enum NodeResponse: Sendable, Equatable {
 package enum NodeReply: Sendable, Equatable {
     /// ACQUIRE 1: `top` is the last token of the block.
     case granted(top: Int64)
-    /// ACQUIRE 2: the names are ours, but the tokens are not. Somebody was given `top` before.
+    /// ACQUIRE 2: the names were granted, but the proposed tokens were refused, because `top` was already given out.
     case passed(top: Int64)
-    /// ACQUIRE 0: ms, `nil` when unknown; and a holder's name. `quiet` is how many microseconds TURN tells the waiter not to ask.
+    /// ACQUIRE 0: the name is held for `remaining` ms (`nil` if unknown), and `by` is a holder's name. TURN asks the
+    /// waiter not to try again for `quiet` microseconds.
     case held(remaining: Int64?, quiet: Int32 = 0, by: String? = nil)
-    /// The same, where the name has a queue that a plain lock may join.
+    /// Like `held`, but the name has a queue that a plain lock may join.
     case heldByTickets(remaining: Int64?)
     /// QUEUE 3: the ticket is not admitted.
     indirect case queued(QueuePlace)
@@ -58,11 +59,11 @@ package enum NodeReply: Sendable, Equatable {
     indirect case scanned(KeyScan)
     /// What `look` saw: nobody holds the name. Otherwise it answers `held`.
     case free
-    /// ACQUIRE -1: ms.
+    /// ACQUIRE -1: the node does not vote for another `remaining` ms.
     case quarantined(remaining: Int64)
     /// ACQUIRE -2: the master is in another term than the request names.
     case otherTerm
-    /// The sequence goes on behind that token.
+    /// The sequence now continues after the requested token.
     case raised
     /// EXTEND 0.
     case notOurs
@@ -75,7 +76,7 @@ package enum NodeReply: Sendable, Equatable {
     case pong
     /// The boot record is written.
     case initialized
-    /// The node has voted before: a key with fencing tokens.
+    /// The node has voted before, as this key with fencing tokens shows.
     case holdsTokens(String)
 }
 
@@ -104,7 +105,8 @@ package struct Inspection: Sendable, Equatable {
     /// `nil` for a key without expiry.
     package var remaining: Int64?
     package var fence: Int64?
-    /// Since when it may have forgotten what it granted, as its boot record has it; `nil` without a record of this process.
+    /// When the node may last have lost its grants, according to its boot record; `nil` if this server process has no
+    /// record.
     package var since: Int64?
     /// The node's wall clock.
     package var now: Int64
@@ -119,9 +121,9 @@ package struct Inspection: Sendable, Equatable {
     }
 }
 
-/// Why a request has no reply that counts.
+/// Why a request has no usable reply.
 package struct NodeFailure: Sendable, Equatable, Error {
-    /// What is known about its effect. The error table of the documentation names the class of every error.
+    /// What is known about the request's effect. The error table in the documentation classifies every error.
     package enum Effect: Sendable, Equatable {
         /// Certainly not applied: trying again is safe.
         case notApplied
@@ -141,7 +143,7 @@ package struct NodeFailure: Sendable, Equatable, Error {
 
     package var effect: Effect
     package var outcome: NodeReport.Outcome
-    /// What a Cluster wants instead.
+    /// The redirection with which a Cluster refused the request.
     package var redirection: Redirection?
     /// Whether an acquire that may have been applied can be sent again under the same owner value.
     package var mayRepeat = true

@@ -1,6 +1,6 @@
 import Hiredis
 
-/// What is asked on each new connection to a lock node, and whether the answers let it serve.
+/// The commands sent on each new connection to a lock node, and the check of whether the server is usable.
 struct NodeSetUp: Sendable {
     private let identity: NodeIdentity
     private let allowsEviction: Bool
@@ -32,19 +32,21 @@ struct NodeSetUp: Sendable {
     }
 
     private func verdict(on replies: [RedisValue]) -> RedisError? {
-        let (told, rest) = (replies.prefix(ServerFacts.commands.count), replies.dropFirst(ServerFacts.commands.count))
+        let factReplies = replies.prefix(ServerFacts.commands.count)
+        let rest = replies.dropFirst(ServerFacts.commands.count)
         let (probed, loaded) = (rest.prefix(Self.probes.count), rest.dropFirst(Self.probes.count))
-        // The facts say what cannot be done without INFO and ROLE. Without SCRIPT LOAD, scripts are sent by EVAL.
-        if let error = (told + loaded).compactMap(\.serverError).first(where: { !$0.deniesCommand }) {
+        // `ServerFacts` decides whether we can do without INFO and ROLE. Without SCRIPT LOAD, scripts are sent by EVAL.
+        if let error = (factReplies + loaded).compactMap(\.serverError).first(where: { !$0.deniesCommand }) {
             return refusal(error)
         }
-        let parsed = ServerFacts.parse(Array(told))
+        let parsed = ServerFacts.parse(Array(factReplies))
         facts.set(parsed)
         let flaw = parsed.flaw(allowsEviction: allowsEviction, isDurable: identity.isDurable, needsRunID: needsRunID)
         if let flaw = flaw ?? flawAmongOthers(parsed) {
             return RedisError(.refused, "\(identity.url) \(flaw).", isPermanent: !parsed.mayChange)
         }
-        // That a server cannot write now, or that the user may use other keys, is nothing against it.
+        // Only a denied command counts. The server may be unable to write for now, or the user may be limited to other
+        // keys.
         return probed.compactMap(\.serverError).first(where: \.deniesCommand).map(refusal)
     }
 
@@ -57,7 +59,7 @@ struct NodeSetUp: Sendable {
         if let other = identity.processes.claim(facts.runID, for: identity.index) {
             return "is the same server as node \(other + 1) of the list; a quorum needs independent ones"
         }
-        // Names share fencing tokens there, which a cluster would want to have in one slot with each of them.
+        // Under Redlock all names share one key of tokens, which a Cluster would require to be in each name's slot.
         return facts.isCluster ? "is a Redis Cluster; each Redlock node must be a standalone server" : nil
     }
 }

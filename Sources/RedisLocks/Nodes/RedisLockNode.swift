@@ -13,7 +13,7 @@ final class RedisLockNode: MasterNode {
     let connection: RedisConnection
     let server = FactsCell()
     private(set) var isCluster: Bool?
-    /// For its replicas.
+    /// Queries this server's replicas.
     let querier: RedisQuerier
     private let sentinel: SentinelDiscovery?
     private let identity: NodeIdentity
@@ -24,13 +24,14 @@ final class RedisLockNode: MasterNode {
     private var wasReady = false
     /// The address of the last connection that was ready.
     private var lastReached: String?
-    private var toldCaveats: [String] = []
+    private var reportedCaveats: [String] = []
     /// The last refusal that was logged: later requests try the node again, and are refused for the same reason.
-    private var toldRefusal: String?
-    /// Why there has been no connection since the last one; `nil` while there is one, or nobody needs it.
-    private var trouble: String?
+    private var reportedRefusal: String?
+    /// Why the node is disconnected; `nil` while it is connected or needs no connection.
+    private var outageReason: String?
     let connectionConfiguration: RedisConfiguration
-    /// How long a release may stay unanswered. One that cleans up waits for a connection as long as the ttl, but not for an answer.
+    /// How long a release may stay unanswered once sent. A clean-up release may wait a whole ttl for a connection, but
+    /// must not wait that long for a reply.
     let releasePatience: Duration
     /// `nil` if batches are turned off, and once the node is closed.
     private(set) var batcher: RequestBatcher?
@@ -46,10 +47,10 @@ final class RedisLockNode: MasterNode {
     /// server answers so, we ask for its role this often.
     private static let roleInterval: Duration = .seconds(5)
 
-    /// A master whose writes are not confirmed is looked for anew at most this often.
+    /// The shortest interval between reconnects in search of a new master, while writes are not confirmed.
     private static let successorInterval: Duration = .seconds(1)
 
-    /// - Throws: what ``NodeFactory`` would have refused.
+    /// - Throws: only for settings that ``NodeFactory`` refuses beforehand.
     init(
         _ identity: NodeIdentity, configuration: RedisLocks.Configuration, connection settings: RedisConfiguration,
         isGuarded: Bool, reactor: Reactor
@@ -207,7 +208,7 @@ final class RedisLockNode: MasterNode {
         }
     }
 
-    /// Asks for the time, by which the first tokens are proposed.
+    /// Reads the server's time, on which the first token proposals are based.
     private func ping(deadline: Instant, _ completion: @escaping Completion) {
         let sent = reactor.now
         connection.submit(RedisCommand("TIME"), deadline: deadline) { [self] result in
@@ -216,7 +217,7 @@ final class RedisLockNode: MasterNode {
         }
     }
 
-    /// Of the reply that is being delivered.
+    /// Makes a clock reading for the reply that is being delivered.
     func reading(_ time: Int64, sent: Instant) -> ClockReading {
         ClockReading(server: time, sent: sent, received: connection.lastArrival)
     }
@@ -231,7 +232,7 @@ final class RedisLockNode: MasterNode {
     /// The server may have been replaced without knowing it: a master that is cut off never says `READONLY`.
     func lookForSuccessor() {
         if let sentinel { return sentinel.refresh() }
-        // A shard's successor is in the slot map. Any other address may lead to it by now.
+        // A shard's successor is found in the slot map. Any other node's address may lead to the new master by now.
         guard !identity.isShard, reactor.now - readySince >= Self.successorInterval else { return }
         let reason = RedisError(.connectionLost, "The replicas of \(connection.location) did not confirm.")
         reactor.atEndOfTurn {
@@ -315,9 +316,9 @@ final class RedisLockNode: MasterNode {
         if server.isKnown { isCluster = server.facts.isCluster }
         if health == .ready { watch?.commandsAreReady() } else { watch?.commandsAreGone() }
         if case .backingOff(_, let error) = health {
-            trouble = error.message
+            outageReason = error.message
         } else if health != .connecting {
-            trouble = nil
+            outageReason = nil
         }
         switch health {
         case .ready:
@@ -325,12 +326,12 @@ final class RedisLockNode: MasterNode {
             wasReady = true
             acceptsClaims = true
             lastReached = connection.location
-            toldRefusal = nil
+            reportedRefusal = nil
             (roleChecked, readySince) = (reactor.now, reactor.now)
             onEvent?(.connected)
             let caveats = server.facts.caveats(isGuarded: isGuarded)
-            for caveat in caveats where !toldCaveats.contains(caveat) { onEvent?(.caveat(caveat)) }
-            toldCaveats = caveats
+            for caveat in caveats where !reportedCaveats.contains(caveat) { onEvent?(.caveat(caveat)) }
+            reportedCaveats = caveats
         case .refused(let error): refused(error)
         case .backingOff(_, let error) where error.code == .refused: refused(error)
         case .backingOff(_, let error) where wasReady:
@@ -342,8 +343,8 @@ final class RedisLockNode: MasterNode {
 
     private func refused(_ error: RedisError) {
         wasReady = false
-        if toldRefusal != error.message { onEvent?(.refused(error.message)) }
-        toldRefusal = error.message
+        if reportedRefusal != error.message { onEvent?(.refused(error.message)) }
+        reportedRefusal = error.message
     }
 
     /// Asks for the role from time to time, when an answer may be that of a replica.
@@ -359,7 +360,7 @@ final class RedisLockNode: MasterNode {
             return
         }
         roleChecked = reactor.now
-        // Short, for while the oldest request has time, a connection that has gone silent is not replaced.
+        // The deadline is short, because a silent connection is not replaced until its oldest request times out.
         let deadline = reactor.now + connectionConfiguration.stallBound / 4
         connection.submit(command, deadline: deadline) { result in
             guard case .success(let reply) = result, let role = ServerInfo([reply]).role, role != "master" else {
@@ -402,7 +403,7 @@ final class RedisLockNode: MasterNode {
 
     /// What to report of a request that got no answer. "No answer in time" would hide that there is no connection, and why.
     var silence: NodeReport.Outcome {
-        guard let reason = trouble ?? (announcer == nil ? nil : "\(connection.location) does not answer.") else {
+        guard let reason = outageReason ?? (announcer == nil ? nil : "\(connection.location) does not answer.") else {
             return .timedOut
         }
         return .unreachable(withAnnouncer(reason))

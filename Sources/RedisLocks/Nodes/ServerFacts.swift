@@ -6,7 +6,7 @@ struct ServerFacts: Equatable {
     let info: ServerInfo
     /// Changes with every start of the server process.
     let runID: String
-    /// `standalone`, `sentinel` or `cluster`. Valkey has its own name for it.
+    /// `standalone`, `sentinel` or `cluster`. Valkey calls this field `server_mode`.
     private let mode: String?
 
     init(info: ServerInfo) {
@@ -15,7 +15,7 @@ struct ServerFacts: Equatable {
         mode = info["redis_mode"] ?? info["server_mode"]
     }
 
-    /// What ``parse(_:)`` wants to see the replies of. A server may refuse any of them.
+    /// The commands whose replies ``parse(_:)`` expects. A server may refuse any of them.
     static let commands =
         ["server", "memory", "persistence"].map { RedisCommand("INFO", $0) } + ServerInfo.roleCommands
 
@@ -25,10 +25,10 @@ struct ServerFacts: Equatable {
     /// `nil` where the server does not say.
     private var hasAppendOnlyFile: Bool? { info["aof_enabled"].map { $0 != "0" } }
 
-    /// Whether each name has a sequence of its own: a script may not use keys of different slots.
+    /// In a Cluster each hash tag has its own token sequence, because a script may not use keys of different slots.
     var isCluster: Bool { mode == "cluster" }
 
-    /// What its operator should know, although it may serve.
+    /// Warnings for the operator, which do not prevent the server from being used.
     func caveats(isGuarded: Bool) -> [String] {
         var caveats: [String] = []
         if !isGuarded, let replicas = info["connected_slaves"], replicas != "0" {
@@ -52,7 +52,7 @@ struct ServerFacts: Equatable {
 
     /// Why this server must not be trusted with locks; `nil` when it may.
     ///
-    /// - Parameter needsRunID: whether it is one of several, or under the restart guard.
+    /// - Parameter needsRunID: whether the server is a Redlock node, or is under the restart guard.
     func flaw(allowsEviction: Bool, isDurable: Bool, needsRunID: Bool) -> String? {
         if mode == "sentinel" || info.role == "sentinel" {
             return "is a Sentinel, which keeps no locks; write redis+sentinel://HOST:PORT/SERVICE to use its master"
@@ -79,7 +79,7 @@ struct ServerFacts: Equatable {
     }
 }
 
-/// What the last handshake learnt of the server. Written by the handshake's verdict, which may run anywhere.
+/// The server's facts from the last handshake, which may write them from any thread.
 final class FactsCell: Sendable {
     private let last = Mutex<ServerFacts?>(nil)
 

@@ -44,13 +44,13 @@ struct TrackingStateMachine {
 
     enum EnableResult: Equatable {
         case accepted
-        /// The probe could not be written, for want of memory or disk: the server is believed.
+        /// The probe could not be written, for lack of memory or disk space, so tracking is assumed to work.
         case acceptedWithoutProbe
         case refused(String)
     }
 
     enum Timer: Hashable {
-        /// Keeps the subscription while nobody waits, so that the next one who does finds it there.
+        /// Keeps the subscription for a while after the last waiter has left, so that the next waiter can reuse it.
         case linger
         case verification
         case retry
@@ -174,7 +174,7 @@ struct TrackingStateMachine {
         }
     }
 
-    /// Tells nobody: the node is closing, too.
+    /// Sends no notification, because the node is closing, too.
     private mutating func close() -> [Action] {
         let timers = [state.timer, isLingering ? .linger : nil]
         state = .closed
@@ -216,7 +216,7 @@ struct TrackingStateMachine {
         return [.report(.watchFailed(reason))]
     }
 
-    /// Changes the state, with the timer that belongs to it, and tells when that ends the tracking.
+    /// Changes the state and its timer, and sends a notification if that ends the tracking.
     private mutating func enter(_ next: State) -> [Action] {
         var actions: [Action] = []
         if state.timer != next.timer {

@@ -54,7 +54,7 @@ extension LockError {
             names: names)
     }
 
-    /// For a request that a majority must answer; `nil` if one has.
+    /// The error for a request that a majority must answer; `nil` if a majority has answered.
     static func tooFewAnswers(_ responses: [NodeResponse], of labels: [String], to purpose: String, _ name: String)
         -> LockError?
     {
@@ -129,7 +129,8 @@ extension LockError {
             names: names, nodes: reports)
     }
 
-    /// What a node said that runs, but cannot take locks now, as for want of memory; `nil` if others cost the majority without it.
+    /// The refusal of a node that is running but cannot grant locks now, for example because it is out of memory.
+    /// Returns `nil` if the nodes that did not answer prevent a majority by themselves.
     private static func decisiveRefusal(_ reports: [NodeReport]) -> String? {
         let unanswered = reports.count {
             switch $0.outcome {
@@ -141,7 +142,7 @@ extension LockError {
         return reports.first { if case .refused = $0.outcome { true } else { false } }?.reasonWithAddress
     }
 
-    /// Why the restart guard, or a clock, costs the majority; `nil` when it does not.
+    /// Explains how the restart guard or a skewed clock prevents a majority; `nil` if neither is the cause.
     private static func abstention(_ reports: [NodeReport]) -> String? {
         var unreachable = 0
         var quarantined: [(node: String, remaining: Duration)] = []
@@ -173,7 +174,7 @@ extension LockError {
             names: names, nodes: reports)
     }
 
-    /// Each version of Redis has its own words for it, and most of them do not name the key.
+    /// Whether an ACL denied access to a key. The wording differs between Redis versions, and most do not name the key.
     private static func deniesKey(_ reason: String) -> Bool {
         reason.contains("key") && ["permissions to access", "can't access"].contains(where: reason.contains)
     }

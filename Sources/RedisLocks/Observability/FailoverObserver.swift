@@ -1,10 +1,10 @@
 import Logging
 import Metrics
 
-/// Logs and measures what the failover guard finds. Belongs to the task that tells the engine's events.
+/// Logs and measures what the failover guard finds. Belongs to the task that reports the engine's events.
 struct FailoverObserver {
     let logger: Logger
-    /// What was told last of each master, by its address.
+    /// The last reported status of each master, by address.
     private var known: [String: GuardStatus] = [:]
 
     init(logger: Logger) { self.logger = logger }
@@ -25,13 +25,13 @@ struct FailoverObserver {
         let dimensions = [("node", node), ("master", replication.master)]
         let isNewTerm = before?.replication.term != replication.term
         if isNewTerm { Counter(label: "redis_locks_terms_total", dimensions: dimensions).increment() }
-        // The digits that errors show.
+        // The gauge holds the same eight hexadecimal digits of the term that error messages show.
         Gauge(label: "redis_locks_term", dimensions: dimensions).record(
             Int64(replication.term.prefix(8), radix: 16) ?? 0)
         Gauge(label: "redis_locks_replicas", dimensions: dimensions).record(replication.replicas)
         Gauge(label: "redis_locks_pause_seconds", dimensions: dimensions).record(status.pause.seconds)
 
-        // A pause is read every second, and told at its beginning and its end.
+        // A pause is read every second, but logged only when it begins and ends.
         guard before?.replication != replication || (before?.pause == .zero) != (status.pause == .zero) else { return }
         var metadata: Logger.Metadata = [
             "node": "\(node)", "master": "\(replication.master)", "term": "\(replication.term)",

@@ -3,7 +3,8 @@ import Synchronization
 
 /// The metrics, made once. Names follow Prometheus' conventions; the documentation lists them.
 final class LockMetrics: Sendable {
-    /// Whether anybody collects them, from the beginning. Asked once, as most are made once. What goes wrong is counted in any case.
+    /// Whether a metrics backend was set up before this object. It is checked only once, because most metrics are
+    /// created only once. Failures are counted regardless.
     let areCollected = LockMetrics.areCollected
     static var areCollected: Bool { !(MetricsSystem.factory is NOOPMetricsHandler) }
     let acquired = Counter(label: "redis_locks_acquired_total")
@@ -90,7 +91,7 @@ final class LockMetrics: Sendable {
     }
 }
 
-/// What is counted of one node, looked up once for each answer.
+/// The metrics of one node, grouped so that each reply needs only one lookup.
 private final class NodeMetrics: Sendable {
     let latency: Timer
     private let node: String

@@ -9,7 +9,7 @@ import Tracing
 final class LockObserver: Sendable {
     private let logger: Logger
     private let metrics = LockMetrics()
-    /// Whether there is a tracer, from the beginning: like the metrics, tracing is set up when a process starts.
+    /// Whether a tracer is installed. It is checked only once, because tracing is set up when a process starts.
     let isTracing: Bool = !(InstrumentationSystem.tracer is NoOpTracer)
     private let events: AsyncStream<EngineEvent>.Continuation
 
@@ -36,8 +36,8 @@ final class LockObserver: Sendable {
         let (stream, continuation) = AsyncStream.makeStream(
             of: EngineEvent.self, bufferingPolicy: .bufferingNewest(Self.backlog))
         events = continuation
-        // Ends with `finish()`, which the client's end calls; holds nothing that could keep the client alive. Detached: what
-        // happens on the client's account is not part of the request, or under the locks, in which the client was made.
+        // The task ends when the client calls `finish()`, and holds nothing that could keep the client alive. It is
+        // detached so that it does not inherit the request context or the held locks of the client's creator.
         Task.detached { [logger, metrics, droppedLosses] in
             var failovers = FailoverObserver(logger: logger)
             for await event in stream {
@@ -123,7 +123,7 @@ final class LockObserver: Sendable {
                 metadata: [
                     "names": .array(names.map { .string($0.string) }), "nodes": .array(nodes.map { "\($0)" }),
                 ])
-        // The engine tells of a loss, whenever it is found.
+        // The engine reports a lost lease itself, whenever it detects the loss.
         case .lost, .notHeld: break
         }
     }
@@ -154,7 +154,7 @@ final class LockObserver: Sendable {
         case .renewalFailed(let names, let nodes, let times):
             metrics.renewalFailed.increment()
             for report in nodes { metrics.record(NodeTiming(report: report, latency: nil)) }
-            // Once for each trouble: a lease near its end is tried many times a second.
+            // Only the first failure is a warning, because a lease near its deadline is retried many times a second.
             logger.log(
                 level: times == 1 ? .warning : .debug, "Lease renewal failed; trying again until the deadline",
                 metadata: ["names": .array(names.map { .string($0) }), "nodes": .array(nodes.map { "\($0)" })])

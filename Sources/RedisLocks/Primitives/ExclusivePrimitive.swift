@@ -78,7 +78,7 @@ struct ExclusivePrimitive: LockPrimitive {
     }
 }
 
-/// ACQUIRE on the wire, also where it issues a ticket's token.
+/// Encodes the keys and arguments of ACQUIRE, which QUEUE also uses to issue a ticket's token.
 extension AcquireRequest {
     func appendTokenKeys(of names: [LockName], on facts: ServerFacts, to command: inout RedisCommand) {
         command.append(top > 0 ? Keyspace.lanesKey : Keyspace.sequenceKey(of: names[0], isCluster: facts.isCluster))

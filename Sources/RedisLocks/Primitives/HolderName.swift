@@ -5,19 +5,20 @@ package enum HolderName {
 
     private static let marker: [UInt8] = Array(":holder:".utf8)
 
-    /// What follows the digits.
+    /// The bytes that follow the random digits of an owner value.
     static func suffix(for name: String?) -> [UInt8] {
         guard let name, !name.isEmpty else { return [] }
         return marker + name.utf8
     }
 
-    /// The name in what follows the digits of a value; `nil` if there is none.
+    /// Reads the holder's name from the suffix of an owner value; `nil` if there is none.
     package static func read(from suffix: some Collection<UInt8>) -> String? {
         guard suffix.starts(with: marker) else { return nil }
         return String(decoding: suffix.dropFirst(marker.count).prefix(maximumLength), as: UTF8.self)
     }
 
-    /// For a message. Another process chose the name, so it must not break a line of a log or steer a terminal.
+    /// Quotes a name for a message. Another process chose it, so characters that could break a log line or control a
+    /// terminal are escaped.
     static func quoted(_ name: String) -> String {
         let shown: [String] = name.unicodeScalars.map { scalar in
             let category = scalar.properties.generalCategory

@@ -2,7 +2,7 @@
 package enum Keyspace {
     /// The node's own record (see the restart guard); never a lock.
     package static let bootKey = "redis-locks:boot"
-    /// From which a lone server issues its fencing tokens.
+    /// The stream from which a single node issues its fencing tokens.
     package static let sequenceKey = "{redis-locks:tokens}:fence"
     /// Where one of several nodes keeps the tokens that it has accepted.
     package static let lanesKey = "{redis-locks:lanes}:fence"
@@ -10,7 +10,7 @@ package enum Keyspace {
     static let probeKey = "{redis-locks:may}:fence"
     /// What every key with fencing tokens ends in.
     static let fenceSuffix = ":fence"
-    /// Matches all of them, for SCAN.
+    /// The SCAN pattern for all keys with fencing tokens.
     static let fencePattern = "{*}:fence"
     /// How long an idle sequence of a single name is kept, in ms.
     static let sequenceExpiry: Int64 = 7 * 86_400_000
@@ -18,19 +18,20 @@ package enum Keyspace {
     /// A lane is a stripe of fencing tokens. Names share lanes, so that a node keeps nothing of each name.
     package static let lanes = 1024
 
-    /// By FNV-1a, 32 bits.
+    /// Hashes a name to its lane with 32-bit FNV-1a.
     static func lane(of name: [UInt8]) -> Int {
         var hash: UInt32 = 2_166_136_261
         for byte in name { hash = (hash ^ UInt32(byte)) &* 16_777_619 }
         return Int(hash % UInt32(lanes))
     }
 
-    /// What a server process calls the name's lane, if all clients have the restart guard on, or all off: see ACQUIRE.
+    /// The sorted-set member for the name's lane in one server process. This assumes that all clients have the restart
+    /// guard on, or all have it off: see ACQUIRE.
     static func laneMember(of name: LockName, runID: String, isGuarded: Bool) -> String {
         "\(runID.dropFirst(isGuarded ? 0 : 16).prefix(16)):\(name.lane)"
     }
 
-    /// A key in the same cluster slot as the name, which the braces see to.
+    /// A key whose hash tag puts it in the same Cluster slot as the name.
     package static func fenceKey(of name: LockName) -> String {
         "{\(String(decoding: name.tag, as: UTF8.self))}\(fenceSuffix)"
     }
@@ -54,7 +55,8 @@ package enum Keyspace {
         [name.string, fenceKey(of: name), key("*", of: name), "{redis-locks:*}\(fenceSuffix)", bootKey]
     }
 
-    /// The first braces put it in the name's slot. With the second, a plain lock's permission `~{prefix*}:fence` covers it.
+    /// The first pair of braces puts the key in the name's slot. The second makes it match a plain lock's ACL pattern,
+    /// `~{prefix*}:fence`.
     private static func key(_ purpose: String, of name: LockName) -> String {
         "{\(String(decoding: name.tag, as: UTF8.self))}:\(name.string):{\(purpose)}\(fenceSuffix)"
     }
@@ -62,7 +64,8 @@ package enum Keyspace {
     /// The id of a sequence's entry that stands for a token.
     static func sequenceID(of token: Int64) -> String { "\(token / 1000)-\(token % 1000)" }
 
-    /// Where the failover guard keeps the ends of pauses. In a Cluster, the least number that gives a slot of the shard.
+    /// The key in which the failover guard records the ends of pauses. In a Cluster, `number` is the smallest that puts
+    /// the key in one of the shard's slots.
     static func termsKey(_ number: Int?) -> String { "\(termsPrefix)\(number.map { ":\($0)" } ?? "")}\(fenceSuffix)" }
     static let termsPrefix = "{redis-locks:terms"
 

@@ -2,7 +2,7 @@
 package enum LeaseKind: Sendable, Hashable {
     /// One holder at a time, in no order.
     case exclusive
-    /// Those that the name's queue admits. Boxed, so that the requests of plain locks stay small.
+    /// The holders that the name's queue admits. Boxed, so that the requests of plain locks stay small.
     indirect case ticket(LockTicket)
 
     var primitive: any LockPrimitive {

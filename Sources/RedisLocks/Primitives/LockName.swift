@@ -1,9 +1,9 @@
 import Hiredis
 
-/// A name that can be locked, checked. Compared by its bytes: `String` would merge names that Redis keeps apart.
+/// A validated lock name. It is compared by its bytes, because `String` would merge names that Redis keeps apart.
 package struct LockName: Hashable, Sendable {
     package let bytes: [UInt8]
-    /// Where several nodes keep the name's tokens.
+    /// The lane in which Redlock nodes keep the name's tokens.
     package let lane: Int
 
     /// The longest name, in bytes of UTF-8.
@@ -24,13 +24,13 @@ package struct LockName: Hashable, Sendable {
         )
     }
 
-    /// What a node calls a key: to look a name up by it. A key that is no name's is equal to none.
+    /// Wraps a key that a node reported, without validation, for lookups. An invalid key equals no valid name.
     package init(key: [UInt8]) {
         bytes = key
         lane = Keyspace.lane(of: key)
     }
 
-    /// Different names seldom share a lane.
+    /// Compares the lanes first as a shortcut, because different names seldom share a lane.
     package static func == (left: LockName, right: LockName) -> Bool {
         left.lane == right.lane && left.bytes == right.bytes
     }
@@ -39,7 +39,7 @@ package struct LockName: Hashable, Sendable {
 
     package var string: String { String(decoding: bytes, as: UTF8.self) }
 
-    /// What decides its slot in a Cluster: the part in braces, or else all of it.
+    /// The hash tag, which decides the Cluster slot: the part in braces, or else the whole name.
     package var tag: ArraySlice<UInt8> { HashSlot.tag(of: bytes) }
 
     private static func flaw(of bytes: [UInt8]) -> String? {

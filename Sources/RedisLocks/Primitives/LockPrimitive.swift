@@ -4,11 +4,11 @@ import Hiredis
 ///
 /// All kinds answer in the shapes that ``ScriptReply`` reads, so that voting, renewal and loss are the same for them.
 protocol LockPrimitive: Sendable {
-    /// The script of ``acquire(_:lanesOf:on:)`` behind TERM, for the failover guard.
+    /// The script of ``acquire(_:lanesOf:on:)``, prefixed with the failover guard's TERM check.
     var guardedAcquire: RedisScript { get }
 
     /// - Parameters:
-    ///   - names: in whose lanes the request's tokens are proposed.
+    ///   - names: the names in whose lanes the request's tokens are proposed.
     ///   - server: is read each time the call is sent. An old run_id, which the boot record may still have, would let a restarted
     ///     server vote as if it had never been away.
     func acquire(_ request: AcquireRequest, lanesOf names: [LockName], on server: FactsCell) -> RedisScriptCall

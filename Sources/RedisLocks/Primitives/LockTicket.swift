@@ -1,7 +1,7 @@
 /// A place in the queue of a name, as one attempt asks for it. `Scripts/queue.lua` has the rule of admission.
 package struct LockTicket: Sendable, Hashable {
     package enum Role: String, Sendable {
-        /// A plain lock that has met a queue.
+        /// A plain lock that has joined an existing queue.
         case plain
         case explicit
         /// Observers report its holder as the leader.
@@ -21,11 +21,11 @@ package struct LockTicket: Sendable, Hashable {
     package var number: Int64 = 0
     /// Counts the attempts under one owner value.
     package var attempt: Int64 = 0
-    /// Whether it stays in the queue if it is not admitted.
+    /// Whether the ticket stays in the queue if it is not admitted.
     package var mayWait = true
-    /// In a release: whether it keeps its place.
+    /// Whether the ticket keeps its place in the queue when it is released.
     package var yields = false
-    /// Where its admission is published; empty for nowhere. Each node fills in its own.
+    /// The channel on which the admission is published, or empty for none. Each node fills in its own channel.
     package var channel = ""
 
     package init(weight: Int64 = 1, limit: Int64 = 1, role: Role = .explicit, metadata: String = "") {
@@ -35,7 +35,7 @@ package struct LockTicket: Sendable, Hashable {
         self.metadata = metadata
     }
 
-    /// For a node that lacks a lease: its holder goes before all who wait there.
+    /// Prepares the ticket to restore a lease on a node that lacks it. The holder goes ahead of all waiters there.
     mutating func prepareRepair() {
         (number, mayWait) = (1, false)
         if role == .plain { role = .explicit }
@@ -45,7 +45,7 @@ package struct LockTicket: Sendable, Hashable {
 /// What a node says of a ticket that it has not admitted.
 package struct QueuePlace: Sendable, Equatable {
     package var number: Int64
-    /// 1 for the first who waits.
+    /// The first waiter has position 1.
     package var position: Int
     /// Milliseconds until a ticket or a plain lock expires, which nobody announces. 0: the script left work for its next run.
     package var nextExpiry: Int64
@@ -53,7 +53,7 @@ package struct QueuePlace: Sendable, Equatable {
     package var isShutOut: Bool
     /// Whether the admission will be published.
     package var isAnnounced: Bool
-    /// Of one of those who hold the name.
+    /// The name of one of the current holders.
     package var holderName: String?
 
     package init(

@@ -10,10 +10,11 @@ package struct Occurrence: Sendable, Equatable {
     private static let script = RedisScript(source: LockScripts.occurrence)
 
     package let name: LockName
-    /// Since 1970.
+    /// The scheduled time, in ms since 1970.
     package let instant: Int64
     package let period: Int64
-    /// Unique to one run; `nil` to read only. Not the lease's owner value, which a hand-off passes on.
+    /// A value unique to one run, or `nil` to only read the record. The lease's owner value would not be unique,
+    /// because a hand-off passes it on.
     package var claim: OwnerID?
 
     package init(name: LockName, instant: Int64, period: Int64, claim: OwnerID? = nil) {
@@ -25,7 +26,7 @@ package struct Occurrence: Sendable, Equatable {
 
     package var retention: Int64 { Self.retention(period: period) }
 
-    /// At least two months, for a scheduler that passes its own instants may fire once a month.
+    /// Records are kept for at least two months, because a scheduler that passes its own instants may fire monthly.
     static func retention(period: Int64) -> Int64 { max(2 * period, 62 * 86_400_000) }
 
     var call: RedisScriptCall {

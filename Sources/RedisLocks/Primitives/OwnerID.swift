@@ -10,7 +10,7 @@ package struct OwnerID: Hashable, Sendable {
     package init(using generator: inout some RandomNumberGenerator, holderName: String? = nil) {
         var random: UInt64 = 0
         let digits: [UInt8] = (0..<Self.length).map { place in
-            // One number has 16 digits.
+            // Each random number supplies 16 hexadecimal digits.
             if place.isMultiple(of: 16) { random = generator.next() }
             let digit = UInt8(random % 16)
             random /= 16

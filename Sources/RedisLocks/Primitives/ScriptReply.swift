@@ -1,6 +1,6 @@
 import Hiredis
 
-/// The scripts' replies as values; `nil` for what no script of ours says.
+/// Decodes the scripts' replies. Each function returns `nil` for a reply that our scripts never give.
 enum ScriptReply {
     static func acquire(_ value: RedisValue) -> NodeReply? {
         guard let elements = value.array, elements.count == 4, case .integer(let status) = elements[0],
@@ -76,8 +76,7 @@ enum ScriptReply {
         value.integer.flatMap(Occurrence.Verdict.init).map(NodeReply.occurrence)
     }
 
-    /// The token that an id of the server's sequence stands for: `ms-i` is ms * 1000 + i. `nil` for those beyond the thousandth of a
-    /// millisecond, which stand for none.
+    /// Converts the stream id `ms-i` to the token ms * 1000 + i. An id with an `i` of 1000 or more has no token.
     static func token(id: RedisValue) -> Int64? {
         guard case .bulk(let bytes) = id, bytes.count <= 20 else { return nil }
         var (milliseconds, index, isIndex) = (Int64(0), Int64(0), false)
@@ -121,7 +120,7 @@ enum ScriptReply {
         value.string == "PONG" ? .pong : nil
     }
 
-    /// What is calculated with must not overflow, whatever a server says.
+    /// Bounds the times that a server reports, so that calculations with them cannot overflow.
     private static let plausibleTimes: Range<Int64> = 1..<9_007_199_254_740_992
 
     /// The server's clock in microseconds: the last element of what ACQUIRE and EXTEND answer.
@@ -152,7 +151,7 @@ enum ScriptReply {
         guard values.count == 4, case .integer(let remaining) = values[0], remaining >= -2,
             let boot = values[2].array, boot.count == 3, let time = time(values[3])
         else { return nil }
-        // Who does not know that the server is durable still sees that durable clients rely on this process.
+        // The `kept` field shows that other clients treat this process as durable, even if this client does not.
         let isKnown = [boot[0].string, boot[2].string].contains(runID) || (isDurable && boot[0].string != nil)
         return Inspection(
             isHeld: remaining != -2, remaining: remaining >= 0 ? remaining : nil, fence: lastToken(values[1]),

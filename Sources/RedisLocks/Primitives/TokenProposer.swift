@@ -1,16 +1,16 @@
 import Reactor
 
-/// The fencing tokens that this client proposes to several nodes: the time in microseconds at which they will read them, or more where
-/// they have seen more.
+/// Chooses the fencing tokens that this client proposes to Redlock nodes. A token is the time, in microseconds, at
+/// which the request should reach the nodes, or a greater number if they have already seen greater tokens.
 ///
-/// A node accepts only greater tokens than all before in the same lane. So what is proposed decides how often a client has to ask
-/// again, and nothing else.
+/// A node accepts a token only if it exceeds all earlier ones in its lane. So the choice affects only how often a
+/// client has to retry.
 package struct TokenProposer {
     /// This client's last token.
     private var last: Int64 = 0
-    /// Lanes that are ahead of the time, because somebody's clock is, or has raised them.
+    /// The greatest known token of each lane that is ahead of the time, because of a fast clock or raised tokens.
     private var ahead: [Int: Int64] = [:]
-    /// How long answers take, by the fastest of late.
+    /// The estimated latency, based on the fastest recent replies.
     private(set) var travel = Duration.zero
 
     package init() {}
@@ -23,8 +23,8 @@ package struct TokenProposer {
     ///
     /// - Parameters:
     ///   - time: what the nodes' clocks show now, in microseconds; `nil` while it is unknown.
-    ///   - lead: by how much the block is to be ahead of them, because others were faster in the names' lanes.
-    ///   - covered: how far this client's own count may be ahead of them: see ``LockTimes/coveredLead``.
+    ///   - lead: how far the block should be ahead of those clocks, because other clients got to the lanes first.
+    ///   - covered: how far this client's counter may be ahead of those clocks: see ``LockTimes/coveredLead``.
     package mutating func next(
         _ block: Int64, for names: [LockName], at time: Int64?, lead: Duration = .zero, covered: Duration? = nil
     ) -> Int64 {
@@ -41,26 +41,29 @@ package struct TokenProposer {
         return top
     }
 
-    /// By how much a request is to be ahead of the time: more with each round, as others may use the lane all the time, and be nearer.
+    /// How far ahead of the time to propose tokens. The lead grows with each round, because other clients may use the
+    /// lane constantly and be closer to the nodes.
     ///
-    /// - Parameter took: the time of the request before.
+    /// - Parameter took: how long the previous request took.
     static func lead(inRound round: Int, took: Duration, times: LockTimes) -> Duration {
         guard round > 0 else { return .zero }
         return min(took * (1 << min(round, 8)), .milliseconds(500), times.coveredLead ?? .milliseconds(500))
     }
 
-    /// How many tokens to leave to others, who have had `token` and will go on from it until the next request arrives.
+    /// How many tokens to skip after `token`, because other clients will use them before our next request arrives.
     ///
-    /// In a lane that is ahead of the time they count one by one, and a lead over the time is none over them. Room is left only by who
-    /// was too late twice, and is less than the time that a request takes: so that the clocks can catch up with the lane.
+    /// In a lane that is ahead of the time, clients count up one by one, so a lead over the time does not overtake
+    /// them. A client skips tokens only after two refusals, and skips fewer than a request takes microseconds, so that
+    /// the clocks can catch up with the lane.
     ///
     /// - Parameters:
-    ///   - refusals: how often in a row others had the token.
-    ///   - took: the time of the last request.
+    ///   - refusals: how many consecutive proposals were refused.
+    ///   - took: how long the previous request took.
     static func room(after token: Int64, at time: Int64?, refusals: Int, took: Duration, times: LockTimes) -> Int64 {
         guard refusals > 1, let time, token > time else { return 0 }
         let (room, ahead) = (took.inMicroseconds / (refusals == 2 ? 4 : 2), token - time)
-        // A lane that the restart guard covers must stay covered, however many leave room in it. One that was raised further is not.
+        // A lane that the restart guard covers must stay covered, however many clients skip tokens in it. A lane that
+        // was raised beyond the guard time is not covered anyway.
         guard let guardTime = times.guardTime, let covered = times.coveredLead, ahead <= guardTime.inMicroseconds else {
             return room
         }
@@ -75,7 +78,8 @@ package struct TokenProposer {
 }
 
 extension LockTimes {
-    /// How far a lane may be ahead of the clocks, for a node that forgets it to be past it when it votes again; `nil` without the guard.
+    /// How far a lane may be ahead of the clocks, such that a node that loses the lane finds its clock past the lost
+    /// tokens when its quarantine ends; `nil` without the restart guard.
     var coveredLead: Duration? {
         guardTime.map { max($0 - RedisLocks.Configuration.guardBeyondLeases, .zero) }
     }

@@ -1,16 +1,16 @@
 /// Who chooses fencing tokens. Both schemes are on the wire, and clients of all versions must agree on them.
 enum TokenScheme {
-    /// A lone node issues them, from a stream.
+    /// A single node issues the tokens from a stream.
     case sequence
-    /// The client proposes them to several nodes. Each accepts only what is greater than all before in the name's lane,
-    /// one of the counters that names share.
+    /// The client proposes tokens to several nodes. Each node accepts a token only if it exceeds all earlier ones in
+    /// the name's lane, which is one of the counters that names share.
     case lanes(TokenProposer)
 
     init(_ quorum: Quorum) { self = quorum.size == 1 ? .sequence : .lanes(TokenProposer()) }
 
     /// The last token of the block that the round's present request asks for; 0 where the node issues it.
     ///
-    /// `took` is the time of the request before.
+    /// `took` is how long the previous request took.
     mutating func propose(
         _ block: Int64, for terms: LockTerms, in round: AcquireRound, took: Duration, clocks: ClockMonitor
     ) -> Int64 {

@@ -1,19 +1,19 @@
 /// What an attempt tells the nodes of its waiter, so that the oldest waiter gets a name next. `Scripts/turn.lua` has the rules.
 ///
-/// A class, so that it hardly enlarges the requests that have none.
+/// This is a class so that it adds little to the size of requests without a claim.
 package final class WaiterClaim: Sendable, Equatable {
     /// Covers the delays of a busy machine.
     private static let leastGrace: Duration = .milliseconds(10)
 
     /// Only one task of a client asks for a name at a time, so its successor recognizes the claim as its own.
     package let client: Int64
-    /// How long the waiter has waited, in microseconds. Each node dates that by its own clock.
+    /// How long the waiter has waited, in microseconds. Each node converts this to a start time on its own clock.
     package let age: Int64
-    /// How long a free name is kept for it, in ms.
+    /// How long a free name is kept for the waiter, in ms.
     package let grace: Int64
-    /// The rest of its wait, in ms.
+    /// The waiter's remaining wait time, in ms.
     package let budget: Int64
-    /// Whether its grace lasts for all of that wait.
+    /// Whether `grace` lasts for the whole of `budget`.
     let keepsFreeNames: Bool
 
     package init(client: Int64, age: Duration, roundTrip: Duration, budget: Duration) {

@@ -46,11 +46,11 @@ public final class LockTestBed: Sendable {
         configuration: RedisLocks.Configuration = RedisLocks.Configuration(),
         logger: Logger = Logger(label: "redis-locks-testing", factory: { _ in SwiftLogNoOpLogHandler() })
     ) throws {
-        // There are no other processes to pause for, so a free lock needs no move of the clock.
+        // With no other processes to take turns with, the client acquires a free lock without the clock advancing.
         try self.init(nodes: count, configuration: configuration, logger: logger, hasRivals: false)
     }
 
-    /// - Parameter clock: what the client sees of the time, if it is not the time itself.
+    /// - Parameter clock: creates the client's clock. By default, the client uses the test bed's clock directly.
     package init(
         nodes count: Int, configuration: RedisLocks.Configuration, logger: Logger, hasRivals: Bool,
         clock: (ManualTime) -> any TimerScheduler = { $0 }
@@ -295,7 +295,7 @@ public final class LockTestBed: Sendable {
     public func loseLease(_ name: String, as loss: Loss = .taken) async {
         let name = checked(name)
         await waitForLease(of: name)
-        // A short body may be over by now, and the next one may have the name.
+        // A short body may have finished by now, and the next body may already hold the lock.
         guard let (lease, owner) = await locks.engine.lease(of: name) else { return }
         switch loss {
         case .taken:
@@ -303,7 +303,7 @@ public final class LockTestBed: Sendable {
             await advanceUntilLost(lease)
         case .expired:
             let faults = nodes.map { $0.injectFirst(.hang, extending: owner) }
-            // The servers keep the name a little longer than the client believes to have it.
+            // The key expires on the servers a little later than the client's deadline.
             let longest = nodes.map { $0.remaining(of: name, heldBy: owner) }.max() ?? .zero
             await time.advance(by: longest + .milliseconds(1))
             await advanceUntilLost(lease)
@@ -313,7 +313,7 @@ public final class LockTestBed: Sendable {
 
     private func advanceUntilLost(_ lease: LeaseState) async {
         while lease.status(at: time.now) == .held, await time.advanceToNextTimer() {}
-        // The timer that tells the client may be due at this very instant.
+        // The timer that reports the loss to the client may be due at this very instant.
         await time.advance(by: .zero)
     }
 
@@ -331,7 +331,7 @@ public final class LockTestBed: Sendable {
         }
     }
 
-    // MARK: End
+    // MARK: Shutdown
 
     /// Shuts down all clients of the test bed, and advances the clock as far as that requires.
     ///

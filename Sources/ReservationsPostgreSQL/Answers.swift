@@ -6,7 +6,7 @@ import Reservations
     import Foundation
 #endif
 
-/// What the schema's functions answer, as JSON.
+/// Decodes the results of the schema's functions, most of which are JSON.
 enum Answers {
     struct BucketName: Decodable {
         let kind: Bucket.Kind
@@ -149,7 +149,7 @@ enum Answers {
         return number
     }
 
-    /// The databases' microseconds. Always by this one division, so that equal times are equal dates.
+    /// Converts the database's microseconds. All conversions use this division, so that equal times give equal dates.
     static func date(_ micros: Int64) -> Date {
         Date(timeIntervalSince1970: Double(micros) / 1_000_000)
     }
@@ -161,7 +161,7 @@ enum Answers {
 
     static func micros(_ duration: Duration) -> String { "\(microseconds(in: duration))" }
 
-    /// At most a century, forward or back: what is longer would be beyond the database's calendar.
+    /// Clamps the duration to a century in either direction, so that timestamps stay within the database's range.
     static func microseconds(in duration: Duration) -> Int64 {
         let (seconds, attoseconds) = min(max(duration, .zero - longest), longest).components
         return seconds * 1_000_000 + attoseconds / 1_000_000_000_000
@@ -169,7 +169,7 @@ enum Answers {
 
     private static let longest = Duration.seconds(36_525 * 86_400)
 
-    /// What goes after `LIMIT`: nothing is fewer than none.
+    /// The argument of `LIMIT`, which must not be negative.
     static func limit(_ count: Int) -> String { "\(max(count, 0))" }
 
     static func decode<Answer: Decodable>(_ type: Answer.Type, _ json: String?) throws(StoreError) -> Answer {

@@ -3,10 +3,10 @@ import Synchronization
 
 /// The statements that decide or read for many calls at once.
 ///
-/// Their functions are missing until the schema's owner has migrated. The store then goes on without turns, with batches of one
-/// item, or with single calls.
+/// Their functions are missing until the schema's owner has migrated. Until then, the store falls back to batches that
+/// do not take turns, to batches of one item, or to single calls.
 final class BatchQueries: Sendable {
-    /// How soon the functions are tried again.
+    /// How long to wait before trying a missing function again.
     private static let recheckInterval: Duration = .seconds(10)
 
     private let client: PostgreSQLClient
@@ -128,12 +128,13 @@ final class BatchQueries: Sendable {
         do throws(StoreError) {
             _ = try await query(sql, parameters, .wait, lockTimeout: timeout, needs: .skipping)
         } catch {
-            // It changes nothing, so a lost response leaves no doubt.
+            // The statement changes nothing, so its effect is known even if the response is lost.
             throw StoreError(error.code, error.message, attempts: error.attempts)
         }
     }
 
-    /// The wait does not count against the pool's limit for row waits: it is bounded, and blocked rows must not end the turns.
+    /// Runs a batch after waiting for its turn. That wait does not count against the pool's limit on row waits, because
+    /// it is bounded, and batches must keep taking turns while other calls are blocked on rows.
     private func runInTurn(_ statement: Statement, limit: Duration, lockTimeout: Duration?, isUrgent: Bool)
         async throws(DatabaseError)
         -> Rows?
@@ -156,7 +157,8 @@ final class BatchQueries: Sendable {
         slowTransaction.withLock { $0 = id }
     }
 
-    /// `nil` if the statement had no effect, and smaller batches or single calls can do its work. Without a mode, it only reads.
+    /// Returns `nil` if the statement had no effect, and the caller should fall back to smaller batches or single
+    /// calls. A statement without a `mode` only reads.
     private func query(
         _ sql: String, _ parameters: [String?], _ mode: BatchMode? = nil, lockTimeout: Duration? = nil,
         isUrgent: Bool = false, needs feature: Feature = .batches
@@ -183,7 +185,7 @@ final class BatchQueries: Sendable {
             case "42883":  // An undefined function.
                 missingSince.withLock { $0[feature] = .now }
                 return nil
-            // A lock that cannot be skipped, such as that of a table.
+            // The statement timed out on a lock that cannot be skipped, such as a table lock.
             case "55P03" where mode != nil && mode != .wait: return nil
             case "53200": return nil  // The table of locks is full.
             default: throw StoreError(error)
@@ -194,9 +196,10 @@ final class BatchQueries: Sendable {
 
 /// Claims as the parallel arrays of `admit.sql`.
 private struct BatchArrays {
-    /// Those of the lines. Equal carts are sent once.
+    /// The bucket of each line. Equal carts are sent only once.
     let buckets: [Bucket]
-    /// Ids, holders, limits, firsts, lasts, the four of the keys, the four of the buckets, and quantities.
+    /// The ids, holders, hold limits, indexes of each cart's first and last line, four arrays for the idempotency keys,
+    /// four arrays for the buckets, and the quantities.
     let parameters: [String?]
 
     init(_ claims: [Claim]) throws(StoreError) {
@@ -232,7 +235,7 @@ private struct BatchArrays {
     }
 }
 
-/// Decodes a text once if it comes several times in a row: when an item is sold out, many are told the same.
+/// Caches the latest decoded shortages, because many claims get the same JSON when an item is sold out.
 private struct ShortageDecoder {
     private var latest: (json: String, shortages: [Shortage])?
 

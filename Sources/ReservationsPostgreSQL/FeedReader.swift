@@ -10,7 +10,8 @@ struct FeedReader {
     /// How many entries one read examines for gaps.
     private static let window = 5_000
 
-    /// The newest entry, the last one before the first gap, and the writers. The statement's snapshot is older than its list of writers.
+    /// Reads the newest entry, the last entry before the first gap, and the transactions that are writing. The snapshot
+    /// is taken before the writers are listed.
     private static let probe = """
         SELECT n.sequence, n.reservation_id, micros(n.at), g.sequence, g.reservation_id, micros(g.at), pg_is_in_recovery(),
             CASE WHEN n.sequence > run.last AND run.last - $1 < \(window) THEN ledger_writers() END
@@ -45,13 +46,13 @@ struct FeedReader {
             try await steps(after: cursor, through: end.sequence, limit: limit), after: cursor, limit: limit, end: end)
     }
 
-    /// Whether these transactions end within `lockTimeout`. It holds no connection between its questions, since an import may
-    /// keep many readers waiting for long.
+    /// Returns whether these transactions end within `lockTimeout`. It holds no connection between polls, because an
+    /// import may keep many readers waiting for a long time.
     private func outwait(_ writers: String) async throws(StoreError) -> Bool {
         let deadline = ContinuousClock.now + store.configuration.lockTimeout
         var pause = Duration.milliseconds(5)
         while .now < deadline {
-            // A cancelled task is refused by the next read.
+            // If the task is cancelled, the next read throws.
             try? await Task.sleep(until: min(deadline, .now + pause))
             if try await store.read("SELECT $1::text[] && ledger_writers()", [writers])[0, 0] == "f" { return true }
             pause = min(pause * 2, .milliseconds(200))

@@ -6,7 +6,7 @@ import Reservations
     import Foundation
 #endif
 
-/// Stock in bulk, and the terms of items.
+/// The queries that set stock in bulk, and that read and write the terms of items.
 struct InventoryQueries {
     let store: PostgreSQLReservationStore
 
@@ -36,7 +36,7 @@ struct InventoryQueries {
         if let level = counted.first(where: { $0.capacity > $0.bucket.maximumCapacity }) {
             return .aboveMaximum(level.bucket)
         }
-        // A count has a row even if it changes nothing.
+        // `count_stock` returns a row for each count, even one that changes nothing.
         switch try Self.outcome(of: counted + stocktake.levels, numbers.filter { $0[3] == nil || $0[1] != $0[3] }) {
         case .belowCommitments(let lines): return .belowCommitments(lines)
         case .done(let changes):
@@ -146,7 +146,8 @@ struct InventoryQueries {
             ])
     }
 
-    /// - Parameter rows: for each bucket that changes, its level's place, its capacity before, and its commitments.
+    /// - Parameter rows: for each changed bucket, its 1-based index in `levels`, its old capacity and its committed
+    ///   units.
     private static func outcome(of levels: [StockLevel], _ rows: [[Int?]]) throws(StoreError) -> StockLevelOutcome {
         var tooLow: [Line] = []
         let changes = try rows.map { (numbers) throws(StoreError) in
@@ -171,7 +172,7 @@ struct InventoryQueries {
         return try await store.read(sql, [last ?? "", Answers.limit(limit)]).map(Self.itemState)
     }
 
-    /// A schema that its owner has yet to migrate lacks the columns of windows.
+    /// The columns for windows of sale are missing until the schema's owner has migrated.
     private static func itemStates(hasWindows: Bool) -> String {
         "SELECT item, buyer_limit, attributes, closed, \(hasWindows ? "micros(opens_at), micros(closes_at)" : "NULL, NULL") "
             + "FROM reservation_item"

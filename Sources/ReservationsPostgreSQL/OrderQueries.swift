@@ -1,6 +1,6 @@
 import Reservations
 
-/// Changes, erasure, and the audit of orders.
+/// The queries that change orders, erase holders, and audit orders.
 struct OrderQueries {
     let store: PostgreSQLReservationStore
 
@@ -20,7 +20,7 @@ struct OrderQueries {
     }
 
     func erase(holder: String, pseudonym: String) async throws(StoreError) -> ErasureOutcome {
-        // A holder may have bought for years.
+        // Allow extra time, because a holder may have years of orders.
         let timeout = max(store.configuration.statementTimeout, .seconds(300))
         let statements = [
             Statement("SELECT set_config('statement_timeout', $1, true)", [ClientConfiguration.milliseconds(timeout)]),
@@ -35,7 +35,7 @@ struct OrderQueries {
         return .active(holds: holds, waiting: waiting)
     }
 
-    /// For the audit's transaction. It finds nothing in a schema that its owner has yet to migrate.
+    /// Returns the statement that audits orders. It finds nothing in a schema that its owner has yet to migrate.
     func audit(grace: Duration) async throws(StoreError) -> Statement {
         let tables = try await store.read("SELECT to_regclass('reservation_item'), to_regclass('reservation_seat')", [])
         guard tables[0, 0] != nil else { return Statement("SELECT 1 WHERE false") }

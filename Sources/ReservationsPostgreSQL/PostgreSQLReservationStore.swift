@@ -279,7 +279,7 @@ public final class PostgreSQLReservationStore: ReservationStore, Service {
         await client.close()
     }
 
-    // MARK: Asking
+    // MARK: Running statements
 
     func asking<Answer: Sendable>(
         _ body: () async throws(DatabaseError) -> Answer
@@ -291,16 +291,16 @@ public final class PostgreSQLReservationStore: ReservationStore, Service {
         }
     }
 
-    /// One statement that writes, as a transaction of its own.
+    /// Runs one statement that writes, as a transaction of its own.
     ///
-    /// - Parameter isUrgent: whether it goes first where all connections are busy: for holders, whose time runs out.
+    /// - Parameter isUrgent: whether the call has priority for a connection. Use it when a hold could expire meanwhile.
     func write(_ sql: String, _ parameters: [String?], isUrgent: Bool = false) async throws(StoreError) -> Rows {
         try await asking { () async throws(DatabaseError) in
             try await RowWaiter(client: client).write(sql, parameters, isUrgent: isUrgent)
         }
     }
 
-    /// One statement that only reads.
+    /// Runs one statement that only reads.
     func read(_ sql: String, _ parameters: [String?]) async throws(StoreError) -> Rows {
         try await asking { () async throws(DatabaseError) in
             try await client.query(sql, parameters, mayCommit: false)

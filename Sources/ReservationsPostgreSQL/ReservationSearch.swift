@@ -2,8 +2,9 @@ import Reservations
 
 /// Finds a page of reservations through the index of the query's narrowest condition.
 ///
-/// The indexes are partial, so holds and resolved reservations are read apart and merged. An index is asked for a range of rows, not
-/// for equality: otherwise the planner may walk the primary key through years of other orders to reach the first match.
+/// The indexes are partial, so holds and resolved reservations are read separately and merged. The conditions use
+/// ranges instead of equality. Otherwise, the planner may scan the primary key through years of other orders to reach
+/// the first match.
 struct ReservationSearch {
     let store: PostgreSQLReservationStore
     let query: ReservationQuery
@@ -13,7 +14,7 @@ struct ReservationSearch {
     func run() async throws(StoreError) -> [Reservation] {
         guard query.reference == nil else { return try await read([resolved(by: "reference", "$2", where: "true")]) }
         guard query.holder == nil else {
-            // `live_holds` explains this order.
+            // The comment on `live_holds` in `answers.sql` explains this `ORDER BY`.
             let holds = "holder BETWEEN $1 AND $1 AND state = 'held' ORDER BY holder"
             return try await read([held(where: holds), resolved(by: "holder", "$1", where: "r.state <> 'held'")])
         }
@@ -26,7 +27,7 @@ struct ReservationSearch {
                 held(where: "state = 'held'"), resolved(by: "state", state, where: "r.resolved_at IS NOT NULL"),
             ])
         }
-        // Among recent reservations a hall that is on sale fills the page sooner than by asking each of its seats.
+        // Try recent reservations first. For a hall that is on sale, that is faster than a lookup for each seat.
         let recent = try await read([
             newest(of: "(SELECT * FROM reservation WHERE id < $4 ORDER BY id DESC LIMIT $5 * 10)")
         ])
@@ -35,7 +36,7 @@ struct ReservationSearch {
 
     /// The parameters are holder, reference, item, the last id and the limit.
     private func read(_ branches: [String]) async throws(StoreError) -> [Reservation] {
-        // Not prepared: each plan drops the conditions that are not given.
+        // The statement is not prepared, so that the planner can drop the conditions whose parameters are NULL.
         let rows = try await store.readInIndexOrder(
             """
             WITH typed AS (SELECT $1::text, $2::text, $3::text, $4::uuid, $5::bigint)

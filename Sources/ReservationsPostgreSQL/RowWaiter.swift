@@ -7,7 +7,7 @@ import Reservations
 struct RowWaiter {
     let client: PostgreSQLClient
 
-    /// - Parameter lockTimeout: `nil` for that of the store.
+    /// - Parameter lockTimeout: how long to wait for locked rows, or `nil` for the store's lock timeout.
     func write(
         _ sql: String, _ parameters: [String?], isUrgent: Bool = false, lockTimeout: Duration? = nil
     ) async throws(DatabaseError) -> Rows {
@@ -18,7 +18,7 @@ struct RowWaiter {
                 Statement(sql, parameters), isUrgent: isUrgent, lockTimeout: lockTimeout)
             let isBlocked: Bool =
                 switch result {
-                // The functions answer so after a timeout for an idempotency key.
+                // The functions return `inProgress` when their wait for an idempotency key times out.
                 case .success(let rows): rows.count == 1 && rows[0, 0] == "inProgress"
                 case .failure(let error): error.sqlState == "55P03" && !error.effectIsUnknown
                 }
@@ -26,7 +26,7 @@ struct RowWaiter {
             let end = deadline ?? .now + (lockTimeout ?? client.configuration.lockTimeout)
             guard .now < end else { return try result.get() }
             deadline = end
-            // A cancelled task is refused by the next try.
+            // If the task is cancelled, the next attempt fails.
             try? await Task.sleep(until: min(end, .now + pause * Double.random(in: 0.5...1)))
             pause = min(pause * 3, .seconds(1))
         }

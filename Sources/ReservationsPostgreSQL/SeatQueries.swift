@@ -34,7 +34,7 @@ struct SeatQueries {
         let rows = try await store.read(
             "SELECT free, taken, resume, layout FROM seat_availability($1, $2, $3)",
             [item, cursor.map { "\($0)" }, "\(SeatAvailability.mostChanges)"])
-        // Labels have no control characters.
+        // A newline is a safe separator, because labels contain no control characters.
         let labels = { (column: Int) in
             rows[0, column]?.utf8.split(separator: 0x0A).map { String(decoding: $0, as: UTF8.self) }
         }
@@ -43,7 +43,7 @@ struct SeatQueries {
             layoutVersion: try Answers.number(rows[0, 3]))
     }
 
-    /// What writes the locations of these levels; `nil` if they have none.
+    /// Returns the statement that writes these levels' seat locations, or `nil` if they have none.
     static func writing(locationsOf levels: [StockLevel]) -> Statement? {
         let seats = levels.filter { $0.location != nil }.map(\.bucket)
         let locations = levels.compactMap(\.location)

@@ -113,7 +113,7 @@ extension PostgreSQLReservationStore: BatchingStore {
 }
 
 extension Cart {
-    /// The functions compare each line with its bucket, and not their sum.
+    /// Refuses duplicate buckets, because the SQL functions check each line's quantity separately, not their sum.
     func checkDistinct() throws(StoreError) {
         guard lines.count > 1, Set(buckets).count < lines.count else { return }
         throw StoreError(
@@ -125,10 +125,10 @@ extension ClaimRule {
     var lockTimeout: Duration? { if case .pessimistic(let timeout) = self { timeout } else { nil } }
 }
 
-/// A rule as parameters.
+/// A claim rule, encoded as statement parameters.
 struct RuleParameters {
     private(set) var token: String?
-    /// One for each bucket.
+    /// The expected version of each bucket, as an SQL array.
     private(set) var versions: String?
 
     init(_ rule: ClaimRule, buckets: [Bucket]) {
@@ -140,7 +140,7 @@ struct RuleParameters {
     }
 }
 
-/// Buckets as parameters: one array for each column, in the order of the functions.
+/// Buckets as statement parameters: one array for each column, in the order that the SQL functions expect.
 struct BucketArrays {
     let parameters: [String?]
 

@@ -21,19 +21,20 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
             let again = elsewhere.map { claims[$0] }
             guard let areKept = try? await keepForAll(again) else { break }
             if areKept { return outcomes }
-            // One had just left the line.
+            // One of these requests has just left the line, so enqueue them again.
             guard let (corrected, others) = try? await write(again, in: partition, limits) else { break }
             for (place, outcome) in zip(elsewhere, corrected) { outcomes[place] = outcome }
             elsewhere = others.map { elsewhere[$0] }
         }
-        // Not "waiting": the other process may yet take them out. Nor an error, for the other requests are committed.
+        // These requests cannot be reported as waiting, because the other process may still withdraw them. Throwing
+        // would be wrong, too, because the other requests are committed.
         for place in elsewhere { outcomes[place] = .key(.inProgress) }
         return outcomes
     }
 
     private static var mostCorrections: Int { 3 }
 
-    /// - Returns: the outcomes, and the places of requests that another process waits for, too.
+    /// - Returns: the outcomes, and the indexes of the requests that another process also waits for.
     private func write(
         _ claims: [Claim], in partition: Int, _ limits: IntakeLimits
     ) async throws(StoreError) -> (outcomes: [IntakeOutcome], elsewhere: [Int]) {
@@ -135,13 +136,13 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
         }
     }
 
-    /// All rows but the first.
+    /// Decodes the verdicts, which start in the second row. The first row describes the whole batch.
     private static func verdicts(
         _ rows: Rows, of requests: [RequestName]
     ) throws(StoreError) -> [BatchOutcome.Verdict] {
         var verdicts: [BatchOutcome.Verdict] = []
         verdicts.reserveCapacity(rows.count)
-        // When it is sold out, many are told the same.
+        // Cache decoded refusals, because many requests get the same one when an item is sold out.
         var refusals: [String: ClaimOutcome] = [:]
         for row in 1..<max(rows.count, 1) {
             let place = Int(clamping: try Answers.number(rows[row, 3]))
@@ -248,7 +249,7 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
         return request
     }
 
-    // MARK: Words
+    // MARK: Stored outcomes
 
     private static func decided(_ stored: String?, _ reservation: String?) throws(StoreError) -> ClaimOutcome {
         if let reservation { return .replayed(try Answers.reservation(reservation)) }
@@ -266,7 +267,7 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
     }
 }
 
-/// A claim as it waits in the table: JSON, built by hand for speed, since every request needs it.
+/// The JSON in which a waiting claim is stored. It is built by hand for speed, because every request needs it.
 struct QueuedClaim {
     let json: String
 

@@ -90,7 +90,8 @@ extension PostgreSQLReservationStore {
             """
         let limit = min(max(limit, 0), .max / 4)
         let parameters = [item, "\(sequence)", "\(limit)"]
-        // The entries that come next, of whatever item: to ask every seat of a hall for every page would take quadratic time.
+        // First filter the next entries of all items. Looking up every seat of a hall for every page would take
+        // quadratic time.
         var rows = try await readInIndexOrder(
             """
             SELECT \(columns) FROM (SELECT * FROM ledger WHERE sequence > $2 ORDER BY sequence LIMIT $3::bigint * 4) e,
@@ -135,7 +136,7 @@ extension PostgreSQLReservationStore {
         let client = client
         let orders = try await OrderQueries(store: self).audit(grace: grace)
         let statements = [
-            // One snapshot for all of it.
+            // All checks must see the same snapshot.
             Statement("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"),
             Statement(
                 "SELECT set_config('statement_timeout', $1, true), set_config('enable_seqscan', 'on', true)",
@@ -158,7 +159,7 @@ extension PostgreSQLReservationStore {
                 try await client.run(statements, mayCommit: false, timeout: timeout + .seconds(1))
             }
         } catch {
-            // Not `busy`, which is tried again: an audit that failed after minutes must not restart by itself.
+            // Callers retry on `busy`, but an audit that failed after minutes must not restart by itself.
             throw error.code == .busy ? StoreError(.unavailable, error.message) : error
         }
         guard results.count == statements.count, let buckets = results[3][0, 0].flatMap({ Int($0) }),

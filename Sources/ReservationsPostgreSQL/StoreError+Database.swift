@@ -1,15 +1,15 @@
 import Reservations
 
 extension StoreError {
-    /// What a failure of the database means to those who use the store.
+    /// Translates a database error for the store's callers.
     init(_ error: DatabaseError) {
         let effect: Effect = error.effectIsUnknown ? .unknown : .none
         switch error.code {
-        // The database was not asked.
+        // No statement was sent, so this does not count as an attempt.
         case .connectFailed: self.init(.unavailable, error.message, attempts: 0)
         case .connectionLost: self.init(.unavailable, error.message, effect: effect)
         case .refused, .invalidURL: self.init(.misconfigured, error.message, effect: effect)
-        // The statement was given up in good order.
+        // The statement was cancelled cleanly, so the server is still reachable.
         case .timedOut: self.init(.busy, error.message, effect: effect)
         case .exhausted: self.init(.busy, error.message, effect: effect, attempts: 0)
         case .cancelled: self.init(.cancelled, error.message, effect: effect)
@@ -23,7 +23,7 @@ extension StoreError {
         switch sqlState {
         // Serialization, deadlock, lock timeout, statement timeout.
         case "40001", "40P01", "55P03", "57014": self.init(.busy, error.message, effect: effect)
-        // A server short of something.
+        // Class 53 means insufficient resources, such as memory or disk space.
         case _ where sqlState.hasPrefix("53"): self.init(.unavailable, error.message, effect: effect)
         case _ where sqlState.hasPrefix("23"): self.init(.refusedByConstraint, error.message, effect: effect)
         case "42P01", "42883", "42704", "42703":
@@ -34,7 +34,7 @@ extension StoreError {
         }
     }
 
-    /// A function of the schema answered what this code does not know.
+    /// A function of the schema returned a result that this library cannot decode.
     static let nonsense = StoreError(
         .misconfigured, "The schema's functions do not match this version of the library: migrate once as their owner.")
 }

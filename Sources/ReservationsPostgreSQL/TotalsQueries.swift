@@ -1,6 +1,6 @@
 import Reservations
 
-/// The sums of the buckets of items.
+/// The queries that sum up each item's buckets.
 struct TotalsQueries {
     let store: PostgreSQLReservationStore
 
@@ -13,7 +13,7 @@ struct TotalsQueries {
             [Statement.array(items)])
     }
 
-    /// A text for each kind of range: with an optional bound, the plan would read on to the end of the index.
+    /// Each kind of range has its own SQL, because a plan with an optional bound would scan to the end of the index.
     func totals(from first: String, before end: String?, limit: Int) async throws(StoreError) -> [ItemTotals] {
         try await read(
             "\(Self.sums) WHERE b.item >= $2 \(end == nil ? "" : "AND b.item < $3") GROUP BY b.item ORDER BY b.item LIMIT $1",

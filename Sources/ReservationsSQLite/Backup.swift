@@ -2,16 +2,16 @@ import Foundation
 import GRDB
 import Reservations
 
-/// Copies of a whole database, by SQLite's backup API: it sees the commits that are only in the `-wal` file.
+/// Copies a whole database with SQLite's backup API, which includes commits that are only in the `-wal` file.
 enum Backup {
     static func run(_ body: @escaping @Sendable () throws -> Void) async throws(StoreError) {
         if case .failure(let error) = await Connections.onThread({ Result { try body() } }) { throw StoreError(error) }
     }
 
-    /// The copy gets its name when it is whole.
+    /// Writes the copy to a temporary file, and renames it to `path` when it is complete.
     static func write(_ source: DatabasePool, to path: String) throws {
         let files = FileManager.default
-        // A log of that name would be taken for the copy's.
+        // SQLite would treat an existing `-wal` or `-journal` file as part of the copy.
         if let taken = [path, path + "-wal", path + "-journal"].first(where: files.fileExists) {
             throw StoreError(
                 .misconfigured,
@@ -24,7 +24,7 @@ enum Backup {
         let permissions = try files.attributesOfItem(atPath: source.path)[.posixPermissions] ?? 0o600
         try files.setAttributes([.posixPermissions: permissions], ofItemAtPath: partial)
         try source.backup(to: copy)
-        // One file, which can be read where nothing can be written.
+        // Without WAL mode, the copy is a single file that can be opened in a read-only folder.
         try copy.writeWithoutTransaction { try $0.execute(sql: "PRAGMA journal_mode = DELETE") }
         try copy.close()
         try files.moveItem(atPath: partial, toPath: path)
@@ -38,12 +38,12 @@ enum Backup {
         }
     }
 
-    /// One transaction: the store has all of the backup afterwards, or is as it was.
+    /// Restores the backup in one transaction, so that a failure leaves the store unchanged.
     static func restore(_ path: String, from backup: String) throws {
         let source = try checked(backup)
         do {
             let target = try DatabaseQueue(path: path)
-            // Keeps the lock on the whole file, which it does not get while anybody has a store open there.
+            // Take and keep an exclusive lock on the file. This fails while any process has the store open.
             try target.writeWithoutTransaction {
                 try $0.execute(sql: "PRAGMA locking_mode = EXCLUSIVE; BEGIN IMMEDIATE; COMMIT")
             }

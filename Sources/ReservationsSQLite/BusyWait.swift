@@ -4,8 +4,8 @@ import Synchronization
 /// Lets the writing connection wait for another process's transaction: in short sleeps, until the call's deadline or
 /// its cancellation. SQLite's own wait cannot be cancelled.
 final class BusyWait: Sendable {
-    /// One transaction that may have to wait: for its turn in this process, and then for other processes. Both together until
-    /// its deadline.
+    /// A write that may have to wait, first in this process's write queue and then for other processes. One deadline
+    /// covers both waits.
     final class Call: Sendable {
         let deadline: ContinuousClock.Instant
         private let isCancelledFlag = Atomic(false)
@@ -22,13 +22,13 @@ final class BusyWait: Sendable {
 
         func countTry() { tries.add(1, ordering: .relaxed) }
 
-        /// How often the write lock of the file was asked for.
+        /// How many times the call has tried to take the file's write lock.
         var attempts: Int { tries.load(ordering: .relaxed) }
     }
 
     private let current = Mutex<Call?>(nil)
 
-    /// The call's turn among those of this process has come.
+    /// Applies this call's deadline and cancellation to the connection's waits, until ``end()``.
     func begin(_ call: Call) {
         call.countTry()
         current.withLock { $0 = call }
@@ -38,17 +38,18 @@ final class BusyWait: Sendable {
         current.withLock { $0 = nil }
     }
 
-    /// Called by SQLite on the connection's own thread; `tries` counts from 0.
+    /// The busy handler, which returns whether to retry. SQLite calls it on the connection's thread, and counts `tries`
+    /// from 0.
     func goesOn(after tries: Int) -> Bool {
         let current = current.withLock { $0 }
         guard tries < Self.maximumTries else { return false }
         if let current, current.isCancelled || current.isLate { return false }
-        // Spread out, so that processes that wait together do not come back together. Short at first: transactions are.
+        // Jitter keeps waiting processes from retrying together. The first sleeps are short, as most transactions are.
         Thread.sleep(forTimeInterval: .random(in: 0.0002...min(0.02, 0.001 * Double(tries + 1))))
         current?.countTry()
         return true
     }
 
-    /// A limit also where there is no call.
+    /// Bounds the wait even if there is no current call with a deadline.
     private static let maximumTries = 20_000
 }

@@ -14,7 +14,7 @@ final class Connections: Sendable {
 
     private let pool: DatabasePool
     private let busy: BusyWait
-    private let line: WriteQueue
+    private let queue: WriteQueue
     private let busyTimeout: Duration
     private let now: @Sendable () -> Date
     private let state = Mutex(State())
@@ -24,7 +24,7 @@ final class Connections: Sendable {
         self.pool = pool
         file = FileIdentity(of: pool.path)
         self.busy = busy
-        line = WriteQueue(maximumWaiters: options.maximumWaiters)
+        queue = WriteQueue(maximumWaiters: options.maximumWaiters)
         busyTimeout = options.busyTimeout
         now = options.now
     }
@@ -33,7 +33,7 @@ final class Connections: Sendable {
 
     // MARK: Opening and closing
 
-    /// Opens the file, or makes it.
+    /// Opens the file, and creates it if it is missing.
     static func open(_ path: String, _ options: SQLiteReservationStore.Configuration) async throws(StoreError)
         -> Connections
     {
@@ -71,15 +71,15 @@ final class Connections: Sendable {
         while true {
             do {
                 let pool = try DatabasePool(path: path, configuration: configuration)
-                // After the pool has been made, which sets it to NORMAL: with that, a power failure loses the last commits.
+                // Creating the pool sets `synchronous` to NORMAL, with which a power failure loses the last commits.
                 try pool.writeWithoutTransaction { db in
                     try db.execute(sql: "PRAGMA synchronous = FULL")
                     if let pages = options.maximumPages { try db.execute(sql: "PRAGMA max_page_count = \(pages)") }
                 }
                 return pool
             } catch let error as DatabaseError where error.resultCode == .SQLITE_BUSY && .now < deadline {
-                // Several processes that make the same file at the same moment: SQLite does not wait where that could
-                // be a deadlock. This thread is nobody else's.
+                // When several processes create the file at once, SQLite fails instead of waiting, to avoid a deadlock.
+                // Sleeping is safe here, because no other work shares this thread.
                 Thread.sleep(forTimeInterval: .random(in: 0.001...0.02))
             }
         }
@@ -96,9 +96,9 @@ final class Connections: Sendable {
             if isIdle { continuation.resume() }
         }
         await Self.onThread { [pool, file, busy] in
-            // The last connection to close is a reader, which leaves the `-wal` as it is. A copy of the file alone would lack its
-            // commits, and a backup that is copied over the file would get them. So write them into the file, and empty the log.
-            // Wait for nobody: if other processes still use it, the last of them does it.
+            // The last connection to close is a reader, which leaves the `-wal` file as it is. A copy of the main file
+            // would then lack the log's commits, and a backup copied over it would have them applied. So checkpoint and
+            // truncate the log, but do not wait: if other processes still use it, the last one does this.
             try? pool.writeWithoutTransaction { db in
                 try file.check()
                 busy.begin(BusyWait.Call(until: .now))
@@ -109,7 +109,7 @@ final class Connections: Sendable {
         }
     }
 
-    /// Runs what blocks on a thread of its own.
+    /// Runs blocking work outside the cooperative thread pool.
     static func onThread<Value: Sendable>(_ body: @escaping @Sendable () -> Value) async -> Value {
         await withCheckedContinuation { continuation in
             DispatchQueue.global().async { continuation.resume(returning: body()) }
@@ -136,14 +136,14 @@ final class Connections: Sendable {
 
     // MARK: Transactions
 
-    /// One snapshot, concurrent with everything else.
+    /// Runs `body` on one snapshot, concurrently with other reads and writes.
     func read<Value: Sendable>(_ body: @escaping @Sendable (Tables) throws -> Value) async throws(StoreError) -> Value {
         try enter()
         defer { leave() }
         do {
             return try await pool.read { [now, file] db in
                 let value = try body(Tables(db: db, now: now()))
-                // What an old file says may have been sold again in the one that took its place.
+                // If the file was replaced, this result is stale: its units may have been sold again in the new file.
                 try file.check()
                 return value
             }
@@ -152,14 +152,15 @@ final class Connections: Sendable {
         }
     }
 
-    /// One transaction that has the write lock from its beginning, so that nothing it reads can change before it writes.
+    /// Runs `body` in a transaction that takes the write lock first, so that nothing it reads can change before it
+    /// writes.
     ///
-    /// When the task is cancelled, a statement under way is interrupted and everything is rolled back; from the commit on,
-    /// the answer is that of the transaction.
+    /// Cancelling the task interrupts the running statement and rolls back. Once the commit has begun, the caller gets
+    /// the transaction's result despite a cancellation.
     ///
     /// - Parameters:
-    ///   - isShort: whether it may share one commit, and so one write to the disk, with other calls.
-    ///   - isKept: by default, it is committed if it has written a row.
+    ///   - isShort: whether the write may share a commit, and so a sync to disk, with other calls.
+    ///   - isKept: decides whether to commit. By default, the change is committed if it has written a row.
     func write<Value: Sendable>(
         _ call: BusyWait.Call? = nil, isShort: Bool = true, isKept: @escaping Change<Value>.IsKept = { $1 },
         _ body: @escaping @Sendable (Tables) throws -> Value
@@ -168,36 +169,36 @@ final class Connections: Sendable {
         try enter()
         defer { leave() }
         let change = Change(now: now, isKept: isKept, body)
-        guard try await line.enter(call, isShort ? change : nil) else { return try change.result() }
+        guard try await queue.enter(call, isShort ? change : nil) else { return try change.result() }
         return try await commit(change, of: call, isShort: isShort)
     }
 
-    /// A transaction that begins to wait now.
+    /// Creates a call whose timeout starts now.
     ///
-    /// - Parameter patience: how long, at most as long as the store waits anyway.
+    /// - Parameter patience: how long the call may wait. It is capped at `busyTimeout`, which is also the default.
     func call(patience: Duration? = nil) -> BusyWait.Call {
         BusyWait.Call(until: .now + min(patience ?? busyTimeout, busyTimeout))
     }
 
-    /// Runs in the call's turn, and ends it.
+    /// Commits the change during the call's turn in the write queue, and then passes the turn on.
     private func commit<Value: Sendable>(
         _ change: Change<Value>, of call: BusyWait.Call, isShort: Bool
     ) async throws(StoreError) -> Value {
-        defer { line.leave() }
+        defer { queue.leave() }
         do {
             return try await withTaskCancellationHandler {
-                try await pool.writeWithoutTransaction { [busy, line, file] db in
+                try await pool.writeWithoutTransaction { [busy, queue, file] db in
                     try file.check()
                     busy.begin(call)
                     defer { busy.end() }
-                    try SharedCommit(line: line, db: db, call: call).run(change, takesOthers: isShort)
+                    try SharedCommit(line: queue, db: db, call: call).run(change, takesOthers: isShort)
                     return try change.result()
                 }
             } onCancel: {
                 call.cancel()
             }
         } catch {
-            // Whatever else went wrong, what is committed is the answer.
+            // If the transaction has completed, return its result despite the error.
             if change.isDone, let value = try? change.result() { return value }
             let failure = StoreError(error, isCommitting: change.isCommitting)
             // SQLite reports a cancelled wait as a timeout, and an interrupted transaction as aborted.
@@ -206,7 +207,7 @@ final class Connections: Sendable {
         }
     }
 
-    /// One snapshot, concurrent with everything else.
+    /// Copies one snapshot, concurrently with other reads and writes.
     func backup(to path: String) async throws(StoreError) {
         try enter()
         defer { leave() }
@@ -214,10 +215,10 @@ final class Connections: Sendable {
         try await Backup.run { [pool] in try Backup.write(pool, to: path) }
     }
 
-    /// For tests: how many of this process wait for their turn to write.
-    var waitingWriters: Int { line.length }
+    /// The number of calls in the write queue, for tests.
+    var waitingWriters: Int { queue.length }
 
-    /// For tests: SQL by hand, on the writing connection.
+    /// Lets tests run their own SQL on the writing connection.
     func withWriter<Value: Sendable>(_ body: @escaping @Sendable (Database) throws -> Value) async throws -> Value {
         try await pool.writeWithoutTransaction { try body($0) }
     }

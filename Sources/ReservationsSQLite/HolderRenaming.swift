@@ -4,7 +4,7 @@ import GRDB
 struct HolderRenaming {
     let tables: Tables
 
-    /// In two parts, since the indexes of holders are partial.
+    /// The query has two parts, because the indexes on `holder` are partial.
     private static let ownReservations = """
         SELECT id FROM reservation WHERE holder = ?1 AND state = 'held'
         UNION ALL SELECT id FROM reservation WHERE holder = ?1 AND state <> 'held'
@@ -31,7 +31,7 @@ struct HolderRenaming {
         return try tables.number("SELECT count(*) FROM (\(Self.ownReservations))", [pseudonym])
     }
 
-    /// The triggers are gone only within this transaction, which has the write lock: no other writer ever misses them.
+    /// Drops the triggers while `body` runs. This transaction has the write lock, so no other writer runs without them.
     private func withoutGuards(_ body: () throws -> Void) throws {
         let triggers = try tables.all(Self.guards, []) {
             (name: try $0.decode(String.self, atIndex: 0), sql: try $0.decode(String.self, atIndex: 1))

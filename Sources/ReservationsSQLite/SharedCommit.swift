@@ -3,9 +3,9 @@ import GRDB
 import Reservations
 import Synchronization
 
-/// What one call writes, and how far it came. Written on the connection's thread, read after it.
+/// One call's write, with its progress and result. The connection's thread sets them, and the caller then reads them.
 final class Change<Value: Sendable>: PendingWrite {
-    /// Whether to commit, by the answer and by whether rows were written.
+    /// Decides whether to commit, given the body's result and whether it wrote any rows.
     typealias IsKept = @Sendable (Value, Bool) -> Bool
 
     private let now: @Sendable () -> Date
@@ -39,7 +39,7 @@ final class Change<Value: Sendable>: PendingWrite {
         set { committing.store(newValue, ordering: .relaxed) }
     }
 
-    /// Whether the transaction has ended as it should.
+    /// Whether the transaction has committed, or has rolled back on purpose.
     var isDone: Bool {
         get { done.load(ordering: .relaxed) }
         set { done.store(newValue, ordering: .relaxed) }
@@ -53,78 +53,80 @@ final class Change<Value: Sendable>: PendingWrite {
     static var withoutResult: StoreError { StoreError(.failed, "A transaction ended without a result.") }
 }
 
-/// Commits several calls in one transaction: a short one mostly waits for the disk, and one wait is enough for all.
+/// Commits several calls in one transaction (group commit), because a short transaction mostly waits for the disk.
 ///
-/// The call whose turn it is lets waiting calls join. Each writes in a savepoint of its own, in the order of the line,
-/// and is answered after the commit. If one fails, only its changes are rolled back; it returns to the line, and must
-/// commit alone. If the whole transaction fails without effect, all that joined return to the line.
+/// The call whose turn it is, the leader, lets waiting calls join as followers. Each follower writes in its own
+/// savepoint, in queue order, and is resumed after the commit. If a follower fails, only its changes are rolled back,
+/// and it returns to the queue to commit alone. If the whole transaction fails without effect, all followers return to
+/// the queue.
 struct SharedCommit {
     let line: WriteQueue
     let db: Database
-    /// Whose turn it is.
+    /// The leader's call.
     let call: BusyWait.Call
 
-    /// How long calls may join: other processes wait for a moment in which nobody writes.
-    private static let longest: Duration = .milliseconds(1)
+    /// How long followers may join. This is short, because other processes are waiting for the write lock.
+    private static let joinWindow: Duration = .milliseconds(1)
 
     /// - Parameter takesOthers: whether waiting calls may join.
     func run<Value>(_ change: Change<Value>, takesOthers: Bool) throws {
-        var others = Others()
+        var followers = Followers()
         do {
-            try commit(change) { if takesOthers { try takeAlong(&others) } }
-            for follower in others.aboard { follower.isOver() }
-            line.putBack(others.refused, isAlone: true)
+            try commit(change) { if takesOthers { try admit(&followers) } }
+            for follower in followers.succeeded { follower.isOver() }
+            line.putBack(followers.failed, isAlone: true)
         } catch {
             let failure = StoreError(error, isCommitting: change.isCommitting)
             guard failure.effect == .none else {
-                for follower in others.aboard { follower.isLost(failure) }
-                line.putBack(others.refused, isAlone: true)
+                for follower in followers.succeeded { follower.isLost(failure) }
+                line.putBack(followers.failed, isAlone: true)
                 throw error
             }
-            // Where this one was cancelled, nothing is wrong with the others.
+            // If the leader was cancelled, no follower caused the failure, so they may share a commit again.
             let isCancelled = call.isCancelled || failure.code == .cancelled
-            line.putBack(others.all, isAlone: !isCancelled)
-            guard !others.all.isEmpty, !isCancelled else { throw error }
+            line.putBack(followers.all, isAlone: !isCancelled)
+            guard !followers.all.isEmpty, !isCancelled else { throw error }
             change.isCommitting = false
             try commit(change) {}
         }
     }
 
-    private func commit<Value>(_ change: Change<Value>, with others: () throws -> Void) throws {
+    private func commit<Value>(_ change: Change<Value>, with writeFollowers: () throws -> Void) throws {
         try db.inTransaction(.immediate) {
             guard try change.write(db) else { return .rollback }
-            try others()
+            try writeFollowers()
             change.isCommitting = true
             return .commit
         }
         change.isDone = true
     }
 
-    /// Throws when a failed call cannot be rolled back alone, because the database has rolled back everything: then
-    /// nothing may be committed. GRDB's `inSavepoint` would hide that, since it throws the first error only.
-    private func takeAlong(_ others: inout Others) throws {
-        let end = ContinuousClock.now + Self.longest
+    /// Runs the writes of waiting calls. Throws if a follower's failure has made SQLite roll back the whole
+    /// transaction, because nothing may be committed then. GRDB's `inSavepoint` would hide that, since it throws only
+    /// the first error.
+    private func admit(_ followers: inout Followers) throws {
+        let end = ContinuousClock.now + Self.joinWindow
         while .now < end, let follower = line.takePendingWrite() {
-            others.all.append(follower)
+            followers.all.append(follower)
             try db.execute(sql: "SAVEPOINT follower")
             var isKept = false
             do {
                 isKept = try follower.pendingWrite.write(db)
-                others.aboard.append(follower)
+                followers.succeeded.append(follower)
             } catch {
-                others.refused.append(follower)
+                followers.failed.append(follower)
             }
             if !isKept { try db.execute(sql: "ROLLBACK TO SAVEPOINT follower") }
             try db.execute(sql: "RELEASE SAVEPOINT follower")
         }
     }
 
-    /// The calls that joined, in the order of the line.
-    private struct Others {
+    /// The calls that joined the transaction, in queue order.
+    private struct Followers {
         var all: [WriteQueue.Follower] = []
-        /// Their changes are in the transaction, or they made none.
-        var aboard: [WriteQueue.Follower] = []
-        /// They failed, and were rolled back.
-        var refused: [WriteQueue.Follower] = []
+        /// The followers whose changes are in the transaction, or that made none.
+        var succeeded: [WriteQueue.Follower] = []
+        /// The followers that threw an error and were rolled back.
+        var failed: [WriteQueue.Follower] = []
     }
 }

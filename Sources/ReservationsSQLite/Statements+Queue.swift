@@ -1,7 +1,7 @@
 /// The statements of the waiting line.
 extension SQL {
     static let insertPartition = "INSERT INTO queue_partition (partition) VALUES (?)"
-    /// Up to which number all have had their turn or left.
+    /// The number up to which all requests have been decided or have left the line.
     private static let served = """
         max(p.served, coalesce(
             (SELECT min(r.number) - 1 FROM request AS r
@@ -21,7 +21,7 @@ extension SQL {
     static let keepCount = "UPDATE queue_partition SET gone = ?, counted_at = ? WHERE partition = ?"
     static let writePartition =
         "UPDATE queue_partition SET token = ?, position = ?, served = ?, accepted = ? WHERE partition = ?"
-    /// By its index, which SQLite would not choose: it would read all that the caller has asked for in a week.
+    /// The index is forced, because SQLite would otherwise read all of the caller's requests of the past week.
     package static let waitingOfCaller =
         "SELECT count(*) FROM request INDEXED BY request_in_line_of WHERE caller = ? AND state = 'queued'"
     static let waiting = """

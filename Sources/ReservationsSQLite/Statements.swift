@@ -45,7 +45,7 @@ package enum SQL {
         """
     static let writeClosed =
         "INSERT INTO reservation_item (item, closed) VALUES (?1, ?2) ON CONFLICT (item) DO UPDATE SET closed = ?2"
-    /// `state <> 'held'` lets SQLite use that index.
+    /// The redundant `state <> 'held'` lets SQLite use the partial index `reservation_resolved_of`.
     static let unitsOfHolder = """
         SELECT coalesce(sum(l.quantity), 0) FROM reservation_line l CROSS JOIN bucket b ON b.id = l.bucket_id
         WHERE b.item = ?1 AND l.reservation_id IN (
@@ -88,8 +88,8 @@ package enum SQL {
 
     // MARK: Whose holds are on a bucket
 
-    /// What the holder has, what others have, and when the first of others' holds ends. Ignores expired holds. Reads
-    /// all holds of the bucket, so it is for buckets with few.
+    /// The units that the holder holds, the units that others hold, and when the first of the others' holds expires.
+    /// The query ignores expired holds. It reads all holds on the bucket, so use it only if there are few.
     static let heldBy = """
         SELECT coalesce(sum(l.quantity) FILTER (WHERE r.holder = ?1), 0),
             coalesce(sum(l.quantity) FILTER (WHERE r.holder <> ?1), 0),
@@ -97,8 +97,8 @@ package enum SQL {
         FROM reservation_line l CROSS JOIN reservation r ON r.id = l.reservation_id
         WHERE l.bucket_id = ?2 AND l.state = 'held' AND r.state = 'held' AND r.expires_at > ?3
         """
-    /// The holder's quantity and lines on a bucket, by the holder's few reservations (see
-    /// `ReservationLimits.liveHoldsPerHolder`). Without that limit only 1,000 are read; the rest counts as others'.
+    /// The holder's quantity and number of lines on a bucket, found through the holder's few live holds (see
+    /// `ReservationLimits.liveHoldsPerHolder`). At most 1,000 are read, and any more count as other holders'.
     package static let ownOnBucket = """
         SELECT coalesce(sum(quantity), 0), count(*) FROM reservation_line
         WHERE bucket_id = ?2 AND reservation_id IN (
@@ -112,7 +112,7 @@ package enum SQL {
             SELECT quantity FROM reservation_line WHERE bucket_id = ? AND state = 'held' AND expires_at <= ? LIMIT 1000
         )
         """
-    /// When the first of others' holds ends. To find it, one line more than the holder has is enough.
+    /// When the first hold of another holder expires. Reading one line more than this holder has is enough to find it.
     package static let nextRelease = """
         SELECT min(l.expires_at)
         FROM (
@@ -164,8 +164,8 @@ package enum SQL {
         )
         """
 
-    /// All that a request of a buyer, or the sweeper, may send: none of these may read a whole table. Without
-    /// ``insertBucket``, whose plan has a scan for foreign keys that the program jumps over unless one is broken.
+    /// The statements that a buyer's request or the sweeper may run, none of which may scan a whole table.
+    /// ``insertBucket`` is left out: its plan shows a scan, which SQLite skips unless a foreign key is violated.
     package static let hotPath = [
         bucketByName, moveBucket, bucketsOfItem, bucketsOfItemAfter, bucketsAfter, bucketsBefore, reservation, lines,
         insertReservation, insertLine, endReservation, endLines, extend, liveHolds, due, dueOfBucket, heldBy,

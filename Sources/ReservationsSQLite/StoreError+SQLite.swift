@@ -2,7 +2,7 @@ import GRDB
 import Reservations
 
 extension StoreError {
-    /// What the failure of a transaction means.
+    /// Translates a transaction's error for the store's callers.
     ///
     /// - Parameters:
     ///   - error: whatever a transaction threw.
@@ -72,7 +72,7 @@ extension StoreError {
 }
 
 extension DatabaseError {
-    /// Whether a column is not there. SQLite has another sentence for a statement that inserts.
+    /// Whether a column is missing. SQLite words this error differently for `INSERT`.
     fileprivate var isOfAnotherVersion: Bool {
         message?.hasPrefix("no such column") == true || message?.contains("has no column named") == true
     }

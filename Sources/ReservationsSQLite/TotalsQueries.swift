@@ -1,7 +1,7 @@
 import GRDB
 import Reservations
 
-/// The sums of the buckets of items.
+/// The queries that sum up each item's buckets.
 struct TotalsQueries {
     let tables: Tables
 
@@ -9,7 +9,7 @@ struct TotalsQueries {
         try items.flatMap { try tables.all(Self.query(where: "item = ?2"), [1, $0], Self.totals) }
     }
 
-    /// A text for each kind of range: with an optional bound, the plan would read on to the end of the index.
+    /// Each kind of range has its own SQL, because a plan with an optional bound would scan to the end of the index.
     func totals(from first: String, before end: String?, limit: Int) throws -> [ItemTotals] {
         guard let end else {
             return try tables.all(Self.query(where: "item >= ?2"), [max(limit, 0), first], Self.totals)

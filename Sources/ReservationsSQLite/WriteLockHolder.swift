@@ -1,13 +1,13 @@
 import Foundation
 
-/// Finds the process that is writing to a database, for error messages. Only Linux tells.
+/// Finds the process that is writing to a database, for error messages. This works only on Linux.
 enum WriteLockHolder {
     /// The byte of the `-shm` file that a writer locks.
     private static let writeLockOffset = 120
 
     /// For example `Process 4711 (sqlite3)`.
     ///
-    /// It does not ask `fcntl`: closing a second descriptor of the file would release all locks of this process.
+    /// `fcntl` would need a second descriptor, and closing that would release this process's locks on the file.
     static func describe(databaseAt path: String) -> String {
         var file = stat()
         guard stat(URL(fileURLWithPath: path).resolvingSymlinksInPath().path + "-shm", &file) == 0 else {
@@ -23,7 +23,7 @@ enum WriteLockHolder {
         return "Process \(process)" + (name.isEmpty ? "" : " (\(name))")
     }
 
-    /// To the end, since these files report a size of 0.
+    /// Reads until the end of the file, because files in `/proc` report a size of 0.
     private static func read(_ path: String) -> String {
         String(decoding: (try? FileHandle(forReadingAtPath: path)?.readToEnd()) ?? Data(), as: UTF8.self)
     }

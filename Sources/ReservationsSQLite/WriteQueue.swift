@@ -6,33 +6,34 @@ import Synchronization
 protocol PendingWrite: Sendable {
     /// Writes inside that transaction. Returns whether to keep the changes.
     func write(_ db: Database) throws -> Bool
-    /// Nobody knows what became of the transaction.
+    /// Records that the shared transaction failed with an unknown effect.
     func isLost(_ error: StoreError)
 }
 
-/// The line of this process's calls that want to write: first come, first served, with a maximum length, and a deadline
-/// for each call. A call that waits here holds no thread.
+/// A bounded FIFO queue of this process's calls that want to write. Each call has a deadline, and occupies no thread
+/// while it waits.
 final class WriteQueue: Sendable {
-    fileprivate enum Entry {
-        case turn, over, full, late, cancelled
+    fileprivate enum WaitOutcome {
+        case turn, finished, full, timedOut, cancelled
     }
 
     fileprivate struct Waiter {
         let call: BusyWait.Call
         /// `nil` for a call that must commit alone.
         var pendingWrite: (any PendingWrite)?
-        let continuation: CheckedContinuation<Entry, Never>
+        let continuation: CheckedContinuation<WaitOutcome, Never>
     }
 
-    /// A call that was taken out of the line to join a transaction. It still waits: answer it, or put it back, once.
+    /// A call that has left the queue to join another call's transaction. It is still suspended, and must be either
+    /// resumed or put back, exactly once.
     struct Follower {
         let pendingWrite: any PendingWrite
         fileprivate let waiter: Waiter
 
-        /// Its changes are committed, or it made none.
-        func isOver() { waiter.continuation.resume(returning: .over) }
+        /// Resumes the call after the shared transaction has ended.
+        func isOver() { waiter.continuation.resume(returning: .finished) }
 
-        /// Nobody knows whether its changes are committed.
+        /// Fails the call when it is unknown whether its changes were committed.
         func isLost(_ error: StoreError) {
             pendingWrite.isLost(error.after(attempts: waiter.call.attempts))
             isOver()
@@ -51,13 +52,13 @@ final class WriteQueue: Sendable {
         self.maximumWaiters = maximumWaiters
     }
 
-    /// How many wait, for tests.
+    /// The number of waiting calls, for tests.
     var length: Int { state.withLock { $0.waiting.count } }
 
     /// Returns when it is the call's turn, which ``leave()`` ends, or when another call has committed it.
     ///
     /// - Parameter pendingWrite: `nil` for a call that must commit alone.
-    /// - Returns: whether it is its turn: otherwise all is done.
+    /// - Returns: `true` if it is the call's turn, or `false` if another call has already run its write.
     func enter(_ call: BusyWait.Call, _ pendingWrite: (any PendingWrite)?) async throws(StoreError) -> Bool {
         let isFree = state.withLock { state in
             defer { state.isTaken = true }
@@ -66,44 +67,44 @@ final class WriteQueue: Sendable {
         if isFree { return true }
         switch await wait(call, pendingWrite) {
         case .turn: return true
-        case .over: return false
+        case .finished: return false
         case .full:
             throw StoreError(
                 .busy,
                 "\(maximumWaiters) calls are already waiting to write to the database: try again, or raise `maximumWaiters`.",
                 attempts: 0)
-        case .late: throw .tooLate(attempts: call.attempts)
+        case .timedOut: throw .tooLate(attempts: call.attempts)
         case .cancelled: throw .cancelled(attempts: call.attempts)
         }
     }
 
-    private func wait(_ call: BusyWait.Call, _ pendingWrite: (any PendingWrite)?) async -> Entry {
+    private func wait(_ call: BusyWait.Call, _ pendingWrite: (any PendingWrite)?) async -> WaitOutcome {
         let alarm = Task {
             try await Task.sleep(until: call.deadline, clock: .continuous)
-            self.dismiss(call, .late)
+            self.dismiss(call, .timedOut)
         }
         defer { alarm.cancel() }
         return await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
                 let waiter = Waiter(call: call, pendingWrite: pendingWrite, continuation: continuation)
-                let entry = state.withLock { $0.append(waiter, maximumWaiters) }
-                if let entry { continuation.resume(returning: entry) }
+                let outcome = state.withLock { $0.append(waiter, maximumWaiters) }
+                if let outcome { continuation.resume(returning: outcome) }
             }
         } onCancel: {
-            // Before the lock: a call that is not in the line yet must find this when it enters.
+            // Set the flag before taking the lock, so that a call that is not queued yet sees it when it enters.
             call.cancel()
             dismiss(call, .cancelled)
         }
     }
 
-    private func dismiss(_ call: BusyWait.Call, _ entry: Entry) {
+    private func dismiss(_ call: BusyWait.Call, _ outcome: WaitOutcome) {
         let waiter = state.withLock { state in
             state.waiting.firstIndex { $0.call === call }.map { state.waiting.remove(at: $0) }
         }
-        waiter?.continuation.resume(returning: entry)
+        waiter?.continuation.resume(returning: outcome)
     }
 
-    /// The next call, if it may join the transaction of the one whose turn it is.
+    /// Dequeues the next call if it may join the current transaction.
     func takePendingWrite() -> Follower? {
         state.withLock { state in
             guard let next = state.waiting.first, let pendingWrite = next.pendingWrite, !next.call.isCancelled else {
@@ -115,19 +116,19 @@ final class WriteQueue: Sendable {
         }
     }
 
-    /// Calls that were not committed return to the front of the line, however many wait.
+    /// Returns followers that were not committed to the front of the queue, even if the queue is full.
     ///
     /// - Parameter isAlone: whether each must commit alone from now on, since one of them may be faulty.
     func putBack(_ followers: [Follower], isAlone: Bool) {
         guard !followers.isEmpty else { return }
         let gone = state.withLock { state in
-            var (back, gone): ([Waiter], [(Waiter, Entry)]) = ([], [])
+            var (back, gone): ([Waiter], [(Waiter, WaitOutcome)]) = ([], [])
             for var waiter in followers.map(\.waiter) {
-                // A timeout or cancellation meanwhile did not find the call.
+                // A timeout or cancellation could not dismiss the call while it was out of the queue.
                 if waiter.call.isCancelled {
                     gone.append((waiter, .cancelled))
                 } else if waiter.call.isLate {
-                    gone.append((waiter, .late))
+                    gone.append((waiter, .timedOut))
                 } else {
                     if isAlone { waiter.pendingWrite = nil }
                     back.append(waiter)
@@ -136,10 +137,10 @@ final class WriteQueue: Sendable {
             state.waiting.insert(contentsOf: back, at: 0)
             return gone
         }
-        for (waiter, entry) in gone { waiter.continuation.resume(returning: entry) }
+        for (waiter, outcome) in gone { waiter.continuation.resume(returning: outcome) }
     }
 
-    /// Gives the turn to the next.
+    /// Passes the turn to the next waiting call.
     func leave() {
         let next = state.withLock { state -> Waiter? in
             guard state.waiting.isEmpty else { return state.waiting.removeFirst() }
@@ -151,16 +152,16 @@ final class WriteQueue: Sendable {
 }
 
 extension WriteQueue.State {
-    /// The answer, if it is known at once; `nil` if the call waits.
-    fileprivate mutating func append(_ waiter: WriteQueue.Waiter, _ maximum: Int) -> WriteQueue.Entry? {
+    /// Enqueues the call and returns `nil`, or returns the outcome if the call does not have to wait.
+    fileprivate mutating func append(_ waiter: WriteQueue.Waiter, _ maximum: Int) -> WriteQueue.WaitOutcome? {
         if waiter.call.isCancelled { return .cancelled }
-        // Even if the call is late: nobody was before it, so it may try once.
+        // With no call ahead of it, even a call that is past its deadline may try once.
         if !isTaken {
             isTaken = true
             return .turn
         }
-        // The timeout may have come before the call was in the line.
-        if waiter.call.isLate { return .late }
+        // The timeout may have fired before the call was queued.
+        if waiter.call.isLate { return .timedOut }
         if waiting.count >= maximum { return .full }
         waiting.append(waiter)
         return nil

@@ -1,13 +1,13 @@
 import RedisLocks
 
-/// Which faults are still to come, and for whom.
+/// The injected faults that are still active, and the requests to which they apply.
 struct FaultPlan: Sendable {
     struct Entry: Sendable {
         var fault: Fault
         var kinds: Set<RequestKind>
-        /// Only extensions of this owner's lease.
+        /// If set, the fault affects only renewals of this owner's lease.
         var owner: OwnerID?
-        /// `nil` until healed.
+        /// How many more requests are affected, or `nil` if the fault lasts until the server is healed.
         var remaining: Int?
         var id: UInt64
     }
@@ -19,7 +19,7 @@ struct FaultPlan: Sendable {
         entries.append(entry(fault, kinds, times: times))
     }
 
-    /// Goes before all that were added, until it is removed. Returns what ``remove(_:)`` needs.
+    /// Adds a fault that takes precedence over all others. Returns the id to pass to ``remove(_:)``.
     mutating func addFirst(_ fault: Fault, extending owner: OwnerID) -> UInt64 {
         let entry = entry(fault, [.extend], owner: owner)
         entries.insert(entry, at: 0)
@@ -41,14 +41,14 @@ struct FaultPlan: Sendable {
         entries = []
     }
 
-    /// The fault that this request meets: of those that fit, the one that was injected first.
+    /// Returns the first fault that matches this request, and counts one use of it.
     mutating func take(for request: NodeRequest) -> Fault? {
         index(for: request).map { take(at: $0) }
     }
 
     var hasOutage: Bool { entries.contains { $0.fault == .unreachable } }
 
-    /// Whether there is no connection for this request.
+    /// Returns whether the request's fault is `unreachable`, and if so counts one use of it.
     mutating func takeOutage(for request: NodeRequest) -> Bool {
         guard let index = index(for: request), entries[index].fault == .unreachable else { return false }
         _ = take(at: index)
@@ -92,7 +92,7 @@ extension NodeRequest {
         }
     }
 
-    /// Whether the server is to tell when the names change.
+    /// Whether the server should notify the client when the request's keys change.
     package var isTracked: Bool {
         switch self {
         case .acquire(let request): request.isTracked
@@ -102,7 +102,7 @@ extension NodeRequest {
         }
     }
 
-    /// Whether the reply says what time it is at the server.
+    /// Whether the reply includes the server's time.
     package var tellsTime: Bool {
         switch self {
         case .acquire, .extend, .ping, .propose: true
@@ -110,14 +110,14 @@ extension NodeRequest {
         }
     }
 
-    /// The request as a node sends it that hears of admissions on this channel.
+    /// Returns the request with the channel on which its ticket's admission should be published.
     package func naming(channel: String) -> NodeRequest {
         guard case .acquire(var request) = self else { return self }
         request.kind.ticket?.channel = channel
         return .acquire(request)
     }
 
-    /// Who takes, renews or gives back names.
+    /// The owner value with which the request acquires, renews or releases a lock.
     var owner: OwnerID? {
         switch self {
         case .acquire(let request): request.owner

@@ -2,9 +2,10 @@ import Hiredis
 import Reactor
 import RedisLocks
 
-/// The lock engine's connection to an ``InMemoryServer``: delays, faults and deadlines by the manual clock.
+/// The lock engine's connection to an ``InMemoryServer``. It simulates delays, faults and deadlines on the manual
+/// clock.
 ///
-/// Belongs to the reactor, like every node.
+/// Like every node, it is used only on the reactor.
 final class InMemoryNode: LockNode {
     private struct Pending {
         let completion: (NodeResponse, ClockReading?) -> Void
@@ -24,11 +25,11 @@ final class InMemoryNode: LockNode {
     private var time: ManualTime { server.time }
     private var pending: [UInt64: Pending] = [:]
     private var lastRequest: UInt64 = 0
-    /// What waits for a connection.
+    /// The requests that are waiting for a connection.
     private var unsent: [UInt64: Message] = [:]
-    /// What a server that stands still has not read yet; the sender may have given up on it.
+    /// The requests that a paused server has not read yet. Their senders may have given up on them.
     private var unread: ArraySlice<Message> = []
-    /// Replies of one connection do not overtake one another.
+    /// When the latest reply arrives. Later replies on this connection must not overtake it.
     private var lastReply: Instant
     private var isClosing = false
     private var onClosed: (() -> Void)?
@@ -44,7 +45,7 @@ final class InMemoryNode: LockNode {
 
     private static let watchDelay: Duration = .milliseconds(1)
 
-    /// Where it hears that its tickets are admitted.
+    /// The channel on which the server announces that this node's tickets are admitted.
     let channel: String
 
     init(server: InMemoryServer, channel: String) {
@@ -63,7 +64,8 @@ final class InMemoryNode: LockNode {
         updateWatch()
     }
 
-    /// A watch begins with a connection of its own, which takes a moment; it ends with either connection.
+    /// Starts or ends the watch. A real watch opens a second connection, which takes a moment, and it ends when either
+    /// connection breaks.
     func updateWatch(after delay: Duration = watchDelay) {
         guard isAskedToWatch, server.tellsOfChanges, !isClosing else { return endWatch() }
         guard !isTracking, watchTimer == nil else { return }
@@ -87,7 +89,7 @@ final class InMemoryNode: LockNode {
         if isTracking { onChange?(.changed(keys)) }
     }
 
-    /// Not within the engine's own call.
+    /// Defers a callback, so that it does not run inside the engine's own call.
     private func tellSoon(_ tell: @escaping (InMemoryNode) -> Void) {
         _ = time.schedule(at: time.now) { [self] in tell(self) }
     }
@@ -110,13 +112,14 @@ final class InMemoryNode: LockNode {
             unsent[message.id] = message
             return answer(message.id, Self.noConnection, at: message.deadline)
         }
-        // Those that have waited for the connection go first.
+        // Requests that have been waiting for the connection go first.
         if !unsent.isEmpty, !server.hasOutage { reconnect() }
         var message = message
         if case .release(_, let owner, _) = message.request {
-            // As a real one: a release is not awaited for a ttl once it is sent.
+            // Like a real node, do not wait a whole TTL for the reply to a release that has been sent.
             message.deadline = min(message.deadline, time.now + Self.configuration.stallBound)
-            // What it takes back must not come after it, where only other kinds of requests found no connection.
+            // An outage may affect only some kinds of request. Drop this owner's unsent requests, so that they cannot
+            // arrive after the release.
             unsent = unsent.filter { $0.value.request.owner != owner }
         }
         guard !server.isPaused, unread.isEmpty else {
@@ -126,7 +129,7 @@ final class InMemoryNode: LockNode {
         perform(message)
     }
 
-    /// There is a connection again.
+    /// Sends the requests that have been waiting for a connection, unless their deadlines have passed.
     func reconnect() {
         let messages = unsent.values.filter { $0.deadline > time.now }.sorted { $0.id < $1.id }
         unsent = [:]
@@ -157,20 +160,20 @@ final class InMemoryNode: LockNode {
     private func execute(_ message: Message, delay: Duration = .zero) {
         if message.request.tellsTime { pending[message.id]?.serverTime = server.wallTime }
         var response = server.execute(message.request, for: self)
-        // Staying quiet only saves requests, and a test would have to move the clock for it.
+        // Drop the reply's `quiet` period. It only saves requests, and tests would have to advance the clock past it.
         if case .reply(.held(let remaining, _, let holder)) = response {
             response = .reply(.held(remaining: remaining, by: holder))
         }
         reply(to: message, response, at: time.now + delay)
     }
 
-    /// The server goes on and reads what has piled up, until the connection breaks. Whoever gave up on a request has its answer
-    /// already.
+    /// Executes the requests that queued up while the server was paused, unless the connection breaks first. Requests
+    /// that have timed out get no second response.
     func drain() {
         while let message = unread.popFirst() { perform(message) }
     }
 
-    /// Nothing that was sent is answered, and what the server had not read is gone.
+    /// Fails all requests that were sent, and discards those that the server has not read yet.
     func breakConnection() {
         unread = []
         lastReply = time.now
@@ -181,7 +184,7 @@ final class InMemoryNode: LockNode {
                 $0.onChange?(.channelChanged)
             }
             endWatch()
-            // As a real one, it does not connect again at once. Else a server that breaks each connection would be asked without end.
+            // Back off like a real node. Otherwise, a server that breaks every connection would cause an endless loop.
             updateWatch(after: Self.configuration.backOffBase)
         }
         for id in pending.keys.sorted() where unsent[id] == nil {
@@ -195,9 +198,9 @@ final class InMemoryNode: LockNode {
         onEvent = nil
         onChange = nil
         endWatch()
-        // As a real one, it does not wait for a server that cannot be reached.
+        // Like a real node, do not wait for an unreachable server.
         let mustWait = pending.keys.contains { unsent[$0] == nil }
-        // A timer, and never at once: the caller gets to return first.
+        // Always use a timer, so that this method returns before `completion` runs.
         closeTimer = time.schedule(at: mustWait ? deadline : time.now) { [self] in
             for id in pending.keys.sorted() { complete(id, unsent[id] == nil ? Self.timeout : Self.noConnection) }
             closeIfDone()
@@ -214,7 +217,7 @@ final class InMemoryNode: LockNode {
     private func reply(to message: Message, _ response: NodeResponse, at instant: Instant) {
         let arrival = max(instant, lastReply)
         guard arrival < message.deadline else {
-            // What is sent behind it waits, too, until the client gives the connection up.
+            // Later requests wait behind this one until the client gives up on the connection.
             let silence = Self.configuration.longestSilence(toRequestWith: message.deadline - time.now)
             lastReply = max(lastReply, min(arrival, max(message.deadline, time.now + silence)))
             return answer(message.id, Self.timeout, at: message.deadline)

@@ -1,10 +1,10 @@
 import RedisLocks
 
-/// The tokens that one of several nodes has accepted: a sorted set of which each lane is a member.
+/// The tokens that a Redlock node has accepted. Redis keeps them in a sorted set with one member for each lane.
 ///
-/// All members are made at once, and few of them are ever raised.
+/// All lanes start at the same token and few are ever raised, so only the raised ones are stored here.
 package struct Lanes: Sendable, Equatable {
-    /// What the members' names begin with: half of the run_id's first 32 digits.
+    /// The prefix of the members' names, which is one half of the run_id's first 32 digits.
     package var process: [UInt8]
     package var first: Int64
     package private(set) var raised: [Int: Int64] = [:]
@@ -14,7 +14,7 @@ package struct Lanes: Sendable, Equatable {
         self.first = first
     }
 
-    /// What clients take for the lanes of that process if they have the restart guard on, or off.
+    /// Returns the prefix that clients use for this server process, which depends on whether the restart guard is on.
     package static func process(_ runID: [UInt8], isGuarded: Bool) -> [UInt8] {
         Array(runID.dropFirst(isGuarded ? 0 : 16).prefix(16))
     }
@@ -28,11 +28,11 @@ package struct Lanes: Sendable, Equatable {
         set { raised[lane] = newValue }
     }
 
-    /// The greatest of all.
+    /// The greatest token in any lane.
     package var last: Int64 { max(first, raised.values.max() ?? 0) }
 }
 
-/// Where the tokens are that several nodes accept.
+/// Fencing tokens on a Redlock node.
 extension InMemoryRedis {
     static let lanesKey = Array(Keyspace.lanesKey.utf8)
 
@@ -44,9 +44,9 @@ extension InMemoryRedis {
         }
     }
 
-    /// As ACQUIRE does it.
+    /// Proposes the request's token to the lanes of `names`, as ACQUIRE does.
     ///
-    /// - Returns: the last token that the names' lanes have accepted before, if it is in the way.
+    /// - Returns: `nil` if the token is accepted, or else the greatest token in those lanes.
     mutating func propose(
         _ request: AcquireRequest, lanesOf names: [LockName], runID: [UInt8], at now: WallTime
     ) throws(ScriptError) -> Int64? {

@@ -1,11 +1,11 @@
 import Hiredis
 import RedisLocks
 
-/// What the engine asks of a node, executed at once, and the replies as the engine sees them.
+/// Executes the lock engine's requests synchronously, and decodes their replies.
 extension InMemoryRedis {
-    /// Executes one request. The reply is what the production node makes of the same server's reply.
+    /// Executes one request, and returns the response that a production node would decode from a real server's reply.
     ///
-    /// - Parameter isDurable: whether the client takes the server for durable. ACQUIRE says so itself.
+    /// - Parameter isDurable: whether the client treats the server as durable. ACQUIRE has its own argument for this.
     package mutating func execute(
         _ request: NodeRequest, isDurable: Bool = false, at now: WallTime
     ) -> NodeResponse {
@@ -145,7 +145,7 @@ extension InMemoryRedis {
         case .array(let array): elements = array
         case .integer, .text: elements = [reply]
         }
-        // A sequence that someone else set beyond 2^53 is all that ends here.
+        // The conversion fails only if another program has set the token sequence beyond 2^53.
         guard let converted = convert(elements) else {
             return .failure(NodeFailure(.ambiguous, .refused("sent an unexpected reply")))
         }

@@ -1,12 +1,12 @@
 import RedisLocks
 
-/// The scripts of the wire protocol, line by line as the Lua files have them.
+/// The scripts of the wire protocol, ported line by line from the Lua files.
 ///
-/// Lua's numbers are doubles, which are exact as long as a token may be.
+/// Lua's numbers are doubles, which represent every valid token exactly.
 extension InMemoryRedis {
     /// ACQUIRE. `runID` is what the client believes the server's run_id to be.
     ///
-    /// - Parameter others: whose lanes are raised, if not those of the request's names.
+    /// - Parameter others: the names whose lanes are raised. By default, they are the request's names.
     package mutating func acquire(
         _ request: AcquireRequest, lanesOf others: [LockName]? = nil, runID: [UInt8], at now: WallTime
     ) -> Reply {
@@ -98,7 +98,7 @@ extension InMemoryRedis {
         return nil
     }
 
-    /// FORGET RUN, or without an occurrence only the reading of the record.
+    /// FORGET RUN. If `occurrence` is `nil`, the record is only read.
     mutating func lastRun(of name: LockName, forgetting occurrence: Int64?, at now: WallTime) throws(ScriptError)
         -> LockStatus.Run?
     {
@@ -169,7 +169,7 @@ extension InMemoryRedis {
         return .array([.integer(status), .text(String(top)), .integer(request.ttl), .integer(now.microseconds)])
     }
 
-    /// The restart guard: ms for which this node does not vote; `nil` when it does.
+    /// Applies the restart guard. Returns the remaining quarantine in milliseconds, or `nil` if the node may vote.
     mutating func quarantine(
         _ request: AcquireRequest, runID: [UInt8], at now: WallTime
     ) throws(ScriptError) -> Int64? {
@@ -191,16 +191,16 @@ extension InMemoryRedis {
     }
 }
 
-/// The node's own record.
+/// The key and the fields of the hash in which the restart guard records a server's start.
 enum Boot {
     static let key = Array(Keyspace.bootKey.utf8)
     static let process = Array("rid".utf8)
     static let since = Array("since".utf8)
-    /// A later process of a durable server, which votes with the record of the one before.
+    /// The run_id of a durable server after a restart. The new process keeps voting with the earlier record.
     static let kept = Array("kept".utf8)
 }
 
-/// What Lua 5.1 makes of numbers.
+/// The number conversions of Lua 5.1.
 enum Lua {
     /// `tonumber(text)`: spaces around it do not matter; hexadecimal and exponents are read, as `strtod` does.
     static func number(_ text: [UInt8]) -> Double? {
@@ -210,7 +210,7 @@ enum Lua {
         return Double(String(decoding: Array(trimmed), as: UTF8.self))
     }
 
-    /// What nearly every number is, read fast.
+    /// A fast path for plain decimal digits, which covers nearly every number.
     private static func digits(_ text: [UInt8]) -> Int64? {
         guard !text.isEmpty, text.count <= 18 else { return nil }
         var number: Int64 = 0

@@ -1,6 +1,6 @@
 import RedisLocks
 
-/// The last id of a stream, whose entries nobody reads. Only lone nodes have one: their fencing tokens are its ids.
+/// The last id of a stream. A single node uses stream ids as its fencing tokens, and never reads the entries.
 package struct StreamID: Sendable, Equatable {
     package var milliseconds: Int64
     package var index: Int64
@@ -18,7 +18,7 @@ package struct StreamID: Sendable, Equatable {
     package var token: Int64 { milliseconds * 1000 + index }
 }
 
-/// Where a lone node's tokens come from.
+/// Fencing tokens on a single node.
 extension InMemoryRedis {
     static let sequenceKey = Array(Keyspace.sequenceKey.utf8)
     /// By how many microseconds a new sequence begins ahead of the clock.
@@ -32,7 +32,7 @@ extension InMemoryRedis {
         return .text("")
     }
 
-    /// The last token of a new block, as ACQUIRE takes it.
+    /// Reserves a block of tokens as ACQUIRE does, and returns the last one.
     mutating func takeBlock(of block: Int64, at now: WallTime) throws(ScriptError) -> Int64 {
         var top = now.microseconds + Self.sequenceLead + block - 1
         let next = try addNext(to: Self.sequenceKey, at: now)
@@ -45,7 +45,7 @@ extension InMemoryRedis {
         return top
     }
 
-    /// `XADD key NOMKSTREAM * ...`: the clock, or the next id where the clock is behind.
+    /// `XADD key NOMKSTREAM * ...`. The new id is the current time, or the next id if the clock is behind the stream.
     private mutating func addNext(to key: [UInt8], at now: WallTime) throws(ScriptError) -> StreamID? {
         guard let last = try stream(key, at: now) else { return nil }
         let next =

@@ -1,9 +1,9 @@
 import RedisLocks
 
-/// The part of a Redis server that the lock scripts can see, as a value: strings, hashes, ids of streams and lanes, and a run_id.
+/// The state of a Redis server that the lock scripts can see: strings, hashes, stream ids, lanes and the run_id.
 ///
-/// Every call is told the time of the server's own wall clock, so that whoever drives it - the test bed, or a simulator
-/// with clocks that drift - decides what time it is. Expiry is lazy, which no client can tell from Redis' own.
+/// Every call takes the time of the server's wall clock, so that the test bed or the simulator controls time and drift.
+/// Keys expire lazily, which no client can distinguish from expiry in Redis.
 package struct InMemoryRedis: Sendable, Equatable {
     package enum Value: Sendable, Equatable {
         case string([UInt8])
@@ -15,9 +15,9 @@ package struct InMemoryRedis: Sendable, Equatable {
 
     package struct Entry: Sendable, Equatable {
         package var value: Value
-        /// ms of the server's wall clock; `nil` never.
+        /// When the key expires, in milliseconds of the server's wall clock, or `nil` if it never does.
         package var expiry: Int64?
-        /// Counts writes that may have changed nothing else: Redis announces those, too.
+        /// Counts writes that may leave the entry otherwise unchanged, because Redis notifies clients of those, too.
         var touches = 0
 
         package init(_ value: Value, expiry: Int64? = nil) {
@@ -26,13 +26,13 @@ package struct InMemoryRedis: Sendable, Equatable {
         }
     }
 
-    /// The news that a ticket is admitted.
+    /// A message that announces a ticket's admission.
     package struct Publication: Sendable, Equatable {
         package let channel: String
         package let owner: OwnerID
     }
 
-    /// A reply as the wire has it, without its framing.
+    /// A reply of the wire protocol, without its framing.
     package indirect enum Reply: Sendable, Equatable {
         case integer(Int64)
         case text([UInt8])
@@ -45,11 +45,11 @@ package struct InMemoryRedis: Sendable, Equatable {
 
     /// 40 hexadecimal digits that change with every start of the process.
     package var runID: [UInt8]
-    /// When the process started, by its own wall clock: what INFO counts its uptime from.
+    /// When the process started, by its own wall clock. INFO counts the uptime from this time.
     package var started = WallTime(microseconds: 0)
     /// The channels that have a subscriber.
     package var channels: Set<String> = []
-    /// What was published on them. Whoever drives the server delivers and removes it.
+    /// The published messages. The code that drives the server delivers and removes them.
     package var outbox: [Publication] = []
     private var entries: [[UInt8]: Entry] = [:]
 
@@ -73,7 +73,7 @@ package struct InMemoryRedis: Sendable, Equatable {
         entries[key] = entry
     }
 
-    /// Returns whether there was one.
+    /// Returns whether the key existed.
     @discardableResult
     package mutating func delete(_ key: [UInt8], at now: WallTime) -> Bool {
         let existed = entry(key, at: now) != nil
@@ -81,7 +81,7 @@ package struct InMemoryRedis: Sendable, Equatable {
         return existed
     }
 
-    /// At which clock, in microseconds, a server without data issues no token that this one has issued.
+    /// The earliest time, in microseconds, at which the server can restart without data and not reissue a token.
     func safeRestart(at now: WallTime) -> Int64 {
         let tokens = keys(at: now).compactMap { key, entry -> Int64? in
             switch entry.value {
@@ -103,7 +103,7 @@ package struct InMemoryRedis: Sendable, Equatable {
     }
 }
 
-/// The time of a server's wall clock: what `TIME` answers.
+/// The time of a server's wall clock, as `TIME` returns it.
 package struct WallTime: Sendable, Hashable, Comparable {
     package var microseconds: Int64
 

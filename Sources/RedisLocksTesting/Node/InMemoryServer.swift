@@ -25,7 +25,7 @@ public final class InMemoryServer: Sendable {
         var lastConnection = 0
         var received: [RequestKind: Int] = [:]
         var tellsOfChanges = true
-        /// What connections have read and are to be told of, as they read it.
+        /// The keys that connections are tracking, each with the entry that it had when it was read.
         var reads: [Read: InMemoryRedis.Entry?] = [:]
     }
 
@@ -48,7 +48,7 @@ public final class InMemoryServer: Sendable {
     /// The value under which ``hold(_:for:)`` holds names. No owner value of ours looks like it.
     private static let stranger = Array("somebody else".utf8)
 
-    /// - Parameter isInitialized: it has been told that it is new, so that it votes at once where the restart guard is on.
+    /// - Parameter isInitialized: whether the server is marked as new, so that the restart guard lets it vote at once.
     init(index: Int, time: ManualTime, isInitialized: Bool) {
         self.index = index
         label = "memory://\(index)"
@@ -120,7 +120,8 @@ public final class InMemoryServer: Sendable {
     /// quarantine.
     public func forgetEverything() {
         restart { state in
-            // A real restart takes a moment, by which its clock is past the tokens that it has granted. Here no time passes.
+            // A real restart takes long enough for the clock to pass the tokens that the server has issued. No time
+            // passes here, so step the clock instead.
             let now = wallTime(state)
             let ahead = state.redis.safeRestart(at: now) - now.microseconds
             if (1...Self.longestLead).contains(ahead) { state.clockOffset += .microseconds(ahead) }
@@ -128,7 +129,8 @@ public final class InMemoryServer: Sendable {
         }
     }
 
-    /// Microseconds: tokens that are further ahead of the clock are ahead of it after a real restart, too.
+    /// The largest clock step at a restart, in microseconds. A real restart would not catch up with tokens that are
+    /// further ahead either.
     private static let longestLead: Int64 = 1_000_000
 
     /// Simulates a restart in which the server keeps its data.
@@ -267,7 +269,7 @@ public final class InMemoryServer: Sendable {
 // MARK: - For the bed and the tests of this package
 
 extension InMemoryServer {
-    /// Looks at or changes the keys. The change is seen by whoever waits.
+    /// Lets `body` read or change the keys, and then notifies waiting tasks and clients.
     @discardableResult
     package func withRedis<Result>(_ body: (inout InMemoryRedis, WallTime) -> Result) -> Result {
         defer { time.changes.notify() }
@@ -277,7 +279,7 @@ extension InMemoryServer {
         }
     }
 
-    /// How long this owner has the name yet.
+    /// Returns the time until this owner's key or ticket expires.
     func remaining(of name: LockName, heldBy owner: OwnerID) -> Duration {
         withRedis { redis, now in
             if let ticket = redis.queue(of: name, at: now)?[owner] {
@@ -288,7 +290,7 @@ extension InMemoryServer {
         }
     }
 
-    /// Before all other faults, until ``removeFault(_:)``.
+    /// Injects a fault into an owner's renewals. It takes precedence over all others until ``removeFault(_:)``.
     func injectFirst(_ fault: Fault, extending owner: OwnerID) -> UInt64 {
         state.withLock { $0.faults.addFirst(fault, extending: owner) }
     }
@@ -297,7 +299,7 @@ extension InMemoryServer {
         state.withLock { $0.faults.remove(id) }
     }
 
-    /// The clients' wall clock, which no step of a server moves.
+    /// The clients' wall clock, which ``stepClock(by:)`` does not affect.
     var trueMilliseconds: Int64 { Self.epoch / 1000 + (time.now - start).milliseconds }
 
     var wallTime: WallTime { state.withLock { wallTime($0) } }
@@ -325,7 +327,7 @@ extension InMemoryServer {
         connections.removeAll { $0 === node }
     }
 
-    /// The request has reached the server, or one of its faults.
+    /// Counts a request, even if a fault will keep it from reaching the server.
     func noteArrival(of request: NodeRequest) {
         state.withLock { $0.received[request.kind, default: 0] += 1 }
         time.changes.notify()
@@ -333,10 +335,10 @@ extension InMemoryServer {
 
     var isPaused: Bool { state.withLock { $0.isPaused } }
 
-    /// Whether some requests find no connection.
+    /// Whether an `unreachable` fault is active for any kind of request.
     var hasOutage: Bool { state.withLock { $0.faults.hasOutage } }
 
-    /// Whether there is no connection for this request.
+    /// Returns whether the request's fault is `unreachable`, and if so counts one use of it.
     func takeOutage(for request: NodeRequest) -> Bool {
         state.withLock { $0.faults.takeOutage(for: request) }
     }
@@ -357,24 +359,24 @@ extension InMemoryServer {
     }
 }
 
-// MARK: - Telling of changes
+// MARK: - Client tracking
 
 extension InMemoryServer {
-    /// The connection has read these names, and is told when they change: once, until it reads them again.
+    /// Tracks the keys that a request has read. The connection is notified of one change for each read.
     private func register(_ request: NodeRequest, _ state: inout State, for connection: InMemoryNode) {
         guard request.isTracked, state.tellsOfChanges else { return }
         let now = wallTime(state)
         let own: InMemoryRedis.Value? =
             if case .acquire(let acquire) = request { .string(acquire.owner.bytes) } else { nil }
         for name in request.names {
-            // What it has taken itself has changed since it was read. What nobody has is registered, too.
+            // Skip a key that the request has acquired, since it changed after it was read. Missing keys are tracked.
             let entry = state.redis.entry(name.bytes, at: now)
             if let entry, entry.value == own { continue }
             state.reads[Read(connection: ObjectIdentifier(connection), key: name.bytes)] = .some(entry)
         }
     }
 
-    /// Tells whoever has read what has changed, or has expired and is noticed now.
+    /// Delivers published messages, and notifies connections whose tracked keys have changed or expired.
     private func announceChanges(_ state: inout State) {
         for news in state.redis.outbox {
             time.reactor.execute { [self] in

@@ -5,7 +5,7 @@ package struct TicketQueue: Sendable, Equatable {
     package struct Member: Sendable, Equatable {
         package let owner: OwnerID
         package var ticket: LockTicket
-        /// ms of the server's wall clock.
+        /// When the ticket expires, in milliseconds of the server's wall clock.
         package var expiry: Int64 = 0
         package var isAdmitted = false
         package var hasYielded = false
@@ -13,19 +13,19 @@ package struct TicketQueue: Sendable, Equatable {
         /// This node has refused the token, and no renewal has confirmed it.
         var isProposed = false
 
-        /// Admitted ones come first, by their limits.
+        /// Admitted tickets sort first, in the order of their limits.
         var score: Int64 { isAdmitted ? ticket.limit - 1 << 32 : ticket.number }
 
-        /// As a sorted set has it.
+        /// Compares by score and then by bytes, as a Redis sorted set does.
         func precedes(_ other: Member, by score: (Member) -> Int64) -> Bool {
             let (own, others) = (score(self), score(other))
             return own == others ? owner.bytes.lexicographicallyPrecedes(other.owner.bytes) : own < others
         }
     }
 
-    /// In their order.
+    /// The tickets, sorted by score.
     package private(set) var members: [Member] = []
-    /// The value that it last gave to the name.
+    /// The value that the queue last wrote to the lock's key.
     package var gate: [UInt8]?
     var lastNumber: Int64 = 0
 
@@ -48,7 +48,7 @@ package struct TicketQueue: Sendable, Equatable {
         return admitted.reduce(ticket.weight) { $0 + $1.ticket.weight } <= limit
     }
 
-    /// READ QUEUE. `holder` is the value of the name.
+    /// READ QUEUE. `holder` is the value of the lock's key.
     func status(holder: [UInt8]?, at now: WallTime) -> LockStatus.Queue {
         let admitted = holder == gate ? admitted : []
         let shown = admitted.prefix(LockTicket.batch)

@@ -1,6 +1,6 @@
 import RedisLocks
 
-/// One run of TURN, step by step as the Lua file has it.
+/// One run of TURN, ported step by step from the Lua file.
 struct TurnScript {
     private struct Claim {
         var client: Int64

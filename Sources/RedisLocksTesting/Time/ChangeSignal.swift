@@ -1,6 +1,6 @@
 import Synchronization
 
-/// Lets tasks wait until something that others change has become true: what tests do instead of sleeping.
+/// Lets tasks wait until a condition becomes true, so that tests do not have to sleep.
 package final class ChangeSignal: Sendable {
     private struct State {
         var generation: UInt64 = 0
@@ -14,7 +14,7 @@ package final class ChangeSignal: Sendable {
 
     package init() {}
 
-    /// Whoever waits looks again.
+    /// Makes all waiting tasks check their conditions again.
     package func notify() {
         let waiters = state.withLock { state in
             state.generation += 1
@@ -24,7 +24,7 @@ package final class ChangeSignal: Sendable {
         for waiter in waiters { waiter.resume() }
     }
 
-    /// Returns when `condition` holds, or when the task is cancelled: then `false`.
+    /// Returns `true` when `condition` holds, or `false` if the task is cancelled first.
     ///
     /// Every change of what `condition` reads must be followed by a call of ``notify()``.
     @discardableResult

@@ -1,12 +1,11 @@
 import Reactor
 import Synchronization
 
-/// A clock that moves by hand, and the timers that hang on it.
+/// A clock that advances only on request, together with its timers.
 ///
-/// Between two timers it waits until the reactor has *settled*: no job, closure or end-of-turn action is queued there.
-/// Everything that happens on the reactor's thread is covered by that: the lock engine, the nodes, and tasks whose
-/// preferred executor is the reactor. What runs elsewhere - a task on the global pool, an actor with an executor of its
-/// own - is not: whoever needs it waits for what it does, with ``ChangeSignal`` or an `await` of its own.
+/// Between two timers, the clock waits until the reactor has *settled*: no job, closure or end-of-turn action is
+/// queued. That covers the lock engine, the nodes, and tasks whose preferred executor is the reactor. It does not cover
+/// tasks on the global pool or actors with their own executors. Wait for those with ``ChangeSignal`` or an `await`.
 package final class ManualTime: TimerScheduler {
     private struct Clock {
         var now: Instant
@@ -19,8 +18,8 @@ package final class ManualTime: TimerScheduler {
     package let changes: ChangeSignal
     private let clock: Mutex<Clock>
     private let lastSettling = Mutex<Task<Void, Never>?>(nil)
-    /// How often to look whether the reactor is done.
-    private let patience = Atomic(mostLooks)
+    /// How many times ``settle()`` checks whether the reactor is idle before it gives up.
+    private let checkLimit = Atomic(fullCheckLimit)
     /// Guard: touched on the reactor only, which is checked.
     nonisolated(unsafe) private var timers = TimerHeap()
 
@@ -44,7 +43,7 @@ package final class ManualTime: TimerScheduler {
         reactor.checkIsolated()
         let timer = timers.schedule(at: deadline, action)
         timersChanged()
-        // What is due already does not wait for the clock to move, here as in production.
+        // As in production, a timer that is already due fires without waiting for the clock to advance.
         if deadline <= now { reactor.execute { [self] in fireOne(dueAt: now) } }
         return timer
     }
@@ -62,13 +61,13 @@ package final class ManualTime: TimerScheduler {
         await advance(to: now + duration)
     }
 
-    /// Moves the clock to `target`; never back.
+    /// Advances the clock to `target`, unless that is in the past.
     package func advance(to target: Instant) async {
         repeat { await settle() } while await onReactor { [self] in step(to: target) }
         await settle()
     }
 
-    /// Moves the clock: what happens to a process that stood still. What has become due fires behind the caller, late.
+    /// Advances the clock as if the process had been suspended. Overdue timers fire after the caller has been resumed.
     package func jump(by duration: Duration) async {
         await settle()
         await withCheckedContinuation { continuation in
@@ -81,7 +80,7 @@ package final class ManualTime: TimerScheduler {
         }
     }
 
-    /// One in each turn, since what it causes may cancel the next.
+    /// Fires one overdue timer in each turn of the reactor, because its effects may cancel the next timer.
     private func fireLate() {
         let now = now
         guard let next = timers.nextDeadline(), next <= now else { return }
@@ -129,7 +128,7 @@ package final class ManualTime: TimerScheduler {
                     lastMove = .now
                 }
             }
-            // Others may have timers that are due at this very instant. For them the clock would not move again.
+            // Fire other tasks' timers that are due at this very instant, because the clock will not advance again.
             await advance(by: .zero)
             return await result
         }
@@ -140,8 +139,8 @@ package final class ManualTime: TimerScheduler {
         return end.isReached
     }
 
-    /// Waits in real time, or until `condition` holds. Cancelled or not: a task that goes round and round would keep the
-    /// reactor from ever being done.
+    /// Waits in real time until `instant`, or until `condition` holds. It ignores cancellation, because the caller's
+    /// loop would otherwise spin and keep the reactor from settling.
     private func sleep(until instant: Instant, or condition: @Sendable () -> Bool) async {
         let alarm = End(telling: changes)
         let timer = Task {
@@ -152,13 +151,13 @@ package final class ManualTime: TimerScheduler {
         timer.cancel()
     }
 
-    /// Waits for `end`. If the task is cancelled before, it moves the clock from timer to timer until then.
+    /// Waits for `end`. If the task is cancelled first, advances the clock from timer to timer until `end` is reached.
     package func moveIfCancelled(before end: End) async {
         if await end.changes.wait(until: { end.isReached }) { return }
         await drive { await end.changes.waitInAnyCase { end.isReached } }
     }
 
-    /// Something that comes once.
+    /// A one-shot event.
     package final class End: Sendable {
         fileprivate let changes: ChangeSignal
         private let state = Atomic(false)
@@ -175,18 +174,18 @@ package final class ManualTime: TimerScheduler {
 
     /// Waits until nothing is left to do on the reactor without the clock moving.
     ///
-    /// Not for ever: a task there that asks again and again whether something has changed always has something to do, and may
-    /// wait for the very move of the clock that comes next.
+    /// The wait is bounded, because a task that polls keeps the reactor busy, and may be waiting for the clock to
+    /// advance.
     package func settle() async {
         let settling = lastSettling.withLock { last in
-            // One after the other: two at once would each take the other's question for work, and never end.
+            // Calls run one at a time. Concurrent calls would mistake each other's checks for pending work.
             let settling = Task { [self, last] in
                 await last?.value
                 var isQuiet = false
-                for _ in 0..<patience.load(ordering: .relaxed) where !isQuiet {
+                for _ in 0..<checkLimit.load(ordering: .relaxed) where !isQuiet {
                     isQuiet = await onReactor { self.reactor.isQuiet }
                 }
-                patience.store(isQuiet ? Self.mostLooks : Self.fewLooks, ordering: .relaxed)
+                checkLimit.store(isQuiet ? Self.fullCheckLimit : Self.reducedCheckLimit, ordering: .relaxed)
             }
             last = settling
             return settling
@@ -194,10 +193,10 @@ package final class ManualTime: TimerScheduler {
         await settling.value
     }
 
-    /// Between two looks there may be hundreds of jobs. Work that is done at some time does not take as many as these.
-    private static let mostLooks = 1_000
-    /// When the last time was in vain, or each timer on the way would take a second.
-    private static let fewLooks = 10
+    /// Hundreds of jobs may run between two checks, so work that ends at all needs fewer checks than this.
+    private static let fullCheckLimit = 1_000
+    /// The limit after the reactor has failed to settle. With the full limit, each timer would take a second.
+    private static let reducedCheckLimit = 10
 
     /// Waits until some timer is scheduled. Returns at once when one is, or when the task is cancelled.
     package func waitForTimer() async {
@@ -206,7 +205,8 @@ package final class ManualTime: TimerScheduler {
 
     // MARK: On the reactor
 
-    /// Fires one timer, or moves the clock to its goal: then `false`. One at a time, since each may cancel the next.
+    /// Fires the next timer that is due by `target`. If there is none, advances the clock to `target` and returns
+    /// `false`. Timers fire one at a time, because each may cancel the next.
     private func step(to target: Instant) -> Bool {
         let next = timers.nextDeadline().flatMap { $0 <= target ? $0 : nil }
         let now = clock.withLock { clock in

@@ -1,13 +1,13 @@
 /// Matches a pipeline's answers with its steps.
 ///
-/// For each step that was sent, libpq gives its results and then a `NULL`; for the synchronization at the end, one
-/// result. After an error the server skips the steps up to the synchronization. Only its answer is final: until it
-/// comes, the steps may have been rolled back or committed.
+/// libpq returns each step's results followed by a `NULL`, and one result for the synchronization at the end. After an
+/// error, the server skips the remaining steps. Whether the steps were committed or rolled back is not known until the
+/// synchronization's result arrives.
 struct BatchProgress {
     enum Step: Hashable {
         case prepare(sql: String, name: String)
         case execute
-        /// Executes what the caller has not asked for.
+        /// Executes a set-up statement whose result is not passed to the caller.
         case configure
         case synchronize
     }
@@ -18,17 +18,17 @@ struct BatchProgress {
         case failed(DatabaseError)
         /// Skipped because of an earlier error.
         case skipped
-        /// The `NULL`.
+        /// libpq has returned the `NULL` that ends a step's results.
         case endOfStep
         case synchronized
     }
 
     enum Action {
         case proceed
-        /// The server knows this text from now on.
+        /// The server has prepared this statement.
         case prepared(sql: String, name: String)
         case finish(Result<[Rows], DatabaseError>)
-        /// The answers do not fit what was asked.
+        /// The results do not match the steps that were sent.
         case confused
     }
 

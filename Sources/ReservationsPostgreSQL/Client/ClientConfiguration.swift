@@ -5,11 +5,11 @@ package struct ClientConfiguration: Sendable {
     package var schema: String
     package var minimumConnections = 0
     package var maximumConnections = 10
-    /// How many may wait for a connection at once.
+    /// How many calls may wait for a connection at once.
     package var maximumWaiters = 10_000
-    /// How long one may wait for a connection.
+    /// How long a call may wait for a connection.
     package var acquireTimeout: Duration = .seconds(10)
-    /// From the name's look-up to the end of the login.
+    /// How long connecting may take, from the DNS lookup to the end of the login.
     package var connectTimeout: Duration = .seconds(5)
     /// How long a statement may take, by the server's clock.
     package var statementTimeout: Duration = .seconds(15)
@@ -17,7 +17,7 @@ package struct ClientConfiguration: Sendable {
     package var lockTimeout: Duration = .seconds(2)
     /// How long a transaction may do nothing before the server ends it: a process that hangs must not keep its locks.
     package var idleInTransactionTimeout: Duration = .seconds(30)
-    /// How old a connection grows.
+    /// The age at which a connection is replaced.
     package var lifetime: Duration = .seconds(1800)
     /// How long a connection above the minimum is kept without work.
     package var idleTime: Duration = .seconds(60)
@@ -29,7 +29,7 @@ package struct ClientConfiguration: Sendable {
         self.schema = schema
     }
 
-    /// How long a batch may take, by our clock. The server's limit is shorter, unless it or the network hangs.
+    /// The client's timeout for a batch. The server's timeout fires first, unless the server or the network hangs.
     var answerTimeout: Duration { statementTimeout + .seconds(5) }
 
     var limits: PoolLimits {
@@ -39,9 +39,10 @@ package struct ClientConfiguration: Sendable {
             maximumWaiters: maximumWaiters, lifetime: lifetime, idleTime: idleTime)
     }
 
-    /// Makes the settings: for the session if that is the server process with this id, else for the transaction. Answers which.
+    /// Returns a statement that applies the settings: to the session if the backend has this process id, and otherwise
+    /// only to the transaction. Its first column is true in the former case.
     ///
-    /// A pooler tells its clients an id of its own at the login, so nothing is ever left on its sessions.
+    /// A pooler reports a process id of its own at login, so no setting is ever left on its shared sessions.
     func settings(keptBy process: CInt) -> Statement {
         var values = [
             ("search_path", Self.quoted(schema)),
@@ -49,12 +50,12 @@ package struct ClientConfiguration: Sendable {
             ("lock_timeout", Self.milliseconds(lockTimeout)),
             ("idle_in_transaction_session_timeout", Self.milliseconds(idleInTransactionTimeout)),
             ("default_transaction_isolation", "read committed"),
-            // Tables grow while plans stay: a plan that was made when they were empty must not read them from end to end.
+            // A plan that was cached while the tables were empty must not scan them after they have grown.
             ("enable_seqscan", "off"),
-            // Would compile queries that take microseconds.
+            // JIT would spend time compiling queries that take only microseconds.
             ("jit", "off"),
             ("standard_conforming_strings", "on"),
-            // That a commit did not wait for its standby is told by a warning.
+            // The client must receive the warning that a commit did not wait for its standby.
             ("client_min_messages", "notice"),
         ]
         values += settings.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
@@ -68,26 +69,28 @@ package struct ClientConfiguration: Sendable {
 
     /// Makes the server check while it works whether the client is still connected, and stop if it is not.
     ///
-    /// PostgreSQL 14 was the first that could, and not on all systems.
+    /// This needs PostgreSQL 14 or newer, and is not available on all operating systems.
     private static let connectionCheck = """
         CASE WHEN current_setting('server_version_num')::int >= 140000 AND version() LIKE '%linux%'
             THEN set_config('client_connection_check_interval', '1s', pooled) END
         """
 
-    /// A host's limits would end an import, an audit or a pooled connection. The store has limits of its own for all of these.
+    /// Turns off server timeouts that would end an import, an audit or an idle connection. The store has its own limits
+    /// for these.
     private static let otherTimeouts: String = """
         CASE WHEN current_setting('server_version_num')::int >= 140000 THEN set_config('idle_session_timeout', '0', pooled) END,
         CASE WHEN current_setting('server_version_num')::int >= 170000 THEN set_config('transaction_timeout', '0', pooled) END
         """
 
-    /// What was answered must survive a crash of the server, also where asynchronous commits are its default. Others than `off` stay:
-    /// they are about standby servers.
+    /// Makes acknowledged commits survive a server crash, even if commits are asynchronous by default. Values other
+    /// than `off` are kept, because they differ only in how they wait for standbys.
     private static let durability = """
         CASE WHEN current_setting('synchronous_commit') = 'off' THEN set_config('synchronous_commit', 'on', pooled) END
         """
 
     package static func quoted(_ identifier: String) -> String {
-        // By scalars: to Swift a quotation mark with an accent is another character, and to the server it ends the name.
+        // Compare scalars: a quotation mark with a combining accent is a different `Character` in Swift, but still ends
+        // the identifier for the server.
         let quote: Unicode.Scalar = "\""
         var text = String.UnicodeScalarView([quote])
         for scalar in identifier.unicodeScalars {
@@ -98,7 +101,7 @@ package struct ClientConfiguration: Sendable {
     }
 
     package static func milliseconds(_ duration: Duration) -> String {
-        // The server's greatest is 24 days.
+        // The server accepts timeouts of up to about 24 days.
         "\(Int64(min(max(duration, .milliseconds(1)), .seconds(24 * 86_400)) / .milliseconds(1)))ms"
     }
 }

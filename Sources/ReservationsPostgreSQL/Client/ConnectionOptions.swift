@@ -6,7 +6,7 @@ import CLibPQ
     import Glibc
 #endif
 
-/// Where the server is and how to log in, as a URL or as `keyword=value` pairs say it.
+/// The server's location and the login details, parsed from a URL or from `keyword=value` pairs.
 package struct ConnectionOptions: Sendable {
     struct Host: Sendable, Hashable {
         /// A name, an address, or the folder of a Unix socket; empty for libpq's default socket.
@@ -17,16 +17,16 @@ package struct ConnectionOptions: Sendable {
     }
 
     let hosts: [Host]
-    /// libpq's keywords, without those of the place.
+    /// libpq's keywords, except `host`, `hostaddr`, `port` and `connect_timeout`.
     let keywords: [String: String]
-    /// The addresses are given: there is nothing to look up.
+    /// The addresses from `hostaddr`. If they are given, no DNS lookup is needed.
     private let addresses: [String]?
 
-    /// By `connect_timeout`, which libpq keeps to only in calls that block.
+    /// The value of `connect_timeout`, which libpq itself enforces only in blocking calls.
     let connectTimeout: Duration?
 
-    /// What a caller may set. Not among them: what this client decides (`client_encoding`), what would change the protocol
-    /// (`replication`), and `service`, whose file may set either.
+    /// The keywords that a caller may set. They exclude `client_encoding`, which this client sets, `replication`, which
+    /// would change the protocol, and `service`, whose file may set either.
     private static let allowed: Set<String> = [
         "host", "hostaddr", "port", "dbname", "user", "password", "passfile", "application_name", "channel_binding",
         "sslmode", "sslrootcert", "sslcert", "sslkey", "sslpassword", "sslcrl", "sslcrldir", "sslsni", "requirepeer",
@@ -38,7 +38,7 @@ package struct ConnectionOptions: Sendable {
     /// - Parameter url: `postgresql://user:password@host:port/database?sslmode=verify-full`, or libpq's other form.
     /// - Throws: ``DatabaseError/Code/invalidURL`` with a sentence that does not quote the URL: it holds a password.
     package init(_ url: String) throws(DatabaseError) {
-        // libpq would always read the file that this names, which may set anything.
+        // libpq would always read the service file, which may set any keyword.
         guard getenv("PGSERVICE") == nil else {
             throw DatabaseError(.invalidURL, "The environment sets PGSERVICE, which is not supported here: unset it.")
         }
@@ -56,7 +56,7 @@ package struct ConnectionOptions: Sendable {
         let address = given.removeValue(forKey: "hostaddr")
         let names = Self.list(host ?? (address == nil ? Self.default("host") : nil) ?? "")
         let ports = Self.list(given.removeValue(forKey: "port") ?? Self.default("port") ?? "")
-        // libpq ends a password at its first `@`, and takes the rest for a host, which messages name.
+        // libpq ends a password at its first `@` and treats the rest as a host, which error messages would reveal.
         guard !names.contains(where: { !$0.hasPrefix("/") && $0.dropFirst().contains("@") }) else {
             throw DatabaseError(.invalidURL, "The database URL has an `@` in its host: in a password, write it as %40.")
         }
@@ -82,19 +82,19 @@ package struct ConnectionOptions: Sendable {
     }
 
     private static let defaults = [
-        // Kerberos would be asked over the network, and blockingly.
+        // GSS encryption would make blocking network calls to Kerberos.
         "gssencmode": "disable", "application_name": "swift-redis-locks",
         // A standby may be behind. It would refuse claims because of old stock, and without an error, since a refusal
         // writes nothing.
         "target_session_attrs": "read-write",
     ]
 
-    /// The names that must be looked up before libpq may be called, which would do it blockingly.
+    /// The host names to resolve before calling libpq, whose own lookup would block.
     var namesToResolve: [String] {
         addresses == nil ? hosts.map(\.name).filter { !$0.isEmpty && !$0.hasPrefix("/") && !$0.hasPrefix("@") } : []
     }
 
-    /// For messages: no user and no password.
+    /// The hosts and ports for error messages, without the user or the password.
     package var location: String {
         let places = hosts.map { host in
             let name = host.name.isEmpty ? "the default socket" : host.name
@@ -103,9 +103,9 @@ package struct ConnectionOptions: Sendable {
         return places.joined(separator: ", ")
     }
 
-    /// The keywords for libpq: each name once for each of its addresses, so that all are tried.
+    /// Returns the keywords for libpq. Each host is listed once for each of its addresses, so that all are tried.
     ///
-    /// - Parameter first: which address is tried first, counted from 0 and around; the others follow in their order.
+    /// - Parameter first: the index of the address to try first, modulo their number. The others follow in order.
     func connectKeywords(resolved: [String: [String]], startingAt first: Int = 0) -> [(String, String)] {
         var places: [(name: String, address: String, port: String)] = []
         for (index, host) in hosts.enumerated() {
@@ -118,11 +118,11 @@ package struct ConnectionOptions: Sendable {
         pairs.append(("host", places.map(\.name).joined(separator: ",")))
         pairs.append(("hostaddr", places.map(\.address).joined(separator: ",")))
         pairs.append(("port", places.map(\.port).joined(separator: ",")))
-        // Empty, so that the environment (`PGOPTIONS`, and `PGHOSTADDR` above) does not fill them in.
+        // Empty values keep libpq from using the environment (`PGOPTIONS` here, and `PGHOSTADDR` above).
         if keywords["options"] == nil { pairs.append(("options", "")) }
         pairs.append(("replication", ""))
         pairs.append(("client_encoding", "UTF8"))
-        // Ours is the deadline, and libpq's works for blocking calls only.
+        // The client enforces its own deadline, because libpq's timeout applies only to blocking calls.
         pairs.append(("connect_timeout", "0"))
         return pairs
     }
@@ -137,10 +137,10 @@ package struct ConnectionOptions: Sendable {
         guard !url.utf8.contains(0) else {
             throw DatabaseError(.invalidURL, "The database URL must not contain a zero byte.")
         }
-        var complaint: UnsafeMutablePointer<CChar>?
-        let options = PQconninfoParse(url, &complaint)
-        // libpq's complaint quotes the URL.
-        if let complaint { PQfreemem(complaint) }
+        var errorMessage: UnsafeMutablePointer<CChar>?
+        let options = PQconninfoParse(url, &errorMessage)
+        // Discard libpq's error message, because it quotes the URL.
+        if let errorMessage { PQfreemem(errorMessage) }
         guard let options else {
             throw DatabaseError(
                 .invalidURL,
@@ -151,7 +151,7 @@ package struct ConnectionOptions: Sendable {
         return values(of: options)
     }
 
-    /// What the environment says about the place (`PGHOST`, `PGPORT`), or libpq itself.
+    /// Returns a keyword's default from the environment (`PGHOST`, `PGPORT`) or from libpq itself.
     private static func `default`(_ keyword: String) -> String? {
         guard let options = PQconndefaults() else { return nil }
         defer { PQconninfoFree(options) }

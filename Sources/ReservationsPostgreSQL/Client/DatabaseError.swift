@@ -1,11 +1,11 @@
 /// Why the database did not do what was asked.
 package struct DatabaseError: Error, Sendable, Hashable, CustomStringConvertible {
     package enum Code: String, Sendable, Hashable {
-        /// No connection came about: nobody listens, or the name is unknown, or it took too long.
+        /// The client could not connect: no server is listening, the host is unknown, or the attempt timed out.
         case connectFailed
         /// The server refuses us until somebody changes a setting.
         case refused
-        /// The connection broke, or was given up because nothing came any more, or the server is going down.
+        /// The connection broke, the server stopped responding, or the server is shutting down.
         case connectionLost
         /// The server answered with an error: see ``DatabaseError/sqlState``.
         case server
@@ -13,18 +13,18 @@ package struct DatabaseError: Error, Sendable, Hashable, CustomStringConvertible
         case timedOut
         /// The task was cancelled.
         case cancelled
-        /// No connection became free in time, or too many wait for one already.
+        /// No connection became free in time, or too many calls are already waiting for one.
         case exhausted
         /// The client was closed.
         case closed
-        /// The URL makes no sense.
+        /// The URL is malformed or has unsupported parameters.
         case invalidURL
-        /// Misuse of a connection, or words that libpq does not understand.
+        /// A connection was misused, or libpq cannot handle the input.
         case failed
     }
 
     package let code: Code
-    /// Five characters, for what the server said.
+    /// The five-character SQLSTATE, if the server reported the error.
     package let sqlState: String?
     /// The constraint that was violated.
     package let constraint: String?
@@ -42,7 +42,7 @@ package struct DatabaseError: Error, Sendable, Hashable, CustomStringConvertible
 
     package var description: String { message }
 
-    /// What the server said. The text is quoted only where it cannot hold what somebody stored or sent.
+    /// Wraps a server error. Its text is included only if it cannot contain stored data or parameters.
     init(sqlState: String, text: String, constraint: String?) {
         let code: Code =
             switch sqlState {
@@ -50,12 +50,12 @@ package struct DatabaseError: Error, Sendable, Hashable, CustomStringConvertible
             case _ where Self.isRefusal(sqlState): .refused
             default: .server
             }
-        // 22 is data: "invalid input syntax for type integer: ..." quotes what was sent.
+        // Class 22 (data exception) quotes the input, as in "invalid input syntax for type integer: ...".
         let quoted = sqlState.hasPrefix("22") ? "a value does not fit" : text
         self.init(code, "PostgreSQL: \(quoted) (\(sqlState)).", sqlState: sqlState, constraint: constraint)
     }
 
-    /// The server, or this session, may only read. So nothing was written; another server may be the one that writes now.
+    /// Whether the server or session is read-only. If so, nothing was written, and another server may be the primary.
     var isReadOnly: Bool { sqlState == Self.readOnly }
     private static let readOnly = "25006"
 

@@ -2,7 +2,7 @@ import CLibPQ
 
 /// libpq's functions with Swift's types. Nothing here blocks, and no pointer is kept.
 enum LibPQ {
-    // Macros of characters that Swift does not import.
+    // Swift does not import the `PG_DIAG_` macros, because they are character literals.
     static let messageField = CInt(UInt8(ascii: "M"))
     private static let stateField = CInt(UInt8(ascii: "C"))
     private static let constraintField = CInt(UInt8(ascii: "n"))
@@ -10,7 +10,8 @@ enum LibPQ {
 
     /// Begins to connect. The caller owns the connection and gives it to `PQfinish`.
     ///
-    /// One text and not arrays: only there does an empty value override that of the environment.
+    /// It passes a connection string, because an empty value in libpq's keyword arrays would not override the
+    /// environment.
     static func start(_ keywords: [(String, String)]) -> OpaquePointer? {
         PQconnectStart(keywords.map { "\($0.0)=\(quoted($0.1))" }.joined(separator: " "))
     }
@@ -26,7 +27,7 @@ enum LibPQ {
 
     // MARK: Sending
 
-    /// Goes out together with the text's first use. So `name` must be new: names are never given twice.
+    /// The request is pipelined with the statement's first execution, so `name` must never have been used before.
     static func prepare(_ sql: String, as name: String, on connection: OpaquePointer) -> Bool {
         PQsendPrepare(connection, name, sql, 0, nil) == 1
     }
@@ -37,7 +38,7 @@ enum LibPQ {
         }
     }
 
-    /// Without a name: for a text that is used once.
+    /// Sends an unnamed statement, which the server does not keep.
     static func send(_ statement: Statement, on connection: OpaquePointer) -> Bool {
         withCStrings(statement.parameters) { values in
             PQsendQueryParams(connection, statement.sql, CInt(statement.parameters.count), nil, values, nil, nil, 0)
@@ -45,7 +46,7 @@ enum LibPQ {
         }
     }
 
-    /// The texts one after the other in one allocation, each with its zero; the array of pointers ends with `NULL`.
+    /// Copies the texts into one buffer as C strings, and passes `body` a `NULL`-terminated array of pointers to them.
     private static func withCStrings<Result>(
         _ texts: [String?], _ body: (UnsafePointer<UnsafePointer<CChar>?>?) -> Result
     ) -> Result {
@@ -67,7 +68,7 @@ enum LibPQ {
 
     // MARK: Receiving
 
-    /// The server's next answer; `nil` for an unexpected one. Call it only when `PQisBusy` says no.
+    /// Returns the next result, or `nil` if its status is unexpected. Call it only when `PQisBusy` returns 0.
     static func nextEvent(on connection: OpaquePointer) -> BatchProgress.Event? {
         guard let result = PQgetResult(connection) else { return .endOfStep }
         defer { PQclear(result) }
@@ -110,7 +111,7 @@ enum LibPQ {
 
     private static func error(of result: OpaquePointer) -> DatabaseError {
         guard let state = text(PQresultErrorField(result, stateField)) else {
-            // Made by libpq itself: the connection broke.
+            // An error without a SQLSTATE comes from libpq itself, and means that the connection broke.
             return DatabaseError(.connectionLost, "The connection to PostgreSQL was lost.")
         }
         return DatabaseError(
@@ -124,7 +125,7 @@ enum LibPQ {
         text(PQresultErrorField(notice, functionField)) == "SyncRepWaitForLSN"
     }
 
-    /// libpq keeps no fields of a refused login, only its text, in which the SQLSTATE stands because of the verbosity:
+    /// libpq reports a refused login only as text. In verbose mode, that text includes the SQLSTATE:
     /// `... FATAL:  28P01: password authentication failed for user "shop"`.
     static func connectError(of connection: OpaquePointer, at location: String) -> DatabaseError {
         let text = text(PQerrorMessage(connection)) ?? ""
@@ -136,11 +137,11 @@ enum LibPQ {
         return DatabaseError(.connectFailed, "Could not connect to PostgreSQL at \(location): \(reason)")
     }
 
-    /// Of several hosts that refused, the last.
+    /// Finds the server's error in libpq's message. If several hosts refused the login, returns the last error.
     static func serverError(in text: String) -> (state: String, message: String)? {
         for line in text.split(separator: "\n").reversed() {
             let bytes = Array(line.utf8)
-            // ":  " SQLSTATE ": " is what libpq puts between a severity in any language and the server's words.
+            // libpq puts ":  " SQLSTATE ": " between the severity, which may be translated, and the server's message.
             for start in bytes.indices where bytes.count > start + 10 {
                 guard bytes[start] == UInt8(ascii: ":"), bytes[start + 1] == UInt8(ascii: " "),
                     bytes[start + 2] == UInt8(ascii: " "), bytes[start + 8] == UInt8(ascii: ":"),

@@ -6,10 +6,10 @@ import CLibPQ
     import Glibc
 #endif
 
-/// libpq reads as much as it has room for, which may be less than a TLS record. The rest waits in OpenSSL, and neither the socket
-/// nor libpq tells of it.
+/// Detects input that is buffered in OpenSSL. libpq reads only what fits into its own buffer, which may be less than a
+/// TLS record. Neither the socket nor libpq reports that more is waiting.
 enum OpenSSL {
-    /// `nil` where OpenSSL cannot be asked, as in a program that is linked statically.
+    /// Returns `nil` if `SSL_pending` cannot be found, as in a statically linked program.
     static func hasPendingBytes(for connection: OpaquePointer) -> Bool? {
         guard let session = PQsslStruct(connection, "OpenSSL") else { return false }
         return pending.map { $0(session) > 0 }
@@ -17,7 +17,7 @@ enum OpenSSL {
 
     private typealias Pending = @convention(c) (UnsafeRawPointer) -> CInt
 
-    /// Of the OpenSSL that libpq has loaded: this module links none of its own.
+    /// The function is looked up in the OpenSSL that libpq has loaded, because this module does not link OpenSSL.
     private static let pending = dlsym(dlopen(nil, RTLD_LAZY), "SSL_pending").map {
         unsafeBitCast($0, to: Pending.self)
     }

@@ -1,8 +1,8 @@
 import Reactor
 
-/// The connections of one client, and those who wait for them: the effects of ``PoolMachine``. Belongs to the Reactor.
+/// A client's connection pool, which carries out the actions of ``PoolMachine``. It is used only on the reactor.
 final class Pool {
-    /// One piece of work, from its place in the line to its answer. Names it for cancellation.
+    /// Tracks a call from its wait for a connection to its result, so that it can be cancelled.
     final class Call {
         fileprivate enum State {
             case waiting(PoolMachine.WaiterID, TimerID?, (Result<PoolMachine.ConnectionID, DatabaseError>) -> Void)
@@ -11,7 +11,7 @@ final class Pool {
         }
 
         fileprivate var state = State.done
-        /// Whether its statement had to go without waiting for rows.
+        /// Whether the call's statement had to run without waiting for locked rows.
         fileprivate(set) var wasDeniedRowWait: Bool = false
 
         init() {}
@@ -29,7 +29,7 @@ final class Pool {
     private var sessions: [PoolMachine.ConnectionID: Session] = [:]
     private var waiting: [PoolMachine.WaiterID: Call] = [:]
     private var lastWaiter: UInt64 = 0
-    /// Which of the server's addresses is tried first: not one that was silent when a connection was last tried.
+    /// The index of the address to try first. It moves on when an attempt to connect fails.
     private var firstAddress = 0
     private var ticker: (at: Instant, timer: TimerID)?
     private var onFinish: [() -> Void] = []
@@ -87,7 +87,7 @@ final class Pool {
             })
     }
 
-    /// Runs a batch on any connection and gives that back: one call for what needs no transaction of several steps.
+    /// Acquires a connection, runs one batch on it, and releases it.
     ///
     /// - Parameter rowWait: for a write that may wait for rows, with its own lock timeout if it has one.
     func perform(
@@ -116,7 +116,7 @@ final class Pool {
         }
     }
 
-    /// Cancels a call. One that waits is answered at once; one that runs, when the server has stopped it.
+    /// Cancels a call. A waiting call fails at once, and a running call ends when the server has stopped it.
     func cancel(_ call: Call) {
         let error = DatabaseError(.cancelled, "The task was cancelled.")
         switch call.state {
@@ -191,15 +191,15 @@ final class Pool {
         let keywords = configuration.options.connectKeywords(resolved: addresses, startingAt: first)
         session.open(keywords, deadline: deadline) { [weak self] result in
             guard let self else { return }
-            // libpq waits for a silent address until our deadline, and never tries the next one: begin with that next
-            // time. Several failures at once count as one.
+            // libpq waits for an unresponsive address until our deadline, so start the next attempt at the following
+            // address. Concurrent failures count as one.
             if case .failure = result, self.firstAddress == first { self.firstAddress += 1 }
             self.opened(id, result)
         }
     }
 
-    /// One host whose address is known is enough. A lookup that hangs is not waited for: it goes on, and answers the
-    /// next attempt.
+    /// Resolves the host names, and succeeds if at least one has an address. A lookup that misses the deadline keeps
+    /// running, so that the next attempt can use its result.
     private func lookUp(
         _ names: [String], until deadline: Instant,
         _ completion: @escaping (Result<[String: [String]], DatabaseError>) -> Void
@@ -247,14 +247,14 @@ final class Pool {
         ticker = (instant, timer)
     }
 
-    /// Opens the least number of connections.
+    /// Opens the minimum number of connections.
     func start() {
         apply(machine.tick(at: reactor.now))
     }
 
-    // MARK: The end
+    // MARK: Closing
 
-    /// Waits for what is under way.
+    /// Closes the pool, and calls `completion` when the running calls have ended.
     func close(_ completion: @escaping () -> Void) {
         guard !isFinished else { return completion() }
         onFinish.append(completion)

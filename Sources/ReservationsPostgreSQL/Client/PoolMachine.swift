@@ -1,10 +1,11 @@
 import DequeModule
 import Reactor
 
-/// How many connections there are, and who gets which: the decisions, without sockets and without a clock of its own.
+/// Decides when to open and close connections, and which call gets which. It has no sockets and no clock.
 ///
-/// First come, first served, but for urgent calls: some connections are theirs alone, and of the others they get four of five, where
-/// others wait, too. The connection that was used last is given first, so that those which are not needed grow old and go.
+/// Calls are served in order of arrival, except that urgent calls have priority. Some connections are reserved for
+/// them, and they get four out of five of the rest while other calls are waiting. The most recently used connection is
+/// lent first, so that surplus connections stay idle and are closed.
 ///
 /// Calls that may wait for rows have a limit of their own, so that locked rows cannot take the last connections. A call beyond that
 /// limit waits for one of the others to end. If they seem blocked, it goes ahead on the condition that it does not wait for rows.
@@ -17,9 +18,9 @@ struct PoolMachine {
         case close(ConnectionID)
         case give(ConnectionID, to: WaiterID)
         case refuse(WaiterID, DatabaseError)
-        /// Call ``PoolMachine/tick(at:)`` then.
+        /// Call ``PoolMachine/tick(at:)`` at this instant.
         case tick(at: Instant)
-        /// After ``PoolMachine/close()``: nothing is left.
+        /// The last connection has closed after ``PoolMachine/close()``.
         case finished
     }
 
@@ -39,15 +40,15 @@ struct PoolMachine {
     private let limits: PoolLimits
     private var generator: any RandomNumberGenerator & Sendable
     private var connections: [ConnectionID: Connection] = [:]
-    /// The last used at the end.
+    /// The idle connections, with the most recently used one last.
     private var idle: [ConnectionID] = []
     private var waiters: Deque<WaiterID> = []
     private var urgent: Deque<WaiterID> = []
     /// How many urgent calls were served in a row while others waited.
-    private var row = 0
-    /// Those in the queues that may wait for rows.
+    private var urgentStreak = 0
+    /// The queued calls that may wait for rows.
     private var rowWaiters: Set<WaiterID> = []
-    /// Those whose turn has come while their limit was reached.
+    /// The calls that reached the front of their queue while the limit on row waits was reached.
     private var parked: Deque<(waiter: WaiterID, isUrgent: Bool)> = []
     /// Since when each connection has been lent to a call that may wait for rows.
     private var rowWaits: [ConnectionID: (since: Instant, isReserved: Bool)] = [:]
@@ -56,7 +57,7 @@ struct PoolMachine {
     private var lastID: UInt64 = 0
     private var failures = 0
     private var lastFailure: DatabaseError?
-    /// No attempt before.
+    /// The earliest time for the next attempt to connect.
     private var retryAt: Instant?
     private var isClosing = false
     private var isFinished = false
@@ -73,7 +74,7 @@ struct PoolMachine {
     /// Whether the call that has this connection may wait for rows.
     func allowsRowWait(on id: ConnectionID) -> Bool { rowWaits[id] != nil }
 
-    // MARK: Those who want a connection
+    // MARK: Acquiring and releasing
 
     mutating func acquire(_ waiter: WaiterID, isUrgent: Bool = false, waitsForRows: Bool = false, at now: Instant)
         -> [Action]
@@ -105,7 +106,8 @@ struct PoolMachine {
         return lastFailure
     }
 
-    /// How many may still be opened, or are being opened: as many callers wait for those, and not for others to end.
+    /// How many connections are not lent out, including those yet to be opened. That many waiters do not count against
+    /// `maximumWaiters`, because they are not waiting for another call to end.
     private var comingConnections: Int {
         let free = limits.maximum - connections.values.count(where: \.use.isLent)
         return lastFailure == nil ? free : min(free, 1)
@@ -115,7 +117,7 @@ struct PoolMachine {
         connections.values.contains { $0.use != .opening }
     }
 
-    /// The waiter gives up, for it was cancelled or its time is over. The error to tell it, if it still waited.
+    /// Removes a waiter that was cancelled or timed out. Returns its error, or `nil` if it was no longer waiting.
     mutating func abandon(_ waiter: WaiterID) -> DatabaseError? {
         if let index = waiters.firstIndex(of: waiter) {
             waiters.remove(at: index)
@@ -163,7 +165,7 @@ struct PoolMachine {
         failures += 1
         let retryAt = now + ceiling * Double.random(in: 0.5...1, using: &generator)
         self.retryAt = retryAt
-        // A server that is away may come back while they wait; one that refuses us will not.
+        // An unreachable server may come back while the calls wait, but one that refuses the login will keep refusing.
         var actions: [Action] = []
         if error.code == .refused, !hasWorkingConnection {
             actions = refuseAll(error)
@@ -178,11 +180,11 @@ struct PoolMachine {
         return remove(id) + serve(at: now)
     }
 
-    /// Drops what is old, and keeps the least number up.
+    /// Closes connections that are too old or have been idle too long, and opens new ones up to the minimum.
     mutating func tick(at now: Instant) -> [Action] {
         guard !isClosing else { return [] }
         let actions = dropOld(at: now) + serve(at: now)
-        // The caller keeps only the earliest tick: after one that comes before the next attempt, it needs another.
+        // The caller keeps only the earliest tick, so request the tick for the next attempt again.
         guard let retryAt, now < retryAt else { return actions }
         return actions + [.tick(at: retryAt)]
     }
@@ -208,9 +210,9 @@ struct PoolMachine {
         return (urgent + parked.map(\.waiter) + waiters).map { .refuse($0, error) }
     }
 
-    private static let longestRow = 4
+    private static let maximumUrgentStreak = 4
 
-    /// How many more connections calls may have that are not urgent.
+    /// How many more connections may be lent to calls that are not urgent.
     private var freeForAll: Int {
         limits.maximum - limits.reserved - connections.values.count { $0.use == .lent(isUrgent: false) }
     }
@@ -218,12 +220,12 @@ struct PoolMachine {
     /// If no call that may wait for rows ends within this time, they are taken to be blocked.
     private static let blockedTime: Duration = .milliseconds(100)
 
-    /// Urgent calls also have the reserved connections for that.
+    /// Reserved connections are counted separately, because urgent calls may wait for rows on those, too.
     private func hasRoomForRowWait(isReserved: Bool) -> Bool {
         rowWaits.values.count { $0.isReserved == isReserved } < (isReserved ? limits.reserved : limits.rowWaits)
     }
 
-    /// From when a call that may wait for rows can go.
+    /// The earliest time at which a call that may wait for rows can get a connection.
     private func rowWaitersTurn(after now: Instant) -> Instant {
         guard !hasRoomForRowWait(isReserved: false), let oldest = rowWaits.values.map(\.since).min() else { return now }
         return max(oldest, lastProgress ?? oldest) + Self.blockedTime
@@ -254,10 +256,10 @@ struct PoolMachine {
                 continue
             }
             let mayServeOthers = !waiters.isEmpty && freeForAll > 0
-            let isUrgent = !urgent.isEmpty && !(mayServeOthers && row >= Self.longestRow)
+            let isUrgent = !urgent.isEmpty && !(mayServeOthers && urgentStreak >= Self.maximumUrgentStreak)
             guard isUrgent || mayServeOthers else { break }
             guard let waiter = isUrgent ? urgent.popFirst() : waiters.popFirst() else { break }
-            row = isUrgent && mayServeOthers ? row + 1 : 0
+            urgentStreak = isUrgent && mayServeOthers ? urgentStreak + 1 : 0
             let waitsForRows = rowWaiters.remove(waiter) != nil
             if waitsForRows, rowWaitersTurn(after: now) > now, !(isUrgent && hasRoomForRowWait(isReserved: true)) {
                 parked.append((waiter, isUrgent))
@@ -269,7 +271,7 @@ struct PoolMachine {
         return actions + openMore(at: now)
     }
 
-    /// One attempt for each that waits, and up to the least number; one at a time while the server is away.
+    /// Opens a connection for each waiter, and enough to reach the minimum. After a failure, opens one at a time.
     private mutating func openMore(at now: Instant) -> [Action] {
         guard !isClosing else { return [] }
         let opening = connections.values.count { $0.use == .opening }

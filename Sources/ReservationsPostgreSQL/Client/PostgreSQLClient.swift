@@ -1,10 +1,10 @@
 import Reactor
 import Synchronization
 
-/// PostgreSQL for tasks: a pool of connections on one Reactor.
+/// An asynchronous PostgreSQL client with a pool of connections on one reactor.
 ///
-/// Pinned to its Reactor, on which connections live, so a call changes threads once each way whatever it takes. Must be
-/// closed by whoever made it.
+/// The actor runs on the same reactor as its connections, so a call switches threads only once in each direction. The
+/// code that creates a client must close it.
 package actor PostgreSQLClient {
     package nonisolated let reactor: Reactor
     package nonisolated let configuration: ClientConfiguration
@@ -47,9 +47,9 @@ package actor PostgreSQLClient {
     /// Runs the statements as one transaction in one round trip, unless they have a `BEGIN` and a `COMMIT` of their own.
     ///
     /// - Parameters:
-    ///   - mayCommit: whether an answer that gets lost leaves the effect unknown: false for what only reads.
-    ///   - isUrgent: whether it goes before others that wait for a connection.
-    ///   - timeout: how long it may take once it has a connection; by default as configured.
+    ///   - mayCommit: whether a lost response leaves the effect unknown. Pass `false` for statements that only read.
+    ///   - isUrgent: whether the call has priority over others that wait for a connection.
+    ///   - timeout: how long the call may take once it has a connection. The default comes from the configuration.
     package func run(
         _ statements: [Statement], mayCommit: Bool, isUrgent: Bool = false, timeout: Duration? = nil
     ) async throws(DatabaseError) -> [Rows] {
@@ -93,7 +93,7 @@ package actor PostgreSQLClient {
 
     // MARK: Several round trips
 
-    /// Runs `body` between `BEGIN` and `COMMIT` on one connection. An error, also cancellation, ends in `ROLLBACK`.
+    /// Runs `body` between `BEGIN` and `COMMIT` on one connection, and rolls back on an error or cancellation.
     ///
     /// - Parameter timeout: how long each round trip may take; by default as configured.
     package nonisolated func withTransaction<Answer: Sendable>(
@@ -161,20 +161,20 @@ package actor PostgreSQLClient {
         guard !Task.isCancelled else {
             throw DatabaseError(.cancelled, "The task was cancelled before it sent a statement.")
         }
-        let ticket = Ticket(Pool.Call())
+        let handle = CallHandle(Pool.Call())
         let result: Result<Answer, DatabaseError> = await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
-                start(pool, ticket.call) { continuation.resume(returning: $0) }
+                start(pool, handle.call) { continuation.resume(returning: $0) }
             }
         } onCancel: {
             // Runs on the Reactor after the call has been started there.
-            reactor.execute { self.assumeIsolated { $0.pool.cancel(ticket.call) } }
+            reactor.execute { self.assumeIsolated { $0.pool.cancel(handle.call) } }
         }
         return try result.get()
     }
 
-    /// Guard: the call is looked into on the Reactor only.
-    private final class Ticket: @unchecked Sendable {
+    /// Guard: the call's state is accessed only on the reactor.
+    private final class CallHandle: @unchecked Sendable {
         let call: Pool.Call
 
         init(_ call: Pool.Call) {
@@ -182,15 +182,15 @@ package actor PostgreSQLClient {
         }
     }
 
-    // MARK: Life
+    // MARK: Lifecycle
 
-    /// Opens the least number of connections, without anybody who asks for one.
+    /// Opens the minimum number of connections before any call needs one.
     package func start() {
         pool.start()
     }
 
     package struct Counts: Sendable, Hashable {
-        /// Open ones, and those that are being opened.
+        /// The number of connections that are open or being opened.
         package let connections: Int
         package let idle: Int
         package let waiters: Int
@@ -202,7 +202,7 @@ package actor PostgreSQLClient {
         Counts(connections: pool.connectionCount, idle: pool.idleCount, waiters: pool.waiterCount)
     }
 
-    /// Who waits for the host's address.
+    /// How many attempts to connect are waiting for a DNS lookup.
     var lookupCount: Int { pool.lookupCount }
 
     /// Takes no more work, waits for what is under way, and closes.
@@ -242,7 +242,7 @@ package struct Transaction: Sendable {
     /// A connection that breaks from here on leaves the effect unknown.
     fileprivate func commit() async throws(DatabaseError) {
         let results = try await client.run([Statement("COMMIT")], on: connection, mayCommit: true, timeout: timeout)
-        // The server's answer to a `COMMIT` after an error is no error.
+        // In a failed transaction, `COMMIT` rolls back without reporting an error.
         guard results.last?.isRollback == false else {
             throw DatabaseError(.failed, "The transaction was rolled back, because one of its statements had failed.")
         }

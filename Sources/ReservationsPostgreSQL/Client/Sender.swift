@@ -1,14 +1,15 @@
 import CLibPQ
 
-/// Writes the batches of one connection, and knows what its server remembers between them.
+/// Sends the batches of one connection, and keeps track of its prepared statements and settings.
 struct Sender {
-    /// What each transaction begins with behind a pooler, which may give it another session; `nil` on a direct connection.
+    /// The settings that each transaction applies behind a pooler, which may assign it a different session. It is `nil`
+    /// on a direct connection.
     var localSettings: Statement?
-    /// The names under which the server knows texts.
+    /// The names of the prepared statements, by their SQL text.
     var prepared: [String: String] = [:]
     private var lastName = 0
 
-    /// Texts are constants of the program: if there are more, somebody puts values into them.
+    /// SQL texts are constants, so only code that interpolates values into them can reach this limit.
     private static let maximumPrepared = 256
     /// Must come before the transaction's first query, and ends with the transaction.
     private static let isolation = Statement("SET transaction_isolation = 'read committed'")
@@ -28,7 +29,7 @@ struct Sender {
         return steps + [.synchronize]
     }
 
-    /// Prepares the text on the way when this connection has not seen it: that costs no round trip of its own.
+    /// Prepares the statement in the same pipeline if it is new to this connection, which costs no extra round trip.
     private mutating func send(
         _ statement: Statement, on connection: OpaquePointer, _ steps: inout [BatchProgress.Step]
     ) -> Bool {
@@ -40,7 +41,7 @@ struct Sender {
             steps.append(.execute)
             return LibPQ.send(statement, on: connection)
         }
-        // A new name each time: preparing a text may fail, and be tried again.
+        // Use a new name each time, because preparing a statement may fail and be tried again.
         lastName += 1
         let name = "s\(lastName)"
         steps += [.prepare(sql: statement.sql, name: name), .execute]

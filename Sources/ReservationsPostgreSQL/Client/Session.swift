@@ -10,20 +10,20 @@ import Reactor
 /// What a session runs in one round trip.
 struct Batch {
     let statements: [Statement]
-    /// Whether something may be changed for good when it succeeds: it ends a transaction, or is one by itself.
+    /// Whether the batch may commit changes, because it ends a transaction or is a transaction by itself.
     let mayCommit: Bool
     let deadline: Instant
     let completion: (Result<[Rows], DatabaseError>) -> Void
 }
 
-/// One connection to the server, for one batch at a time. Belongs to the Reactor.
+/// One connection to the server, which runs one batch at a time. It is used only on the reactor.
 ///
 /// A batch goes out as one pipeline that ends with a synchronization, so without a `BEGIN` of its own it is one transaction
 /// and one round trip, whatever the number of statements and of texts to be prepared.
 ///
 /// - Lifetime: the `PGconn` belongs to this object, from `PQconnectStart` to ``close()``. Whoever makes a session
 ///   closes it.
-/// - Callbacks: only the notice receiver, which libpq calls on the Reactor, below its functions; it borrows the session.
+/// - Callbacks: only the notice receiver, which runs on the reactor inside libpq calls and borrows the session.
 final class Session: ReadinessHandler {
     enum State {
         case new
@@ -44,11 +44,11 @@ final class Session: ReadinessHandler {
     private var timer: TimerID?
     private var sender = Sender()
     private var location: String { configuration.options.location }
-    /// Told when the connection breaks while it has nothing to do.
+    /// Called when the connection breaks while it is idle.
     var onLoss: (() -> Void)?
-    /// Why, and how far, the running batch is being cancelled.
+    /// The reason and progress of the running batch's cancellation.
     private var cancellation: Cancellation?
-    /// The running batch was committed without a standby that it waited for.
+    /// Whether the running batch's commit stopped waiting for a synchronous standby.
     private var lacksStandby = false
 
     /// How long a cancelled statement, and the request to cancel it, may take to end before the connection is given up.
@@ -64,7 +64,7 @@ final class Session: ReadinessHandler {
         assert(connection == nil, "A session must be closed by whoever made it.")
     }
 
-    /// Whether it can run a batch now, outside any transaction.
+    /// Whether the session is idle, outside any transaction, and able to run a batch.
     var isReady: Bool {
         guard case .idle = state, cancellation == nil, let connection else { return false }
         return PQtransactionStatus(connection) == PQTRANS_IDLE && PQstatus(connection) == CONNECTION_OK
@@ -84,7 +84,7 @@ final class Session: ReadinessHandler {
             return fail(DatabaseError(.connectFailed, "There is not enough memory to connect to PostgreSQL."))
         }
         self.connection = connection
-        // Carries the SQLSTATE of a refused login, which libpq tells in no other way.
+        // Verbose messages are the only way to get the SQLSTATE of a refused login from libpq.
         PQsetErrorVerbosity(connection, PQERRORS_VERBOSE)
         PQsetNoticeReceiver(connection, Self.noticeReceiver, Unmanaged.passUnretained(self).toOpaque())
         guard PQstatus(connection) != CONNECTION_BAD else { return failConnecting() }
@@ -103,7 +103,7 @@ final class Session: ReadinessHandler {
         }
     }
 
-    /// libpq may change to another socket between two polls: the next address, or without encryption.
+    /// libpq may switch sockets between two polls, to try the next address or to retry without encryption.
     private func watchSocket(for interest: Readiness) {
         guard let connection else { return }
         let socket = PQsocket(connection)
@@ -153,7 +153,7 @@ final class Session: ReadinessHandler {
 
     // MARK: Running
 
-    /// Sends a batch, and tells its completion what came of it. One at a time.
+    /// Sends a batch, and passes the result to its completion handler. Only one batch may run at a time.
     func run(_ batch: Batch) {
         guard let connection, case .idle = state, cancellation == nil else {
             return batch.completion(.failure(DatabaseError(.connectionLost, "The connection to PostgreSQL was lost.")))
@@ -168,16 +168,16 @@ final class Session: ReadinessHandler {
         flush()
     }
 
-    /// Asks the server to give up what it is doing. The batch ends with `error` if it does, and with its result if it had
-    /// ended before; the connection stays good.
+    /// Asks the server to cancel the running batch. The batch fails with `error`, unless it finishes first. The
+    /// connection stays usable.
     ///
-    /// `PQcancel` connects, and blocks: it has a thread of its own. The session takes no other batch until that thread has
-    /// come back, for a late request would hit the next.
+    /// `PQcancel` opens a connection and blocks, so it runs on its own thread. The session accepts no other batch until
+    /// that call returns, because a late request would cancel the next batch.
     func cancel(for error: DatabaseError) {
         guard case .running = state, cancellation == nil, let connection else { return }
         guard let request = PQgetCancel(connection) else { return fail(error) }
         let handle = CancelHandle(request: request, session: self)
-        cancellation = Cancellation(error: error, isAsked: false)
+        cancellation = Cancellation(error: error, isSent: false)
         let reactor = reactor
         let status = Platform.startThread(toBlockIn: {
             handle.send()
@@ -192,7 +192,7 @@ final class Session: ReadinessHandler {
 
     private func cancelWasSent() {
         guard cancellation != nil else { return }
-        cancellation?.isAsked = true
+        cancellation?.isSent = true
         finishIfDone()
     }
 
@@ -209,7 +209,8 @@ final class Session: ReadinessHandler {
         if readiness.contains(.writable), self.connection != nil { flush() }
     }
 
-    /// - Parameter guesses: how often to read again where OpenSSL cannot be asked. libpq has room for half a record at least.
+    /// - Parameter guesses: how many more times to read if `SSL_pending` is unavailable. Two are enough, because
+    ///   libpq's buffer has room for at least half a TLS record.
     private func consume(_ connection: OpaquePointer, guesses: Int = 2) {
         guard PQconsumeInput(connection) == 1 else { return failIO() }
         read()
@@ -241,7 +242,7 @@ final class Session: ReadinessHandler {
             }
         }
         guard let connection, case .idle = state, PQisBusy(connection) == 0 else { return }
-        // Input without a batch: a notice, or the end of the connection.
+        // Input that arrives while no batch is running is either a notice or the end of the connection.
         if PQstatus(connection) == CONNECTION_BAD { failIO() }
     }
 
@@ -262,7 +263,7 @@ final class Session: ReadinessHandler {
     }
 
     private func finishIfDone() {
-        guard let done = cancellation, done.isAsked, let (batch, result) = done.outcome else { return }
+        guard let done = cancellation, done.isSent, let (batch, result) = done.outcome else { return }
         cancellation = nil
         setTimer(at: nil)
         if case .failure(let error) = result, error.sqlState == "57014" {
@@ -283,14 +284,14 @@ final class Session: ReadinessHandler {
         }
     }
 
-    // MARK: The end
+    // MARK: Closing
 
     private func failIO() {
         guard connection != nil else { return }
         fail(DatabaseError(.connectionLost, "The connection to PostgreSQL at \(location) was lost."))
     }
 
-    /// Closes, and tells whoever waits. What a batch did that may commit is not known then.
+    /// Closes the session and reports the error. If the running batch may commit, its effect is unknown.
     private func fail(_ error: DatabaseError) {
         let (state, outcome, onLoss) = (state, cancellation?.outcome, onLoss)
         close()
@@ -302,13 +303,13 @@ final class Session: ReadinessHandler {
             error.effectIsUnknown = batch.mayCommit && !error.isReadOnly
             batch.completion(.failure(error))
         case .idle:
-            // The batch has ended, and only the request to cancel it has not.
+            // A batch may have finished while its cancel request was still being sent.
             if let (batch, result) = outcome { batch.completion(result) } else { onLoss?() }
         case .new, .closed: break
         }
     }
 
-    /// Lets go of the connection. A batch under way is not told: its owner closes.
+    /// Closes the connection. A running batch is not notified, because it is the batch's owner that closes.
     func close() {
         state = .closed
         cancellation = nil
@@ -320,7 +321,7 @@ final class Session: ReadinessHandler {
         connection = nil
     }
 
-    /// On the Reactor's thread, below a function of libpq's; borrows the session and the result.
+    /// Runs on the reactor's thread, inside a libpq call. It borrows the session and the result.
     private static let noticeReceiver: @convention(c) (UnsafeMutableRawPointer?, OpaquePointer?) -> Void = {
         context, result in
         guard let context, let result else { return }
@@ -333,16 +334,16 @@ final class Session: ReadinessHandler {
 extension Session {
     private struct Cancellation {
         let error: DatabaseError
-        /// The thread that asks has come back.
-        var isAsked: Bool
-        /// What the batch came to.
+        /// Whether `PQcancel` has returned.
+        var isSent: Bool
+        /// The batch and its result, once it has finished.
         var outcome: (Batch, Result<[Rows], DatabaseError>)?
     }
 
-    /// Carries the request to cancel through its thread.
+    /// Passes a cancel request to the thread that sends it.
     ///
-    /// Guard: `request` is used by that thread alone, or by the Reactor when there is none; `session` is read on the
-    /// Reactor only.
+    /// Guard: `request` is used only by that thread, or by the reactor if the thread could not start. `session` is read
+    /// only on the reactor.
     private final class CancelHandle: @unchecked Sendable {
         private let request: OpaquePointer
         private(set) weak var session: Session?
@@ -352,15 +353,15 @@ extension Session {
             self.session = session
         }
 
-        /// Blocks. Whether it succeeded shows in the batch.
+        /// Blocks until the request is sent. Only the batch's result shows whether the cancellation succeeded.
         func send() {
             // If the server closes first, SIGPIPE would end the process: `PQcancel` does not block that signal.
             var signals = sigset_t()
             sigemptyset(&signals)
             sigaddset(&signals, SIGPIPE)
             pthread_sigmask(SIG_BLOCK, &signals, nil)
-            var complaint = [CChar](repeating: 0, count: 256)
-            PQcancel(request, &complaint, CInt(complaint.count))
+            var errorMessage = [CChar](repeating: 0, count: 256)
+            PQcancel(request, &errorMessage, CInt(errorMessage.count))
             PQfreeCancel(request)
         }
 

@@ -1,12 +1,12 @@
 /// One SQL command and its parameters, which are always bound and never part of the text.
 package struct Statement: Sendable {
-    /// With `$1`, `$2`... for the parameters, and therefore no place for values.
+    /// The SQL text, with `$1`, `$2`... for the parameters. Never interpolate values into it.
     package let sql: String
     /// In text form; `nil` is `NULL`.
     package let parameters: [String?]
     /// Whether the connection keeps the text prepared for the next time.
     package let isPrepared: Bool
-    /// Whether it cannot share a transaction, not even with the settings that are made behind a pooler.
+    /// Whether the statement must run alone, even without the settings that precede a transaction behind a pooler.
     private(set) var isStandalone = false
 
     package init(_ sql: String, _ parameters: [String?] = [], isPrepared: Bool = true) {
@@ -20,14 +20,14 @@ package struct Statement: Sendable {
         isStandalone = true
     }
 
-    /// C ends a text at a zero byte.
+    /// Whether a parameter contains a zero byte, at which libpq would truncate it.
     var holdsZeroByte: Bool {
         parameters.contains { $0?.utf8.contains(0) == true }
     }
 
     /// A one-dimensional array, as PostgreSQL reads it.
     package static func array(_ elements: [String?]) -> String {
-        // By bytes: whole batches go through here.
+        // This works on bytes for speed, because it encodes whole batches.
         var bytes: [UInt8] = []
         bytes.reserveCapacity(elements.reduce(2) { $0 + ($1?.utf8.count ?? 2) + 3 })
         bytes.append(UInt8(ascii: "{"))
@@ -52,20 +52,20 @@ package struct Statement: Sendable {
         "{\(elements.map { "\($0)" }.joined(separator: ","))}"
     }
 
-    /// With `NULL`s.
+    /// An array of integers in which `nil` becomes `NULL`.
     package static func array(_ elements: [Int64?]) -> String {
         "{\(elements.map { $0.map { "\($0)" } ?? "NULL" }.joined(separator: ","))}"
     }
 }
 
-/// What one statement came to.
+/// The result of one statement.
 package struct Rows: Sendable, Hashable {
     package let columnCount: Int
     /// Row by row; `nil` is `NULL`.
     package let values: [String?]
     /// How many rows were changed or read, as far as the command tells.
     package let affected: Int
-    /// Whether it ended a transaction by a rollback: also what a `COMMIT` comes to after an error.
+    /// Whether the statement rolled back a transaction, which `COMMIT` also does after an error.
     package var isRollback = false
 
     package init(columnCount: Int, values: [String?], affected: Int) {

@@ -17,7 +17,8 @@ struct Blocker: Hashable {
             AND l.database = (SELECT d.oid FROM pg_database d WHERE d.datname = current_database())
         """
 
-    /// Those that use the table now, and still do after `time`. A vacuum is left out, because it may give way.
+    /// Returns the transactions that use the table now and still do after `time`. Vacuums are left out, because an
+    /// autovacuum may yield its lock.
     static func lingering(on table: String, for time: Duration, in transaction: Transaction) async throws(DatabaseError)
         -> [Blocker]
     {
@@ -32,7 +33,7 @@ struct Blocker: Hashable {
         return blockers
     }
 
-    /// Those that have a stronger lock than a sale takes on any table of the schema.
+    /// Returns the transactions that hold a stronger lock than a sale takes, on any table of the schema.
     static func ofTables(in schema: String, asking client: PostgreSQLClient) async throws(DatabaseError) -> [Blocker] {
         let sql = """
             SELECT \(columns) WHERE \(othersLocks) AND l.mode NOT IN ('AccessShareLock', 'RowShareLock', 'RowExclusiveLock')
@@ -41,7 +42,7 @@ struct Blocker: Hashable {
         return all(in: try await client.query(sql, [schema], mayCommit: false))
     }
 
-    /// Those for which a running statement with this text waits.
+    /// Returns the transactions that block a running statement with this text.
     static func of(statement: String, asking client: PostgreSQLClient) async throws(DatabaseError) -> [Blocker] {
         let sql = """
             SELECT \(columns) WHERE l.pid IN (

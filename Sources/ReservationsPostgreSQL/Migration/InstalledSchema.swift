@@ -7,7 +7,8 @@ struct InstalledSchema {
     private var quoted: String { ClientConfiguration.quoted(schema) }
     var tables: TableChecks { TableChecks(transaction: transaction, configuration: configuration) }
 
-    /// `nil` without a table of versions, and 0 if that is empty. Throws for a version that this program cannot use or upgrade.
+    /// Returns the schema's version: `nil` if `schema_version` is missing, and 0 if it is empty. Throws if this program
+    /// can neither use nor upgrade the version.
     func version() async throws(DatabaseError) -> Int? {
         let isOurs = try await value(
             "SELECT bool_or(a.attname = 'usable_from') FROM pg_attribute a WHERE a.attrelid = to_regclass($1)",
@@ -28,7 +29,7 @@ struct InstalledSchema {
         return version
     }
 
-    /// `nil` for the first release, which had none.
+    /// Returns the revision of the functions, or `nil` for the first release, which did not record one.
     func revision() async throws(DatabaseError) -> Int? {
         guard try await ofFunction("function_revision", "true") != nil else { return nil }
         return try await value("SELECT function_revision()").flatMap { Int($0) }
@@ -54,7 +55,7 @@ struct InstalledSchema {
                 + "`reservation-service migrate --print`, or call `migrate()`.")
     }
 
-    /// A restore without privileges opens these functions to everybody.
+    /// Restoring a dump without its privileges lets every role execute these functions.
     func warnOfPublicFunctions() async throws(DatabaseError) {
         let functions = try await value(
             "SELECT string_agg(format('%I.%I', n.nspname, p.proname), ', ' ORDER BY p.proname) "
@@ -67,14 +68,14 @@ struct InstalledSchema {
             metadata: ["statement": "REVOKE EXECUTE ON FUNCTION \(functions) FROM PUBLIC"])
     }
 
-    /// `nil` when the schema has no such function.
+    /// Evaluates `expression` on the function's row in `pg_proc`. Returns `nil` if the schema has no such function.
     func ofFunction(_ name: String, _ expression: String) async throws(DatabaseError) -> String? {
         try await value(
             "SELECT \(expression) FROM pg_proc p JOIN pg_namespace n ON n.oid = p.pronamespace "
                 + "WHERE n.nspname = $1 AND p.proname = $2", [schema, name])
     }
 
-    /// The first of the first row.
+    /// Returns the first column of the first row.
     func value(_ sql: String, _ parameters: [String?] = []) async throws(DatabaseError) -> String? {
         try await transaction.run([Statement(sql, parameters, isPrepared: false)]).first?[0, 0]
     }

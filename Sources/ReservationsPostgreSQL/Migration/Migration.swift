@@ -2,23 +2,23 @@ import Logging
 
 /// Brings a schema's tables and functions up to date, in one transaction.
 struct Migration {
-    /// While a step waits for a table, every claim waits behind it.
+    /// This is short, because every claim queues behind a step that is waiting for a table lock.
     static let lockTimeout: Duration = .milliseconds(250)
 
-    /// The lock timeout for SHARE UPDATE EXCLUSIVE, in SQL. Sales pass a request in that mode, and an autovacuum gives way to
-    /// it only after `deadlock_timeout`.
+    /// The lock timeout for SHARE UPDATE EXCLUSIVE, as an SQL expression. Waiting for that mode does not block sales,
+    /// and an autovacuum yields its lock only after `deadlock_timeout`.
     static let outlastsAutovacuum: String =
         "(extract(epoch FROM current_setting('deadlock_timeout')::interval) * 1000 + 2000)::int::text"
 
     private let transaction: Transaction
     private let configuration: PostgreSQLReservationStore.Configuration
-    /// Whether an operator has asked for it, as opposed to a program that starts.
+    /// Whether an operator requested the migration, as opposed to a program that migrates at startup.
     private let isExplicit: Bool
     private var schema: String { configuration.schema }
     private var logger: Logger { configuration.logger }
     private var installed: InstalledSchema { InstalledSchema(transaction: transaction, configuration: configuration) }
 
-    /// Lets go and tries again while others have a table that it needs.
+    /// Migrates the schema. While other transactions use a table that it needs, it releases its locks and retries.
     static func run(by client: PostgreSQLClient, _ configuration: PostgreSQLReservationStore.Configuration, isExplicit: Bool)
         async throws(DatabaseError)
     {
@@ -44,15 +44,15 @@ struct Migration {
                 blockers.report(try await Blocker.ofTables(in: configuration.schema, asking: client))
             }
             guard .now < deadline else { throw blockers.timeout }
-            // A cancelled task is refused by the next transaction.
+            // If the task is cancelled, the next transaction throws.
             try? await Task.sleep(for: lockTimeout * Double.random(in: 2...4))
         }
     }
 
-    /// Returns the transactions for which it has to wait. If there are any, it has changed nothing.
+    /// Returns the transactions that block the migration. If there are any, nothing has been changed.
     private func run() async throws(DatabaseError) -> [Blocker] {
-        // One lock for each schema until the commit: other processes that migrate wait, and find nothing to do. That may take long,
-        // and holds up nobody else.
+        // The schema's advisory lock makes other migrating processes wait until the commit, after which they find
+        // nothing to do. That wait may be long, but it blocks no other work.
         let timeout = ClientConfiguration.milliseconds(configuration.migrationStatementTimeout)
         _ = try await transaction.run([
             Statement("SELECT set_config('lock_timeout', '0', true)"),
@@ -74,7 +74,7 @@ struct Migration {
         }
         try await installed.tables.requireCurrentSequences()
         try await installed.warnOfPublicFunctions()
-        // Steps come with a revision, and need the same rights.
+        // Every new step also raises the revision and needs the same rights, so checking the functions is enough.
         guard version <= SchemaSource.latestVersion, try await replacesFunctions() else { return [] }
         let blockers = try await lock(SchemaSource.alteredTables(after: version))
         if blockers.isEmpty { try await install(after: version) }
@@ -84,7 +84,8 @@ struct Migration {
     private static let shortLockTimeout = Statement(
         "SELECT set_config('lock_timeout', $1, true)", [ClientConfiguration.milliseconds(lockTimeout)])
 
-    /// Locks tables exclusively, unless long transactions are using one: sales would queue behind our request. Returns those.
+    /// Locks the tables exclusively. If long transactions are using one, it returns them instead, because sales would
+    /// queue behind the lock request.
     ///
     /// It does all long waiting before it takes the first exclusive lock.
     private func lock(_ tables: [String]) async throws(DatabaseError) -> [Blocker] {
@@ -110,14 +111,14 @@ struct Migration {
 
     private func createVersionTable() async throws(DatabaseError) {
         let quoted = ClientConfiguration.quoted(schema)
-        // Not `IF NOT EXISTS`, which asks for the right to create although nothing is to be created.
+        // `IF NOT EXISTS` would require the right to create schemas even if this schema exists.
         if try await installed.value("SELECT true FROM pg_namespace WHERE nspname = $1", [schema]) == nil {
             _ = try await installed.value("CREATE SCHEMA \(quoted)")
         }
         _ = try await installed.value("CREATE TABLE \(quoted).schema_version \(SchemaSource.versionColumns)")
     }
 
-    /// Another encoding refuses names that it cannot spell, or stores bytes that it cannot read.
+    /// A database that is not in UTF8 refuses names that it cannot encode, or stores bytes that it cannot decode.
     private func checkEncoding(isNew: Bool) async throws(DatabaseError) {
         guard let encoding = try await installed.value("SELECT current_setting('server_encoding')"), encoding != "UTF8"
         else {
@@ -139,7 +140,8 @@ struct Migration {
             throw DatabaseError(
                 .refused, "The schema was not upgraded, because this user may not replace its functions: migrate as their owner.")
         }
-        // Programs migrate at each start, also as users who may only sell. They go on with what was released, and not with drafts.
+        // Programs migrate at every start, even as users who may only sell. They may continue with the functions of an
+        // older release, but not with pre-release ones.
         let refusesSecondPayment = "p.prosrc LIKE '%p_key IS NOT NULL AND outcome = ''repeated''%'"
         if revision == nil, try await installed.ofFunction("resolve", refusesSecondPayment) != "t" {
             throw DatabaseError(

@@ -83,17 +83,17 @@ struct MigrationScript {
             """
     }
 
-    /// By `EXECUTE`, so that the script's variables are not taken for columns.
+    /// Wraps the statements in `EXECUTE`, so that the script's variables cannot clash with column names.
     private static func execute(_ statements: [Statement]) -> String {
         statements.map { "EXECUTE \(literal("\n\($0.sql)\n", tag: "step"));" }.joined(separator: "\n")
     }
 
     private static func raise(_ message: String) -> String { "RAISE EXCEPTION \(literal(message))" }
 
-    /// In dollar quotes, which no setting of the server affects.
+    /// Puts the text in dollar quotes, which no server setting affects.
     private static func literal(_ text: String, tag: String = "text") -> String {
         var tag = tag
-        // Without the closing dollar sign, which the quote itself would add to the end of the text.
+        // Search without the tag's final dollar sign, because the closing quote supplies one after the text.
         while Array(text.utf8).contains(Array("$\(tag)".utf8)) { tag += "x" }
         return "$\(tag)$\(text)$\(tag)$"
     }

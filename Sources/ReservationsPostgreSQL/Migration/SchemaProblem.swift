@@ -1,4 +1,4 @@
-/// Why a schema cannot be used or migrated, in the words of both `migrate()` and the printed script.
+/// The messages that say why a schema cannot be used or migrated. `migrate()` and the printed script share them.
 enum SchemaProblem {
     static func encoding(_ name: String) -> String {
         "The database has the encoding \(name), but reservations need UTF8: create a database with "

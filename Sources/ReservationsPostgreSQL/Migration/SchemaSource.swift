@@ -2,7 +2,7 @@ import CRedisLocksFiles
 
 /// The SQL of the schema: steps for tables, which are frozen, and functions, which are replaced.
 package enum SchemaSource {
-    /// A new step is added at the end; one that has landed is never changed. The first makes ``firstVersion``.
+    /// Add new steps at the end, and never change an existing one. The first step creates ``firstVersion``.
     package static let steps = [
         redis_locks_postgresql_schema_6, redis_locks_postgresql_schema_7, redis_locks_postgresql_schema_8,
         redis_locks_postgresql_schema_9,
@@ -13,7 +13,7 @@ package enum SchemaSource {
         version < 7 ? ["reservation"] : version < 8 ? ["reservation_item", "reservation"] : []
     }
 
-    /// Those before it were drafts that no release had: they are not brought up to date.
+    /// Earlier versions were never released, and cannot be upgraded.
     static let firstVersion = 6
 
     /// The oldest version whose programs can use the latest schema. Keep it as long as new steps only add what older
@@ -22,8 +22,9 @@ package enum SchemaSource {
 
     static var latestVersion: Int { firstVersion + steps.count - 1 }
 
-    /// Raise it with every step, and every change of a function. Older programs go on calling them: one with other parameters or answers gets a new name.
-    /// A function that is no longer needed is not dropped at once: a call that is under way during the migration may still use it.
+    /// Raise the revision with every new step and every change to a function. Older programs keep calling the
+    /// functions, so use a new name if the parameters or results change. Do not drop an unused function at once,
+    /// because a call that is running during the migration may still need it.
     package static let revision = 11
 
     /// Each version's first revision, which tells the version of a schema without rows. Add one with each step.
@@ -42,10 +43,10 @@ package enum SchemaSource {
         steps.prefix(version - firstVersion + 1).flatMap { $0.matches(of: pattern).map { String($0.1) } }
     }
 
-    /// Needed by the steps.
+    /// These functions are installed before the steps, which refer to them.
     package static let triggerFunctions = text(redis_locks_postgresql_triggers)
 
-    /// These need the tables.
+    /// These functions are installed after the steps, because they need the tables.
     package static let functions = [
         redis_locks_postgresql_answers, redis_locks_postgresql_hold, redis_locks_postgresql_admit,
         redis_locks_postgresql_claim, redis_locks_postgresql_resolve, redis_locks_postgresql_resolve_batch,
@@ -56,7 +57,7 @@ package enum SchemaSource {
 
     /// What a migration runs, in this order. A part with a version is for schemas below that version, and the others are for all.
     static var parts: [(version: Int?, statements: [Statement])] {
-        // A function, and no column: it needs no step, and no grant.
+        // The revision is stored as a function, because a column would need a step and a grant.
         let marker = "CREATE OR REPLACE FUNCTION function_revision() RETURNS int LANGUAGE sql AS 'SELECT \(revision)'"
         var parts: [(version: Int?, scripts: [String])] = [(nil, [noteExistingObjects, triggerFunctions])]
         for (version, step) in zip(firstVersion..., steps) {
@@ -69,7 +70,7 @@ package enum SchemaSource {
     static let versionColumns: String =
         "(version int PRIMARY KEY, usable_from int NOT NULL, at timestamptz NOT NULL DEFAULT now())"
 
-    /// For `rights.sql`.
+    /// Records the objects that exist before the migration, so that `rights.sql` can identify the new ones.
     private static let noteExistingObjects: String = """
         SELECT set_config('reservations.existing', (
             ARRAY(SELECT p.oid FROM pg_proc p WHERE p.pronamespace = n.oid) || ARRAY(SELECT c.oid FROM pg_class c WHERE c.relnamespace = n.oid)

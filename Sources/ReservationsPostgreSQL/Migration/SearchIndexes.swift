@@ -3,7 +3,8 @@ import Reservations
 
 /// The indexes for searches by state and by item.
 ///
-/// They are no step of the schema, because a step would stop sales while they are built. Until they exist, searches are only slower.
+/// They are built outside the migration's steps, because a step would block sales during the build. Without them,
+/// searches still work, but more slowly.
 struct SearchIndexes {
     struct Index {
         let name: String
@@ -13,8 +14,8 @@ struct SearchIndexes {
         var creation: String { "CREATE INDEX \(name) ON \(table) \(definition)" }
     }
 
-    /// Both are partial, so a new hold writes to neither. Only a search says `resolved_at IS NOT NULL`, so no other statement
-    /// can take the first in place of a narrower index.
+    /// Both indexes are partial, so a new hold writes to neither. Only searches include `resolved_at IS NOT NULL`, so
+    /// no other statement can use the first index in place of a narrower one.
     static let all = [
         Index(
             name: "reservation_by_state", table: "reservation", definition: "(state, id) WHERE resolved_at IS NOT NULL"),
@@ -43,7 +44,8 @@ struct SearchIndexes {
     let client: PostgreSQLClient
     let configuration: PostgreSQLReservationStore.Configuration
 
-    /// Builds them while sales go on, if this user may and no other process is doing it. A failure is only logged.
+    /// Builds the missing indexes while sales continue, if this user has the right and no other process is building
+    /// them. A failure is only logged.
     func buildMissing() async {
         do throws(DatabaseError) {
             guard try await !missing().isEmpty, try await client.query(Self.mayBuild, mayCommit: false)[0, 0] == "t"
@@ -76,7 +78,7 @@ struct SearchIndexes {
             metadata: ["reason": "\(reason)"])
     }
 
-    /// The build is a transaction of its own, for which the store cannot change a pooler's session.
+    /// A concurrent build must run alone in its transaction, so the store cannot set its timeouts behind a pooler.
     private static let timeoutAdvice: String =
         "On a direct connection, raise `migrationTimeout`. Behind a pooler, the role's statement_timeout, lock_timeout and "
         + "transaction_timeout apply instead: migrate once over a direct connection, or as a role that has them set to 0."

@@ -1,6 +1,6 @@
 import Logging
 
-/// Finds what other tools can do to the store's tables without an error: hide their rows, or leave their sequences behind.
+/// Detects two problems that other tools can cause silently: hidden rows, and sequences that are behind their tables.
 struct TableChecks {
     /// For each table under row security, and each command whose rows a policy filters silently: whether any policy admits
     /// this role, whether the policies certainly show all rows, and whether the table is known to have rows.

@@ -1,5 +1,5 @@
 extension RedisLocks.Configuration {
-    /// Refuses what cannot work, whatever lock is asked for.
+    /// Checks the settings that apply to every lock.
     func check(nodes: Int) throws(LockError) {
         try require(
             maximumTTL >= Self.minimumTTL && maximumTTL <= .seconds(86_400),
@@ -51,8 +51,8 @@ extension RedisLocks.Configuration {
 
     /// How long a node does not vote after it may have forgotten what it granted; `nil` when the guard is off.
     ///
-    /// By then the longest lease has expired, even on a clock as slow as ``driftFactor`` allows. The two seconds more
-    /// cover the second by which lanes of tokens begin behind the clock, and clocks that differ by ``maximumClockSkew``.
+    /// By then the longest lease has expired, even on a clock as slow as ``driftFactor`` allows. Two seconds are added:
+    /// one because new lanes start a second behind the clock, and one for clocks that differ by ``maximumClockSkew``.
     package func guardTime(nodes: Int) -> Duration? {
         switch restartGuard {
         case .automatic where nodes == 1, .unsafeOff: nil
@@ -65,9 +65,9 @@ extension RedisLocks.Configuration {
     private static let guardMargin: Duration = .seconds(1)
     static let guardBeyondLeases: Duration = .seconds(1) + guardMargin
 
-    /// The settings of one lock, checked.
+    /// Derives and checks the settings of one lock.
     package func terms(names: [LockName], ttl requested: Duration?, nodes: Int) throws(LockError) -> LockTerms {
-        // Redis counts milliseconds: what it would cut off is cut off here, so that both sides mean the same ttl.
+        // Redis counts whole milliseconds, so the ttl is truncated here to be the same on both sides.
         let asked = requested ?? self.ttl
         try require(
             asked >= Self.minimumTTL && asked <= maximumTTL,
@@ -89,7 +89,7 @@ extension RedisLocks.Configuration {
             "`nodeTimeout` is \(nodeTimeout.inSeconds); with a ttl of \(ttl.inSeconds) it must be at least 1 ms and less than "
                 + "\(min(minimumValidity, ttl / 3).inSeconds) (the minimum validity and the renewal interval).", names)
         let earlyWarning = self.earlyWarning ?? ttl / 3
-        // A renewal is sent a third of the ttl after the last one, or a tenth of that later.
+        // A renewal is sent a third of the ttl after the last one, plus up to 10% jitter.
         let longestWarning = ttl - drift - ttl * 11 / 30
         try require(
             earlyWarning >= .zero && earlyWarning < longestWarning,
@@ -108,7 +108,7 @@ extension RedisLocks.Configuration {
         return LockTerms(names: names, times: times)
     }
 
-    /// Checks the names of one lock and sorts out duplicates.
+    /// Checks the names of one lock, and removes duplicates.
     func names(_ strings: [String], maximum: Int? = nil) throws(LockError) -> [LockName] {
         try require(!strings.isEmpty, "A lock needs at least one name.")
         try require(

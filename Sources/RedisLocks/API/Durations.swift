@@ -1,7 +1,7 @@
 extension Duration {
-    /// Whole milliseconds, rounded towards zero; the nearest number there is for what does not fit.
+    /// The duration in whole milliseconds, rounded towards zero and clamped to the range of `Int64`.
     package var milliseconds: Int64 {
-        // A division of 128 bits is dear.
+        // Avoid the expensive 128-bit division where possible.
         let nanoseconds = nanoseconds
         if nanoseconds >= 0, nanoseconds < .max { return nanoseconds / 1_000_000 }
         return Int64(clamping: attoseconds / 1_000_000_000_000_000)
@@ -13,7 +13,7 @@ extension Duration {
         return Double(seconds) + Double(attoseconds) / 1e18
     }
 
-    /// `1.234 s`, `12 ms`: for sentences.
+    /// The duration as text for messages, such as `1.234 s` or `12 ms`.
     package var inSeconds: String {
         let milliseconds = self.milliseconds
         if milliseconds < 1000 { return "\(milliseconds) ms" }

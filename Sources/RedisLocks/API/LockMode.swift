@@ -44,7 +44,7 @@ public struct LockMode: Sendable, Hashable {
     ///   - limit: the total number of permits, at most 1,000,000,000.
     /// - Returns: a mode that you pass as the `as:` argument.
     public static func permits(_ count: Int = 1, of limit: Int) -> LockMode {
-        // No number of permits may pass for `shared`.
+        // A semaphore's limit must not be mistaken for the special value that means `shared`.
         let limit = Int64(limit) == LockTicket.sharedLimit ? .max : Int64(limit)
         return LockMode(kind: .ticket(LockTicket(weight: Int64(count), limit: limit)))
     }

@@ -40,7 +40,7 @@ public struct LockNodes: Sendable, Hashable {
 
         /// The server's address without credentials, or the text `an invalid URL` if the URL cannot be parsed.
         public var description: String {
-            // Nobody knows where in a URL that makes no sense the password is.
+            // An invalid URL is not shown, because the password could be anywhere in it.
             (try? RedisURL(url)).map { "\($0)" } ?? "an invalid URL"
         }
 
@@ -53,7 +53,7 @@ public struct LockNodes: Sendable, Hashable {
 
     private enum Kind { case node, redlock, sentinel, cluster }
 
-    /// How many servers there may be.
+    /// The maximum number of servers.
     package static let maximumCount = 9
 
     /// Keeps locks on a single Redis master, which alone decides who gets a lock.
@@ -149,7 +149,7 @@ public struct LockNodes: Sendable, Hashable {
         LockNodes(nodes: nodes, kind: .redlock)
     }
 
-    /// Whether it is declared as a Cluster. A single server's URL may still turn out to be that of a Cluster.
+    /// Whether the user has declared a Cluster. A single server's URL may still turn out to be that of a Cluster.
     var isCluster: Bool { nodes.contains { (try? url(of: $0))?.topology == .cluster } }
 
     func url(of node: Node) throws(RedisError) -> RedisURL {
@@ -165,7 +165,7 @@ public struct LockNodes: Sendable, Hashable {
     /// Refuses a number of servers that cannot work. `NodeFactory` finds duplicates.
     package func check() throws(LockError) {
         guard !nodes.isEmpty else { throw LockError(.misconfigured, "No lock node was given; name at least one URL.") }
-        // A list that has shrunk to one would lose its restart guard without a word.
+        // A list that has shrunk to one server would silently lose its restart guard.
         guard kind != .redlock || nodes.count > 1 else {
             throw LockError(
                 .misconfigured, "A quorum of one server was asked for; name 2 to 9 of them, or use `.node` for one.")

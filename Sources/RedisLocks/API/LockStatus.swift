@@ -121,7 +121,7 @@ public struct LockStatus: Sendable, Hashable {
         /// Whether ``RedisLocks/RedisLocks/forgetLastRun(of:wait:)`` has made this occurrence due again.
         public let isForgotten: Bool
 
-        /// Reads what OCCURRENCE or FORGET RUN has stored.
+        /// Parses the record that the OCCURRENCE or FORGET RUN script has stored.
         package init?(record: String) {
             let words = record.split(separator: " ")
             guard words.count == 2, let instant = Int64(words[0]), instant < .max else { return nil }
@@ -129,7 +129,7 @@ public struct LockStatus: Sendable, Hashable {
             occurrence = isForgotten ? instant + 1 : instant
         }
 
-        /// Of what several nodes remember, the run that suppresses the most.
+        /// Among the records of several nodes, returns the one that marks the most occurrences as done.
         static func latest(of runs: [Run]) -> Run? {
             runs.max { ($0.occurrence, $0.isForgotten ? 0 : 1) < ($1.occurrence, $1.isForgotten ? 0 : 1) }
         }

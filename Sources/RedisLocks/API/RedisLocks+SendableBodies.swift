@@ -1,4 +1,5 @@
-// For references to these methods, and for users' protocols that name them. A call prefers the forms that take any body.
+// These overloads exist for method references, and for users' protocols that require them. An ordinary call prefers the
+// overloads that take any body.
 extension RedisLocks {
     /// Waits for a lock, runs a `Sendable` body while holding it, and releases it.
     ///

@@ -65,7 +65,7 @@ public final class RedisLocks: Service, Sendable {
             configuration: configuration, nodes: nodes.nodes.count, logger: logger, runtime: runtime)
     }
 
-    /// For tests: other nodes, another clock.
+    /// Creates a client whose nodes and clock come from `runtime`, for tests.
     package init(nodes: Int, configuration: Configuration, logger: Logger, runtime: LockRuntime) throws(LockError) {
         try configuration.check(nodes: nodes)
         maximumNamesPerLock = configuration.maximumNamesPerLock
@@ -82,7 +82,7 @@ public final class RedisLocks: Service, Sendable {
         }
     }
 
-    // MARK: Life
+    // MARK: Life cycle
 
     /// Creates a client, passes it to `body`, and shuts it down when `body` returns or throws.
     ///
@@ -161,7 +161,7 @@ public final class RedisLocks: Service, Sendable {
         } catch  where error.code == .quorumUnreachable {
             client.observer.log(.warning, "Lock nodes cannot be reached yet", ["error": "\(error)"])
         } catch  where error.code == .closed {
-            // By a shutdown that came before, or meanwhile.
+            // The client was shut down before or during `connect()`.
             return
         } catch {
             await shutdown()
@@ -437,7 +437,8 @@ public final class RedisLocks: Service, Sendable {
         try await acquireIfAvailable(Array(names), ttl: ttl)
     }
 
-    /// For stores that refuse a valid lease, because they have seen a greater token: later leases on its names get greater ones.
+    /// Gives later leases on these names tokens above `seen`. Call it when a store refuses a valid lease because it has
+    /// seen a greater token.
     package func raiseTokens(of lease: RedisLockLease, above seen: Int64) async {
         await Administrator(client: client).raiseTokens(of: lease.handle.grant, above: seen)
     }

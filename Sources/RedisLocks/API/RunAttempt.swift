@@ -32,7 +32,7 @@ public struct RunAttempt: Sendable, Hashable {
 }
 
 extension RunAttempt {
-    /// As the nodes store it. The holder's name comes last, because it may have spaces.
+    /// The attempt as the nodes store it. The holder's name comes last, because it may contain spaces.
     package var record: String {
         "\(occurrence) \(period?.milliseconds ?? 0) \(started) \(result.rawValue) \(holderName ?? "")"
     }
@@ -48,10 +48,11 @@ extension RunAttempt {
             holderName: words[4].isEmpty ? nil : words[4])
     }
 
-    /// How long the nodes keep it, in ms.
+    /// How long the nodes keep the record, in ms.
     package var retention: Int64 { Occurrence.retention(period: period?.milliseconds ?? 0) }
 
-    /// The latest that several nodes remember. Older versions record no attempts, so one from before `run` is outdated.
+    /// Returns the latest attempt that any node has. Older versions record no attempts, so one from before `run` is
+    /// outdated.
     static func latest(of attempts: [RunAttempt], since run: LockStatus.Run?) -> RunAttempt? {
         attempts.filter { $0.occurrence >= run?.occurrence ?? 0 }.max {
             ($0.started, $0.result == .unfinished ? 0 : 1) < ($1.started, $1.result == .unfinished ? 0 : 1)

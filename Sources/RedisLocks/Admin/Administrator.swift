@@ -1,7 +1,7 @@
 import Logging
 import Reactor
 
-/// What is asked of all nodes that is no part of taking a lock: for set-up, for operators, and for tokens that are behind.
+/// Performs the requests that are not part of taking a lock: set-up, operators' commands, and raising tokens.
 struct Administrator {
     let client: LockClient
 
@@ -21,7 +21,7 @@ struct Administrator {
             let records = try await poll.ask(boot, of: answering, within: connectTimeout).responses
             await beginQuarantine(at: zip(answering, records).filter { $1.needsNewBootRecord }.map(\.0))
         }
-        // What a minority lacks is told to the log by the nodes themselves.
+        // A failing minority is not an error, and those nodes log their own problems.
         guard let reports = tooFew(answers) else { return try await checkReplicas() }
         if areRefusals(answers) { throw .refusedByNodes(reports) }
         throw LockError(.quorumUnreachable, "Too few lock nodes can be reached; check that they run.", nodes: reports)
@@ -87,12 +87,12 @@ struct Administrator {
         }
     }
 
-    /// Raises the tokens of the lease's names above one that was seen, so that the next holder gets a greater one than
-    /// anybody had. Never down. The lease itself keeps its token, and is not passed on any more.
+    /// Raises the tokens of the lease's names above `seen`, so that the next holder gets a greater token than anybody
+    /// had. Tokens are never lowered. The lease itself keeps its token, and is no longer handed off.
     func raiseTokens(of grant: Grant, above seen: Int64) async {
         guard seen > grant.state.token, let terms = await client.engine.discardTokens(of: grant.id) else { return }
         let plan: (raise: TokenRaise, timeout: Duration)? = await client.engine.withNodes { [client] nodes, done in
-            // New tokens are never behind the clock; of several nodes, behind the median of their clocks.
+            // New tokens are never behind the node's clock, or behind the median clock if there are several nodes.
             let (clock, median) = (nodes.clocks.latestTime(at: client.now) ?? 0, nodes.clocks.time(at: client.now) ?? 0)
             let raise = TokenRaise(
                 seen: seen, next: client.quorum.size == 1 ? clock : median, clock: clock,
@@ -108,8 +108,8 @@ struct Administrator {
                 "A store has seen a fencing token far ahead of the clocks: correct its fence, or raise `maximumTokenLead`",
                 metadata)
         case (.to(let top), let timeout)?:
-            // It takes no name: one that is free again may have been somebody else's meanwhile.
-            // In a Cluster each name may have a sequence of its own; elsewhere all but the first are refused.
+            // These requests lock no name, because a name that is free again may have had another holder meanwhile. In
+            // a Cluster, each name may have its own sequence. A single server refuses all requests but the first.
             let requests: [NodeRequest] =
                 quorum.size == 1
                 ? terms.names.map { .raise($0, top: top) } : [.propose(namelessAcquire(top: top), for: terms.names)]
@@ -125,13 +125,13 @@ struct Administrator {
         }
     }
 
-    /// Otherwise the quarantine would begin with the next request for a lock, and that request would have to wait.
+    /// Starts the quarantine now. Otherwise it would begin with the next request for a lock, which would have to wait.
     private func beginQuarantine(at nodes: [Int]) async {
         guard guardTime != nil else { return }
         _ = try? await poll.ask(.acquire(namelessAcquire(top: 1)), of: nodes, within: connectTimeout)
     }
 
-    /// Takes no lock: it only renews a node's boot record, and begins or raises its lanes.
+    /// An acquire that takes no lock. It only renews a node's boot record, and creates or raises its lanes.
     private func namelessAcquire(top: Int64) -> AcquireRequest {
         var generator = SystemRandomNumberGenerator()
         return AcquireRequest(
@@ -140,8 +140,8 @@ struct Administrator {
 
     /// Why nothing may be initialized, given what the nodes know; `nil` when all of them are new.
     ///
-    /// Decided for all nodes together: if any of them has tokens, one without them has lost its data. And a node that
-    /// cannot be asked may be the one that has them.
+    /// The decision covers all nodes together. If any node has tokens, a node without tokens has lost its data. And a
+    /// node that cannot be asked may be the one that has tokens.
     private static func objection(to found: [NodeResponse]) -> ((String, NodeResponse) -> NodeInitialization)? {
         let key = found.lazy.compactMap { response -> String? in
             if case .reply(.holdsTokens(let key)) = response { key } else { nil }
@@ -155,10 +155,10 @@ struct Administrator {
         }
     }
 
-    /// All keys of a server may have to be looked at.
+    /// The timeout is long, because all keys of a server may have to be scanned.
     private static let initializationTimeout: Duration = .seconds(60)
 
-    /// What the nodes did, when so many failed that a majority has not answered.
+    /// Returns a report for each node if too many have failed for a majority, and `nil` otherwise.
     private func tooFew(_ answers: NodePoll.Answers) -> [NodeReport]? {
         guard quorum.isPrevented(by: answers.responses.count { $0.failure != nil }) else { return nil }
         return zip(answers.labels, answers.responses).map { NodeReport(node: $0, outcome: $1.failure?.outcome ?? .won) }
@@ -222,7 +222,7 @@ extension Inspection {
     /// is newer than the node's clock.
     fileprivate var needsNewRecord: Bool { since.map { $0 > now } ?? true }
 
-    /// What the node would say to an ACQUIRE now.
+    /// The remaining quarantine that the node would report to an ACQUIRE now.
     fileprivate func quarantine(guardTime: Duration) -> Duration? {
         guard let since, !needsNewRecord else { return guardTime }
         let left = guardTime - .milliseconds(now - since)

@@ -1,8 +1,8 @@
 /// Finds the locks that are held: scans the nodes for keys, and reads each key that could be a lock.
 struct LockLister {
-    /// A scan stops after half of this.
+    /// A scan stops after half of this time, so that it can still return what it has found.
     private static let scanTimeout: Duration = .seconds(60)
-    /// So many keys are read at once. Renewals share the connection, and wait behind them.
+    /// How many keys are read at once. Renewals share the connection, and have to wait behind the reads.
     private static let batch: Int = 200
 
     private let poll: NodePoll
@@ -34,7 +34,7 @@ struct LockLister {
         return list
     }
 
-    /// Returns the keys in the order of their bytes, but those that are only probably locks last.
+    /// Returns the keys in byte order, except that keys which may not be locks come last.
     private mutating func scan(for prefix: String) async throws(LockError) -> [LockName] {
         let answers = try await poll.askReachable(.scan(prefix: prefix), within: Self.scanTimeout)
         labels = answers.labels
@@ -77,7 +77,7 @@ struct LockLister {
     private mutating func ask(_ requests: [NodeRequest]) async throws(LockError) -> [[NodeResponse]] {
         let answers = try await poll.ask(each: requests, of: asked, within: timeout)
         for responses in answers {
-            // A key that this user may not read is no lock of this user.
+            // A key that this Redis user may not read cannot be one of its locks, so that failure is ignored.
             for case (let node, let failure?) in zip(asked, responses.map(\.failure))
             where failure.effect != .permanent || !failure.outcome.phrase.contains("access") {
                 note(failure.outcome, at: node)
@@ -93,9 +93,10 @@ struct LockLister {
 }
 
 extension HeldLock {
-    /// From the nodes that have the key; `nil` if it only looks like a queue's, or its holders have just gone.
+    /// Combines the answers of the nodes that have the key. Returns `nil` if the key only looks like a queue's gate, or
+    /// if the queue's holders have just left.
     fileprivate init?(_ name: String, at nodes: [(holding: Holding, queue: LockStatus.Queue?)]) {
-        // A minority may have been taken by somebody whose attempt fails.
+        // Use what most nodes report, because a failing attempt may have taken a minority of them.
         let groups = nodes.map { node in nodes.filter { $0.holding.kind == node.holding.kind } }
         guard let group = groups.max(by: { $0.count < $1.count }) else { return nil }
         let holding = group[0].holding

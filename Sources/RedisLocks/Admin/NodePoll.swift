@@ -3,15 +3,15 @@ import Reactor
 /// Asks several nodes at the same time, from a task, and waits for all their answers.
 struct NodePoll {
     struct Answers {
-        /// Of all nodes.
+        /// The addresses of all nodes.
         let labels: [String]
-        /// Of those that were asked, in their order.
+        /// The responses of the nodes that were asked, in that order.
         let responses: [NodeResponse]
     }
 
     let client: LockClient
 
-    /// Asks every node that can be reached; the others answer with why they cannot. To connect is not part of `limit`.
+    /// Asks every reachable node, and returns a failure for each of the others. `limit` excludes the time to connect.
     func askReachable(
         _ request: NodeRequest, within limit: Duration, for names: [String] = []
     ) async throws(LockError) -> Answers {
@@ -29,7 +29,7 @@ struct NodePoll {
         }
     }
 
-    /// Sends all requests at once. For each of them there are the answers of the nodes that were asked.
+    /// Sends all requests at once. Returns one array for each request, with the answers of the nodes in `asked`.
     func ask(each requests: [NodeRequest], of asked: [Int], within limit: Duration) async throws(LockError)
         -> [[NodeResponse]]
     {

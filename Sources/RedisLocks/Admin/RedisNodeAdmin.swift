@@ -18,7 +18,7 @@ struct RedisNodeAdmin {
 
     /// PTTL tells whether the key is there without showing its value, which is the owner's secret.
     func inspect(_ name: LockName, tokens: TokenStore?) {
-        // Only the handshake tells whether it is a cluster, and which process.
+        // Only the handshake reveals the server's run_id, and whether it is part of a Cluster.
         guard node.server.isKnown else { return connect { inspect(name, tokens: tokens) } }
         var pttl = RedisCommand(verb: "PTTL")
         pttl.append(bytes: name.bytes)
@@ -32,14 +32,15 @@ struct RedisNodeAdmin {
     private func inspection(in results: [Result<RedisValue, RedisError>], tokens: TokenStore?) -> NodeResponse {
         var values: [RedisValue] = []
         for (index, result) in results.enumerated() {
-            // XINFO replies with an error where there is no sequence yet. A lone node needs neither it nor HMGET for locks.
-            let complaint = tokens == .sequence ? (try? result.get())?.serverError : nil
-            if index == 1, let complaint, complaint.message.contains("no such key") || complaint.deniesCommand {
+            // XINFO fails if there is no sequence yet. XINFO and HMGET may also be denied, because locks on a single
+            // node need neither.
+            let serverError = tokens == .sequence ? (try? result.get())?.serverError : nil
+            if index == 1, let serverError, serverError.message.contains("no such key") || serverError.deniesCommand {
                 values.append(.null)
                 continue
             }
             // In a Cluster another shard may have the slot of the boot record.
-            if index == 2, let complaint, complaint.deniesCommand || Redirection(complaint) != nil {
+            if index == 2, let serverError, serverError.deniesCommand || Redirection(serverError) != nil {
                 values.append(.array([.null, .null, .null]))
                 continue
             }
@@ -106,9 +107,9 @@ struct RedisNodeAdmin {
         node.run(call, deadline: deadline, decode: ScriptReply.lastRun) { response, _ in completion(response) }
     }
 
-    /// Refused where the sequence is further already.
+    /// The server refuses this if the sequence has already reached `top`.
     func raiseSequence(of name: LockName, to top: Int64) {
-        // Only the handshake tells whether it is a Cluster, and so which key has the sequence.
+        // Only the handshake reveals whether the server is part of a Cluster, and so which key has the sequence.
         guard node.server.isKnown else { return connect { raiseSequence(of: name, to: top) } }
         let key = Keyspace.sequenceKey(of: name, isCluster: facts.isCluster)
         finish(with: RedisCommand("XADD", key, "MAXLEN", "0", Keyspace.sequenceID(of: top), "", "")) { value in
@@ -118,8 +119,8 @@ struct RedisNodeAdmin {
 
     /// Releases the lock with its present value as the owner value, whoever wrote that.
     ///
-    /// Not by a lone DEL: one that the network delivers late, after it was told as failed, would take the name from the next
-    /// holder.
+    /// A plain DEL would be unsafe. If the network delivered it after it was reported as failed, it would take the name
+    /// from the next holder.
     func breakLock(_ name: LockName, isAsking: Bool) {
         var get = RedisCommand(verb: "GET")
         get.append(bytes: name.bytes)
@@ -133,7 +134,7 @@ struct RedisNodeAdmin {
         }
     }
 
-    /// Stops when half of its time is over, so that there is an answer.
+    /// Stops halfway to the deadline, so that a partial result can still be returned in time.
     func scan(for prefix: String) {
         let escaped = prefix.unicodeScalars.map { "*?[]\\".unicodeScalars.contains($0) ? "\\\($0)" : String($0) }
         let end = node.reactor.now + (deadline - node.reactor.now) / 2
@@ -176,13 +177,13 @@ struct RedisNodeAdmin {
 
     /// Answers with a key that has fencing tokens, or with `pong`.
     func findTokens() {
-        // A shard of a Cluster may not have told its run_id yet.
+        // Connect first, because the run_id of a Cluster's shard may not be known yet.
         connect { scanForTokens(from: "0", of: facts.runID) { completion(.reply(.pong)) } }
     }
 
     /// Writes the boot record of a server that has never voted.
     func initialize(isForced: Bool) {
-        // The connection, and with it the run_id, must be there.
+        // Connect first, because the run_id comes from the handshake.
         connect {
             let runID = facts.runID
             if isForced { return writeBootRecord(of: runID) }
@@ -208,7 +209,7 @@ struct RedisNodeAdmin {
     }
 
     private func writeBootRecord(of runID: String) {
-        // It has no restart guard, and one slot for the record.
+        // A Cluster has no restart guard, and only one of its shards owns the boot record's slot.
         guard !facts.isCluster else { return completion(.reply(.initialized)) }
         // Should the server restart right now, the record names a process that is gone, and the node abstains.
         finish(with: RedisCommand("HSET", Keyspace.bootKey, "rid", runID, "since", "0")) { value in
@@ -218,10 +219,10 @@ struct RedisNodeAdmin {
 
     // MARK: Commands
 
-    /// A whole scan has a long time, which a server that is away must not use up.
+    /// The deadline for one command, so that an unresponsive server does not use up the long timeout of a whole scan.
     private var stepDeadline: Instant { min(deadline, node.reactor.now + node.connectionConfiguration.connectTimeout) }
 
-    /// Goes on once there has been a handshake, or answers with why there was none.
+    /// Calls `next` once there has been a handshake, or `completion` with the failure.
     private func connect(then next: @escaping () -> Void) {
         node.connection.submit(RedisCommand("PING"), deadline: stepDeadline) { result in
             let response = node.response(to: result, ScriptReply.ping)
@@ -229,11 +230,11 @@ struct RedisNodeAdmin {
         }
     }
 
-    /// Goes on with the next cursor and the keys, or answers with why there are none.
+    /// Calls `next` with the next cursor and the page's keys, or `completion` with the failure.
     private func scanPage(
         at cursor: String, matching pattern: String, then next: @escaping (String, [RedisValue]) -> Void
     ) {
-        // A page may have a few more keys than were asked for, and a reply may have 1,024.
+        // A page may have a few more keys than COUNT asks for, and a reply may have at most 1,024 elements.
         let scan = RedisCommand("SCAN", cursor, "MATCH", pattern, "COUNT", "800")
         node.connection.submit(scan, deadline: stepDeadline) { result in
             let response = node.response(to: result) { _ in .pong }

@@ -63,7 +63,8 @@ final class RequestBatcher {
     // MARK: Collecting
 
     private func add(_ member: RequestBatch.Member) {
-        // Releases leave first. So an acquire may follow a pending release of its name, and nothing else may follow anything.
+        // Releases are sent first, so an acquire stays behind a pending release of its name. Any other two requests for
+        // one name need a flush between them to keep their order.
         let mustFollow = batches.contains {
             ($0.kind != .release || member.kind == .release) && $0.contains(member.name)
         }
@@ -134,7 +135,7 @@ final class RequestBatcher {
                 continue
             }
             node.checkRole(after: response)
-            // One reading of the clock is told once.
+            // The batch has one clock reading, so only the first response reports it.
             member.completion(response, reading.take())
         }
     }
@@ -143,7 +144,7 @@ final class RequestBatcher {
         node.sendAlone(member.request, isAsking: false, deadline: member.deadline, completion: member.completion)
     }
 
-    // MARK: Evidence
+    // MARK: Probing
 
     private func probe(for member: RequestBatch.Member) {
         guard connection.health == .ready else { return }
@@ -157,7 +158,7 @@ final class RequestBatcher {
         let probe = ShardingProbe(runID: facts.runID, name: member.name)
         // Where SCRIPT LOAD is refused, the scripts are sent by EVAL.
         let loads = RequestBatch.scripts(isGuarded: isGuarded).map(\.loadCommand)
-        // With the member's deadline, so that a silent connection is replaced no later than without the probe.
+        // Use the member's deadline, so that a silent connection is replaced no later than without the probe.
         connection.submit(loads + probe.commands, deadline: member.deadline) {
             [self, generation = connection.generation] in
             guard case .probing = state, generation == connection.generation else { return }

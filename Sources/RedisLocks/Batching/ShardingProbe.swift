@@ -5,7 +5,8 @@ import Hiredis
 /// A sharding proxy sends a script to the server of its first key. A batch would then lock its other names on the wrong server, without
 /// an error. The handshake proves nothing, because a proxy may forward commands without keys to any one shard.
 struct ShardingProbe {
-    /// One for each sixteenth of a Cluster's slots. They are fixed, because random keys would one day all meet on one shard.
+    /// One key for each sixteenth of a Cluster's slots. The keys are fixed, because random ones would occasionally all
+    /// land on one shard.
     static let keys: [String] = [
         "bde5c099", "a6eb8c9e", "1a1afe87", "77330bdb", "1cfb10f6", "c6a53877", "4164d839", "87b0b125", "bd69fe29",
         "9f767c45", "f1446bea", "cb91ce37", "d76d4330", "377b9aa2", "b0c11fde", "ec1d7da0",
@@ -17,7 +18,7 @@ struct ShardingProbe {
     let name: LockName
 
     var commands: [RedisCommand] {
-        // A batch takes names without reading them. A user who cannot read them could not release them.
+        // Check the permission for GET. A batch acquires names without it, but the user could not release them.
         [RedisCommand("GET", Keyspace.probeKey)]
             + (Self.keys + [name.string]).map { RedisCommand("EVAL", LockScripts.runID, "1", $0) }
     }

@@ -1,13 +1,13 @@
 import Reactor
 import Synchronization
 
-/// Locks sets of names for callers that batch their work, and whose sets overlap in ever different ways.
+/// Locks sets of names for callers that batch their work, and whose sets overlap in constantly changing ways.
 ///
-/// A set that waits keeps its free names from others, or it could starve. That would spread the delay of one blocked name to
-/// all the others. So a set waits in short rounds, and stops keeping names when one holder has outlasted a round.
+/// A waiting set claims its free names, or it could starve. But that would spread the delay of one blocked name to all
+/// the others. So a set waits in short rounds, and stops claiming names when one holder has outlasted a round.
 package final class BatchLocks: Sendable {
     package static let maximumNames: Int = 128
-    /// Longer than a live process keeps the lease of a stalled batch.
+    /// This exceeds the time for which a live process keeps the lease of a stalled batch.
     private static let longestFirstRound: Duration = .milliseconds(600)
     private static let rounds: ClosedRange<Duration> = .milliseconds(100) ... .milliseconds(1_600)
 
@@ -31,7 +31,7 @@ package final class BatchLocks: Sendable {
         return keys.indices.filter { found.contains(keys[$0]) }
     }
 
-    /// Takes a lock that only saves work. Returns `nil` if it is blocked, or is not granted in time.
+    /// Takes a lock that is needed only for efficiency. Returns `nil` if it is blocked, or is not granted in time.
     package func takeTurn(_ name: String, wait: Wait) async -> Lease? {
         guard let names = try? [LockName(name)], await blocked.filter(names).isEmpty else { return nil }
         let holders: BlockedNames.Holders = await blocked.holders(of: names)
@@ -51,7 +51,7 @@ package final class BatchLocks: Sendable {
     ) async throws {
         let scope: LeaseScope =
             switch (waitsForBlocked, wait.budget, names.count) {
-            // A caller who has only this attempt takes a free name even if it is kept for somebody.
+            // A caller who has only this attempt takes a free name even if another waiter has claimed it.
             case (true, .zero, _): try await acquire(names, wait: .zero, .standard)
             case (true, _, 1), (false, .zero, _): try await acquire(names, wait: wait.budget, .honours)
             default: try await acquireInRounds(names, wait: wait.budget, waitsForBlocked: waitsForBlocked)
@@ -80,7 +80,7 @@ package final class BatchLocks: Sendable {
                 if client.configuration.waitsOutPauses, client.now > roundEnd { end = end + (client.now - roundEnd) }
                 guard client.now < end else {
                     guard waitsForBlocked, error.code == .waitTimedOut else { throw error }
-                    // The names may be free, and only kept for another set.
+                    // The names may be free but claimed by another set, so try once more and ignore claims.
                     guard let scope = try? await acquire(names, wait: .zero, .standard) else { throw error }
                     return scope
                 }
@@ -90,7 +90,8 @@ package final class BatchLocks: Sendable {
                 while let name = await blocked.filter(keys).first {
                     guard waitsForBlocked, client.now < end else { throw error }
                     await release(try await acquire([name.string], wait: end - client.now, .honours).granted)
-                    // Many sets have waited for the names of a killed process, and all need time to take their turns now.
+                    // Restart the wait once. Many sets may have waited for the names of a killed process, and all need
+                    // time to take their turns now.
                     if !wasBlocked { end = client.now + wait }
                     wasBlocked = true
                 }

@@ -1,4 +1,4 @@
-/// Which locks the current task holds through `withLock`: asking for one of them again would wait for itself.
+/// The locks that the current task holds through `withLock`. Asking for one of them again would deadlock.
 enum HeldLocks {
     struct Held: Sendable {
         let client: ObjectIdentifier
@@ -7,7 +7,7 @@ enum HeldLocks {
 
     @TaskLocal static var held: [Held] = []
 
-    /// What a body under this lease holds.
+    /// Returns the locks that a body under this lease holds.
     @inline(never)  // See `TaskCanceller.run`.
     static func adding(_ lease: Lease) -> [Held] {
         let client = lease.handle.client
@@ -15,7 +15,7 @@ enum HeldLocks {
         // Drops ended leases: otherwise a chain of tasks, each started in the body of the last, would collect them all.
         if !all.isEmpty {
             let (own, now) = (ObjectIdentifier(client), client.now)
-            // Other clients may have another clock, in tests: by ours, their leases would seem over, and so be lost.
+            // In tests, other clients may have another clock. Checking their leases against ours could expire them.
             all.removeAll { $0.client == own ? $0.state.status(at: now) != .held : $0.state.hasEnded }
         }
         all.append(Held(client: ObjectIdentifier(client), state: lease.state))

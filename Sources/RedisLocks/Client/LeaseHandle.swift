@@ -1,9 +1,10 @@
 import Synchronization
 
-/// What all copies of a ``Lease`` share. When the last one goes without a release, the names are given back all the same.
+/// The state that all copies of a ``Lease`` share. If the last copy is dropped without a release, this releases the
+/// lock.
 final class LeaseHandle: Sendable {
     let grant: Grant
-    /// It lives as long as its leases do.
+    /// Keeps the client alive for as long as the lease exists.
     let client: LockClient
     private let isReleased = Atomic(false)
 
@@ -15,7 +16,8 @@ final class LeaseHandle: Sendable {
     deinit {
         guard !isReleased.load(ordering: .relaxed) else { return }
         client.engine.abandon(grant)
-        // A client that ended on the reactor's thread would close before that has arrived, and nobody would report it.
+        // Keep the client alive until the engine has handled `abandon`. A client that is deinitialized on the reactor's
+        // thread would close first, and the dropped lease would not be reported.
         client.engine.runtime.reactor.execute { [client] in withExtendedLifetime(client) {} }
     }
 
@@ -25,7 +27,7 @@ final class LeaseHandle: Sendable {
         return result
     }
 
-    /// `nil` if another call has released it.
+    /// Returns `nil` if another call has already released the lease.
     func release(_ mode: ReleaseMode) async -> ReleaseResult? {
         if isReleased.exchange(true, ordering: .relaxed) { return nil }
         return await client.release(grant, mode)

@@ -1,11 +1,11 @@
 /// Runs a body under a lock: acquires, cancels the body if the lease is lost, and releases.
 ///
-/// Not isolated: the caller's actor is needed for the body alone, so a busy one does not delay the release.
+/// The scope is not isolated. Only the body needs the caller's actor, so a busy actor does not delay the release.
 struct LeaseScope {
     let client: LockClient
     let request: LockRequest
     let mode: ReleaseMode
-    /// Whether a lock that somebody else holds is no error: then the body does not run.
+    /// Whether to skip the body, instead of throwing, if somebody else holds the lock.
     var mayBeHeld = false
     /// Set if the caller has waited for the lock itself.
     var granted: Lease?
@@ -39,7 +39,7 @@ struct LeaseScope {
         }
         var bodyError: (any Error)?
         do {
-            // In a child task, so that a loss cancels the body and not its caller.
+            // Run the body in a child task, so that a loss cancels the body and not its caller.
             try await withThrowingDiscardingTaskGroup { group in
                 group.addTaskOnThisThread {
                     try await HeldLocks.$held.withValue(HeldLocks.adding(lease)) {
@@ -52,7 +52,7 @@ struct LeaseScope {
         }
         // A body may have released the lease itself; there is nothing left to do then.
         if case .lost(let reason) = await lease.handle.release(mode) {
-            throw LockError.lostLease(lease, reason, bodyError: bodyError.flatMap { besidesLoss($0, of: lease) })
+            throw LockError.lostLease(lease, reason, bodyError: bodyError.flatMap { unlessDueToLoss($0, of: lease) })
         }
         if let bodyError { throw markAsThrownByBody(bodyError) }
     }
@@ -60,17 +60,17 @@ struct LeaseScope {
     @inline(never)  // See `TaskCanceller.run`.
     private func markAsThrownByBody(_ error: any Error) -> any Error { (error as? LockError)?.thrownByBody ?? error }
 
-    /// Cancellation is what the loss does to a body, and the body may have noticed the loss itself: neither is an error of its own.
-    private func besidesLoss(_ error: any Error, of lease: Lease) -> (any Error)? {
+    /// A loss cancels the body, and the body may also notice the loss itself. Neither counts as the body's own error.
+    private func unlessDueToLoss(_ error: any Error, of lease: Lease) -> (any Error)? {
         if error is CancellationError { return nil }
-        guard let told = error as? LockError else { return error }
-        let isLoss = told.code.leaseLossReason != nil && told.names == lease.names
-        return isLoss || told.code == .cancelled ? nil : error
+        guard let lockError = error as? LockError else { return error }
+        let isLoss = lockError.code.leaseLossReason != nil && lockError.names == lease.names
+        return isLoss || lockError.code == .cancelled ? nil : error
     }
 }
 
 extension ThrowingDiscardingTaskGroup {
-    /// Begins at once on the thread of the parent, where the runtime can do that: no other thread wakes up for it.
+    /// Starts the task at once on the parent's thread if the runtime supports that, which avoids waking another thread.
     fileprivate mutating func addTaskOnThisThread(_ body: sending @escaping @isolated(any) () async throws -> Void) {
         if #available(macOS 26, iOS 26, watchOS 26, tvOS 26, visionOS 26, *) {
             return addImmediateTask(operation: body)
@@ -80,6 +80,6 @@ extension ThrowingDiscardingTaskGroup {
 }
 
 extension LockError {
-    /// Untyped throws say "cancelled" the way the rest of the language does.
+    /// The error for an API with untyped throws, where Swift's convention for cancellation is `CancellationError`.
     var asUntyped: any Error { code == .cancelled ? CancellationError() : self }
 }

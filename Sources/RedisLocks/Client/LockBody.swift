@@ -1,4 +1,4 @@
-/// A caller's body, on its way to a child task.
+/// Carries a caller's body to a child task.
 ///
 /// Guard: the caller is suspended while the child has it, and the child runs it on the caller's isolation.
 final class LockBody: @unchecked Sendable {
@@ -14,6 +14,6 @@ final class LockBody: @unchecked Sendable {
 
     func run(under lease: Lease, on isolation: isolated (any Actor)?) async throws { try await closure?(lease) }
 
-    /// The runtime may let go of the child's captures after it has ended, which would count as an escape of the closure.
+    /// Drops the closure. The runtime may keep the child task's captures after its end, which would count as an escape.
     func forget() { closure = nil }
 }

@@ -2,20 +2,20 @@ import Logging
 import Reactor
 import Synchronization
 
-/// The tasks' side of the engine: it suspends them, and tells the observer. ``RedisLocks`` and its leases share it, and
-/// the last of them to go closes the connections and stops the thread.
+/// Suspends tasks while the engine handles their requests, and reports the results to the observer. ``RedisLocks`` and
+/// its leases share this object, which closes the connections and stops the thread when the last of them is gone.
 final class LockClient: Sendable {
     let engine: LockEngine
     let configuration: RedisLocks.Configuration
     let quorum: Quorum
     let observer: LockObserver
-    /// Those of a request that names no ttl.
+    /// The times for a request that specifies no ttl.
     private let defaultTimes: LockTimes
     /// Set only where the servers can pause.
     private let waitsOutPauses: Bool
     private let isShutDown = Atomic(false)
-    /// For the thread sanitizer. The runtime orders the engine's writes before the reads of a task that is resumed, but
-    /// where the answer comes before the task has suspended, the sanitizer does not see how.
+    /// Exists only for the thread sanitizer. The runtime orders the engine's writes before the reads of a resumed task,
+    /// but the sanitizer misses that ordering if the answer comes before the task has suspended.
     private let hasAnswered = Atomic(false)
 
     init(configuration: RedisLocks.Configuration, nodes: Int, logger: Logger, runtime: LockRuntime) throws(LockError) {
@@ -33,7 +33,7 @@ final class LockClient: Sendable {
         let (engine, observer) = (engine, observer)
         engine.runtime.reactor.execute {
             engine.assumeIsolated { $0.closeNow() }
-            // Behind the report on a lease that was thrown away together with the client.
+            // Finish only now, so that a lease that was dropped together with the client is still reported.
             observer.finish()
         }
         if engine.runtime.endsReactor { engine.runtime.reactor.stop() }
@@ -48,7 +48,7 @@ final class LockClient: Sendable {
         observer.finish()
     }
 
-    /// What the current task asks for.
+    /// Checks the arguments, and builds a request for the current task.
     @inline(never)  // See `TaskCanceller.run`.
     func request(
         _ strings: [String], as mode: LockMode = .exclusive, ttl: Duration?, wait: Wait?, hasBody: Bool,
@@ -97,7 +97,7 @@ final class LockClient: Sendable {
         }
     }
 
-    /// `nil` when somebody else holds it.
+    /// Returns `nil` if somebody else holds the lock.
     func acquireIfAvailable(_ names: [String], as mode: LockMode = .exclusive, ttl: Duration?) async throws(LockError)
         -> Lease?
     {
@@ -122,7 +122,8 @@ final class LockClient: Sendable {
         return result
     }
 
-    /// Reads first. An outage then leaves the handle untouched, and a spent handle is refused even during a pause.
+    /// Reads the lock before resuming it, so that an outage leaves the handle untouched, and a spent handle is refused
+    /// even during a pause.
     @inline(never)
     private func findAndResume(_ request: LockRequest) async -> AcquireResult {
         var request: LockRequest = request
@@ -166,7 +167,7 @@ final class LockClient: Sendable {
         return try await suspend(as: id) { engine.leader(of: name, question, id: id, completion: $0) }.get()
     }
 
-    /// For a request that ends when its task is cancelled.
+    /// Suspends until the request is answered, and cancels the request if the task is cancelled.
     private func suspend<Answer: Sendable>(
         as id: LockRequest.ID, _ ask: (@escaping @Sendable (Answer) -> Void) -> Void
     ) async -> Answer {
@@ -185,9 +186,9 @@ final class LockClient: Sendable {
         await suspend { engine.detach(grant, wait: wait?.budget, completion: $0) }
     }
 
-    /// Not cancellable, and bounded in time.
+    /// A release cannot be cancelled, and takes a bounded time.
     func release(_ grant: Grant, _ mode: ReleaseMode) async -> ReleaseResult {
-        // An answer that is not waited for is reported by the engine.
+        // The engine itself reports the result of a pipelined release.
         guard let answer = await suspend({ engine.release(grant, mode, completion: $0) }) else { return .released }
         return observe(answer, of: grant)
     }
@@ -205,7 +206,7 @@ final class LockClient: Sendable {
         defer { _ = hasAnswered.load(ordering: .acquiring) }
         return await withUnsafeContinuation { continuation in
             ask { answer in
-                // An exchange, not a store, which would break the ordering with answers from other threads.
+                // Use an exchange, because a store would break the ordering with answers from other threads.
                 _ = self.hasAnswered.exchange(true, ordering: .acquiringAndReleasing)
                 continuation.resume(returning: answer)
             }

@@ -1,21 +1,22 @@
 import Reactor
 
-/// What a lock client stands on: production uses the Reactor for everything, tests replace the clock and the nodes.
+/// The dependencies of a lock client. Production uses the reactor for everything; tests replace the clock and the
+/// nodes.
 package struct LockRuntime: Sendable {
-    /// Where the engine and its nodes live.
+    /// The reactor on which the engine and its nodes run.
     package var reactor: Reactor
-    /// Whether it is stopped with the client: not where several clients live on it.
+    /// Whether the reactor stops with the client. This is `false` if several clients share it.
     package var endsReactor = true
-    /// How requests get to the engine and answers back; must run them on `reactor`.
+    /// Schedules requests to the engine and their answers. It must run them on `reactor`.
     package var turns: any TurnScheduler
     /// The clock and timers; must run its actions on `reactor`.
     package var timers: any TimerScheduler
     /// Makes the nodes; called once, on `reactor`.
     package var makeNodes: @Sendable () -> [any LockNode]
-    /// Where bodies are cancelled, which runs their cancellation handlers; `nil` for the global pool and a thread of
-    /// our own. Never the reactor in production; tests use it, to know when it has happened.
+    /// The executor that cancels bodies, and so runs their cancellation handlers; `nil` for the global pool and a
+    /// thread of our own. Only tests may use the reactor here, which lets them know when a cancellation has happened.
     package var cancellationExecutor: (any TaskExecutor)?
-    /// Makes the source of owner values and jitter: the system's, which nobody can predict; in simulations a seeded one.
+    /// Makes the random generator for owner values and jitter. It is unpredictable, except in seeded simulations.
     package var makeGenerator: @Sendable () -> any RandomNumberGenerator
     /// Milliseconds since 1970, by which periodic jobs name their occurrences.
     package var wallClock: @Sendable () -> Int64 = { Platform.wallClockMilliseconds }
@@ -23,10 +24,10 @@ package struct LockRuntime: Sendable {
     package var hasRivals = true
     /// Whether the nodes are under the failover guard.
     package var hasFailoverGuard = false
-    /// Whether grants tell how each node did: for metrics, and for tests.
+    /// Whether a grant includes each node's outcome and latency, for metrics and tests.
     package var timesNodes = true
-    /// Whether anybody hears of what goes well in the background: renewals, and releases that nobody waits for. There may be
-    /// thousands a second, and each would wake a thread.
+    /// Whether successful renewals and pipelined releases are reported. There may be thousands a second, and each
+    /// report would wake a thread.
     package var tellsOfSuccess = true
 
     package init(

@@ -13,7 +13,7 @@ struct PauseTolerantWait {
     func run(_ wait: (LockRequest) async -> AcquireResult) async -> AcquireResult {
         let budget = request.budgetEnd - request.started
         var onPause = onPause
-        // A wait tells of a pause only at its end, so one attempt comes first.
+        // A wait reveals a pause only when it ends, so make a single attempt first to call `onPause` early.
         if onPause != nil {
             let first = await wait(repeated(waiting: .zero))
             guard case .failed(let error) = first, error.code.isRetryable else { return first }
@@ -34,7 +34,7 @@ struct PauseTolerantWait {
     private func repeated(waiting budget: Duration) -> LockRequest {
         var next = engine.request(request.terms, wait: budget, hasBody: request.hasBody, holding: request.held)
         next.onPosition = request.onPosition
-        // A prolonged wait must not keep free names for the length of a pause.
+        // A prolonged wait must not claim free names for the length of a pause.
         if request.claimPolicy != .standard { next.claimPolicy = .honours }
         return next
     }

@@ -21,7 +21,7 @@ struct PeriodicJob {
         occurrence = Occurrence(name: try LockName(name), instant: instant, period: period?.milliseconds ?? 86_400_000)
     }
 
-    /// The period in which the caller's clock is now.
+    /// Chooses the occurrence whose period contains the current time on the caller's clock.
     init(_ name: String, period: Duration, offset: Duration, in client: LockClient) throws(LockError) {
         guard (.seconds(1)...Self.longestPeriod).contains(period) else {
             throw LockError(
@@ -40,7 +40,7 @@ struct PeriodicJob {
         let wait = wait ?? (guarantee == .untilDone ? .milliseconds(occurrence.period) : .zero)
         let request = try client.request([occurrence.name.string], ttl: ttl, wait: wait, hasBody: true)
         let scope = LeaseScope(client: client, request: request, mode: .confirmed, mayBeHeld: true)
-        // Thrown inside the scope, it would count as an error of the job, which has not run.
+        // This error is thrown after the scope. Inside, it would count as an error of the job, which has not run.
         var recordError: LockError?
         let outcome: RunOutcome<Result>? = try await scope.runIfGranted(isolation: isolation) { lease in
             do throws(LockError) {
@@ -86,7 +86,8 @@ struct PeriodicJob {
         return result
     }
 
-    /// It is only for operators, so it may fail. Without the lease, it could overwrite the attempt of the next holder.
+    /// Records an attempt, and ignores failures because only operators need the record. It is written only under a
+    /// valid lease, or it could overwrite the attempt of the next holder.
     private func record(_ attempt: RunAttempt, under lease: Lease, _ times: LockTimes) async {
         guard lease.isValid else { return }
         _ = await askAll(.lastAttempt(occurrence.name, writing: attempt), times)
@@ -130,7 +131,7 @@ struct PeriodicJob {
         client.configuration.onUnexplainedSkip?(warning)
     }
 
-    /// The work is done, so a failure is not the caller's: an error would invite a repetition.
+    /// Only logs a failure. The work is done, and an error would invite the caller to repeat it.
     private func recordSuccess(_ lease: Lease, _ times: LockTimes) async {
         do {
             _ = try await isDue(recording: true, lease, times)
@@ -139,7 +140,8 @@ struct PeriodicJob {
         }
     }
 
-    /// Asks for up to a ttl, under the same claim: only the answer may have been lost.
+    /// Retries for up to one ttl. All requests carry the same claim, because one may have succeeded but lost its
+    /// answer.
     private func isDue(recording: Bool, _ lease: Lease, _ times: LockTimes) async throws(LockError) -> Bool {
         var occurrence = occurrence
         var generator = SystemRandomNumberGenerator()
@@ -154,12 +156,13 @@ struct PeriodicJob {
             failures += 1
             let pause = BackOff.delay(failures: failures, hint: nil, using: &generator)
             paused += pause
-            // Not by the engine's timers, which end with the client.
+            // Do not use the engine's timers, which stop when the client shuts down.
             try? await Task.sleep(for: pause)
         }
     }
 
-    /// Due only if a majority says so, and no node knows better: the others may have forgotten.
+    /// An occurrence is due only if a majority says so and no node has it as done, because the others may have lost
+    /// data.
     private func ask(_ occurrence: Occurrence, _ times: LockTimes) async throws(LockError) -> Bool {
         let name = occurrence.name.string
         guard let answers = await askAll(.occurrence(occurrence), times) else { throw .closedClient([name]) }

@@ -14,7 +14,7 @@ struct SkippedRun {
     /// A caller that waits less may have lost the race to one that has not yet recorded its start.
     private static let timeToRecord: Duration = .seconds(1)
 
-    /// Whether only an unfinished attempt speaks for the skip.
+    /// Whether the only justification for the skip is an unfinished attempt.
     var reliesOnAttempt: Bool { lastAttempt?.occurrence == occurrence && lastAttempt?.result == .unfinished && !isDone }
 
     private var isDone: Bool { lastRun?.occurrence == occurrence && lastRun?.isForgotten == false }

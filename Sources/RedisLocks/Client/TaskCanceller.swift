@@ -14,7 +14,7 @@ final class TaskCanceller: Sendable {
 
     private let target: Mutex<Target?>
     private let isCancelled = Atomic(false)
-    /// Where the user's handlers run that a cancellation calls; `nil` for the pool.
+    /// The executor for the user's cancellation handlers; `nil` for the global pool.
     private let executor: (any TaskExecutor)?
 
     private init(_ task: UnsafeCurrentTask, on executor: (any TaskExecutor)?) {
@@ -40,13 +40,13 @@ final class TaskCanceller: Sendable {
         }
     }
 
-    /// The lease was lost. Cancelling runs the handlers of the user's code, which must not happen on the Reactor.
+    /// Cancels the body on another thread, because the user's cancellation handlers must not run on the reactor.
     func leaseWasLost() {
         if let executor {
             Task(executorPreference: executor) { self.cancel() }
         } else {
-            // Both, and the first one wins: bodies that compute may keep all threads of the pool busy until they are
-            // cancelled, and another body's cancellation handler may keep our thread busy.
+            // Use both the pool and our own thread, whichever is first. CPU-bound bodies may occupy the whole pool
+            // until they are cancelled, and another body's cancellation handler may block our thread.
             Task.detached { self.cancel() }
             CancellationThread.shared.run { self.cancel() }
         }
@@ -63,7 +63,7 @@ final class TaskCanceller: Sendable {
     }
 }
 
-/// One thread that is there while there are bodies to be cancelled.
+/// A thread that exists only while there are bodies to cancel.
 private final class CancellationThread: Sendable {
     static let shared = CancellationThread()
 
@@ -80,7 +80,7 @@ private final class CancellationThread: Sendable {
             defer { fields.isRunning = true }
             return !fields.isRunning
         }
-        // Without a thread it is left to the pool.
+        // If the thread cannot be started, the task on the global pool still cancels the body.
         guard mustStart, Platform.startThread(toBlockIn: { self.drain() }) != 0 else { return }
         fields.withLock { $0 = Fields() }
     }

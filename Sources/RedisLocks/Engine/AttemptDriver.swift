@@ -3,7 +3,7 @@ import Reactor
 /// Performs what one ``AcquireRound`` decides, until the last node has answered.
 final class AttemptDriver {
     enum Event {
-        /// An answer as it counts, in time or late, unless the attempt has succeeded.
+        /// A node's vote. Late votes are reported, too, unless the attempt has succeeded.
         case vote(NodeResponse, node: Int)
         case askedAgain
         case granted(tokens: ClosedRange<Int64>, deadline: Instant)
@@ -13,7 +13,7 @@ final class AttemptDriver {
     private(set) var round: AcquireRound
     /// What the nodes were asked last.
     private(set) var request: AcquireRequest
-    /// How long each node took to answer that, where anybody wants to know.
+    /// How long each node took to answer `request`. Empty unless ``LockRuntime/timesNodes`` is set.
     private(set) var latencies: [Int: Duration] = [:]
     /// Whether a node has said that tickets have the name.
     private(set) var hasMetQueue = false
@@ -44,10 +44,10 @@ final class AttemptDriver {
         send(took: .zero)
     }
 
-    /// Another waiter goes on with it.
+    /// Changes the end of the wait, for example when another waiter takes over the attempt.
     func continues(until budgetEnd: Instant) { round.budgetEnd = budgetEnd }
 
-    /// The release goes behind the acquire on the same connection, so nothing of the attempt stays.
+    /// The release follows the acquire on the same connection, so the attempt leaves no key behind.
     func abandon(isClosing: Bool = false) {
         context.reset(&timer)
         round.abandon(absences: context.nodes.health.absences, isClosing: isClosing).forEach(release)
@@ -101,7 +101,8 @@ final class AttemptDriver {
             tell(.granted(tokens: max(top - request.block + 1, 1)...top, deadline: deadline))
         case .refused(let refusal):
             if let instant = nextRound?(refusal) { return reopen(at: instant) }
-            // A ticket whose attempts fail for other reasons leaves, so that it blocks nobody. It keeps its number.
+            // A ticket stays queued only if other clients were in the way. After any other failure, it leaves so that
+            // it blocks nobody, but keeps its number.
             if refusal.isDueToOthers, var ticket = terms.kind.ticket, ticket.mayWait {
                 ticket.yields = true
                 terms = terms.with(kind: .ticket(ticket))

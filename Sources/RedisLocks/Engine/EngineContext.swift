@@ -1,6 +1,6 @@
 import Reactor
 
-/// What the drivers of one engine share. Like them, it belongs to the reactor.
+/// The state that the drivers of one engine share. Like them, it is used only on the reactor.
 final class EngineContext {
     let runtime: LockRuntime
     let configuration: RedisLocks.Configuration

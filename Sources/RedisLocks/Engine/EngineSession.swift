@@ -1,6 +1,6 @@
 import Reactor
 
-/// The drivers of an engine that has been used, and what they tell one another.
+/// Owns an engine's drivers, and routes events between them. It is created when the engine is first used.
 final class EngineSession {
     let context: EngineContext
     let waiters: WaiterDriver
@@ -54,7 +54,7 @@ final class EngineSession {
         handles.cancel(id)
     }
 
-    /// Returns the result if no node is waited for; otherwise `later` gets it.
+    /// Returns the result if it is known without waiting for the nodes. Otherwise `later` receives it.
     func release(_ id: LockRequest.ID, later: @escaping (ReleaseResult) -> Void) -> ReleaseResult? {
         guard let terms = leases.terms(of: id) else { return .notHeld }
         if waiters.handOff(from: id, terms) { return .released }
@@ -66,7 +66,7 @@ final class EngineSession {
 
     func detach(_ id: LockRequest.ID) -> DetachResult {
         let result = leases.detach(id)
-        // Those next in line ask the nodes, which refuse them.
+        // The next waiters in line now ask the nodes, which refuse them while the detached lock exists.
         if case .detached = result { waiters.holderLost(id) }
         return result
     }
@@ -81,7 +81,8 @@ final class EngineSession {
         }
     }
 
-    /// A delayed repair would bring the handle back after its use. So the lock is resumed once, and gets another handle.
+    /// Resumes the lock once to give it another handle. A delayed repair could make the old one work again after its
+    /// use.
     private func replace(
         _ owner: OwnerID, of holder: LockRequest, until end: Instant, completion: @escaping (DetachResult) -> Void
     ) {

@@ -4,9 +4,9 @@ import Reactor
 final class LeaseDriver {
     private final class Lease {
         var machine: LeaseStateMachine
-        /// What won it. A repair asks the same.
+        /// The request that won the lease. A repair sends it again.
         let request: AcquireRequest
-        /// The present holder, and what that one sees.
+        /// The current holder, and the state that it sees.
         var holder: LockRequest
         var shared: LeaseState
         var timer: TimerID?
@@ -21,12 +21,12 @@ final class LeaseDriver {
         }
     }
 
-    /// Told who has lost the names.
+    /// Called with the id of a holder that has lost its lease.
     var onLoss: (LockRequest.ID) -> Void = { _ in }
 
     private let context: EngineContext
     private let origin: Instant
-    /// By their holders, until these let go.
+    /// The leases by the id of their holder. Even a lost lease stays here until its holder releases it.
     private var leases: [LockRequest.ID: Lease] = [:]
     private var onEmpty: (() -> Void)?
     private var nodes: NodeGroup { context.nodes }
@@ -107,7 +107,7 @@ final class LeaseDriver {
         let timer: TimerID = context.runtime.timers.schedule(at: end) { lease.onRepaired.take()?() }
         lease.onRepaired = { [context] in
             context.runtime.timers.cancel(timer)
-            // Not within the call that has ended the lease.
+            // Defer the completion, so that it does not run inside the call that has ended the lease.
             context.runtime.turns.afterTurn(completion)
         }
         drive(lease) { $0.repairAll(at: $1) }
@@ -131,7 +131,7 @@ final class LeaseDriver {
         return lease
     }
 
-    /// All leases are lost. Those with a body keep their keys until it ends.
+    /// Marks all leases as lost. A lease with a body keeps its keys until the body ends.
     func close() {
         for (id, lease) in leases.sorted(by: { $0.key < $1.key }) {
             lose(lease, .shutdown)
@@ -174,7 +174,7 @@ final class LeaseDriver {
         case .warn(let remaining): lease.shared.warn(remaining: remaining)
         case .renew(let renewal, let deadline): renew(lease, as: renewal, by: deadline)
         case .extended(let deadline, let lag, let took):
-            // Its holder, on another thread, may just have seen it expire.
+            // The holder, on another thread, may just have seen the lease expire.
             guard lease.shared.extend(to: deadline) else { return lose(lease, .expired) }
             guard context.runtime.tellsOfSuccess else { return }
             context.report(.renewed(names: terms.nameStrings, lag: lag, took: took))

@@ -1,17 +1,17 @@
 import Reactor
 import Synchronization
 
-/// Where tasks hand their requests over to the reactor. It owns the client's life cycle.
+/// Passes the tasks' requests to the reactor, and owns the client's life cycle.
 ///
-/// Everything between a request and its answer happens on the reactor: fan-out, replies, timers, renewal. Nothing of the
-/// user's runs here. A task is answered when the turn's writes are done: who hears of a release that is not waited for,
-/// or of a cancelled wait, may end the process.
+/// Everything between a request and its answer happens on the reactor: fan-out, replies, timers, renewal. No user code
+/// runs here. A task is answered only after the turn's writes are done, because it may exit the process right after a
+/// pipelined release or a cancelled wait.
 package actor LockEngine {
     private enum State {
-        /// No node has been made.
+        /// The nodes have not been created yet.
         case new
         case running(EngineSession)
-        /// With the further callers of ``close()``, which must not stop the thread meanwhile.
+        /// The continuations are further callers of ``close()``. They wait, so that they do not stop the thread early.
         case closing(EngineSession, [CheckedContinuation<Void, Never>])
         case closed
     }
@@ -83,19 +83,20 @@ package actor LockEngine {
         submit(.leader(name, question, id, completion))
     }
 
-    /// Ends the wait of a request that has been handed in and not been answered.
+    /// Cancels a request that was submitted and has not been answered yet.
     package nonisolated func cancel(_ id: LockRequest.ID) { submit(.cancel(id)) }
 
-    /// Gives the names back, or passes them on, in bounded time.
+    /// Releases the lease or hands it off, in bounded time.
     ///
-    /// A `.pipelined` release is answered when it is written: with `nil` if the nodes' answer will be reported instead.
+    /// A `.pipelined` release completes as soon as it is written. Its result is `nil` if the nodes' answer is
+    /// outstanding, and will go to `report` instead.
     package nonisolated func release(
         _ grant: Grant, _ mode: ReleaseMode = .confirmed, completion: @escaping @Sendable (ReleaseResult?) -> Void
     ) {
         submit(.release(grant.id, grant.state, began: grant.began, mode, completion))
     }
 
-    /// Ends the lease in this process. It is repaired first for up to `wait`; without that, nothing is sent.
+    /// Ends the lease in this process, after repairing it for up to `wait`. If `wait` is `nil`, nothing is sent.
     package nonisolated func detach(
         _ grant: Grant, wait: Duration? = nil, completion: @escaping @Sendable (DetachResult) -> Void
     ) {
@@ -154,7 +155,7 @@ package actor LockEngine {
         }
     }
 
-    /// Returns the result if no node is waited for; otherwise it is reported later.
+    /// Returns the result if it is known without waiting for the nodes. Otherwise it is reported later.
     private func releaseUnawaited(_ id: LockRequest.ID, names: [LockName], held: Duration) -> ReleaseResult? {
         guard let session else { return .notHeld }
         return session.release(id) { [report, tellsOfSuccess = runtime.tellsOfSuccess] result in
@@ -164,13 +165,13 @@ package actor LockEngine {
 
     // MARK: The nodes, for operators
 
-    /// Runs `ask`, which must answer once; `nil` when the client is closing.
+    /// Runs `ask`, which must call its callback exactly once. Returns `nil` if the client is closing.
     func withNodes<Value: Sendable>(_ ask: @Sendable (NodeGroup, @escaping (Value) -> Void) -> Void) async -> Value? {
         guard let nodes = open()?.context.nodes else { return nil }
         return await withCheckedContinuation { continuation in ask(nodes) { continuation.resume(returning: $0) } }
     }
 
-    /// The lease is not passed on any more. Returns its terms if it is held.
+    /// Prevents further hand-offs of the lease. Returns its terms if it is held.
     func discardTokens(of id: LockRequest.ID) -> LockTerms? { session?.leases.discardTokens(of: id) }
 
     /// The lease under which a task of this process has the name now, if one has it.
@@ -178,7 +179,7 @@ package actor LockEngine {
         session?.leases.held(on: name)
     }
 
-    /// For a test bed that gets a second client.
+    /// Tells the engine that other clients may compete with it. A test bed calls this when it gets a second client.
     package func expectRivals() { open()?.waiters.expectRivals() }
 
     // MARK: Life cycle
@@ -190,7 +191,7 @@ package actor LockEngine {
         }
     }
 
-    /// `nil` when no new requests are taken.
+    /// Returns the session, which is created on first use; `nil` if the engine is closing or closed.
     private func open() -> EngineSession? {
         switch state {
         case .running(let session): return session
@@ -201,7 +202,7 @@ package actor LockEngine {
         return session
     }
 
-    /// Refuses new requests, ends what is held, and closes the connections when all of it has been said.
+    /// Refuses new requests, ends all leases, and closes the connections after the releases have been sent.
     ///
     /// Bodies are cancelled and given ``RedisLocks/Configuration/shutdownGrace`` to end. The keys of those that do not
     /// are left to expire, because the body may still be working under them.
@@ -218,7 +219,7 @@ package actor LockEngine {
         state = .closed
     }
 
-    /// Like ``close()``, for an owner that cannot wait: what can be sent in this turn is sent.
+    /// Like ``close()``, for a caller that cannot wait. It sends what it can in this turn of the reactor.
     func closeNow() {
         if case .closing = state { return }
         beginClosing()?.context.nodes.close(deadline: runtime.timers.now + .milliseconds(100)) {}

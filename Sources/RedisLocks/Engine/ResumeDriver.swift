@@ -74,7 +74,7 @@ final class ResumeDriver {
         let error: LockError = error(of: takeover, after: refusal)
         guard error.code == .quorumUnreachable || error.code == .fencingUnavailable else { return nil }
         if let pause = error.remainingPause, let expiry = takeover.request.expiry, !takeover.mayBeSpent {
-            // The caller should learn this while it can still release the lock.
+            // Fail now if the pause will outlast the lock, so that the caller can still release it.
             guard context.now + pause < expiry else { return nil }
         }
         let end: Instant = takeover.request.budgetEnd

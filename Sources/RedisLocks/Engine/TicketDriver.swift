@@ -4,7 +4,7 @@ import Reactor
 final class TicketDriver {
     private final class Waiter {
         var machine: TicketStateMachine
-        /// The same in all its attempts: it names the ticket.
+        /// The owner value identifies the ticket, so it is the same in all attempts.
         let owner: OwnerID
         let completion: (AcquireResult) -> Void
         let onDecline: () -> Void
@@ -47,7 +47,7 @@ final class TicketDriver {
         waiters[id].map { ($0.machine.diagnosis, $0.attempt?.round.firstSent) }
     }
 
-    // MARK: Coming and going
+    // MARK: Adding and removing waiters
 
     /// `onDecline` is called in place of `completion` for a plain lock that the queue does not take.
     func admit(
@@ -67,7 +67,7 @@ final class TicketDriver {
 
     func close() {
         byName = [:]
-        // From the back, so that no ticket is admitted only to leave.
+        // Withdraw the newest tickets first, so that no ticket is admitted only to leave.
         for waiter in inOrder.reversed() {
             waiter.attempt.take()?.abandon(isClosing: true)
             fail(waiter, .closedClient(waiter.terms.nameStrings))
@@ -115,7 +115,7 @@ final class TicketDriver {
         }
     }
 
-    /// One request is enough: it admits all whose turn it is, and wakes them.
+    /// Notifies only the oldest waiter, because one request admits and wakes all tickets whose turn it is.
     private func nameChanged(_ name: LockName, at node: Int) {
         guard let first = byName[name]?.min().flatMap({ waiters[$0] }) else { return }
         note(.changed(node: node), for: first)
@@ -140,7 +140,8 @@ final class TicketDriver {
         }
     }
 
-    /// Several nodes must sort alike, so the client chooses. A lone node does it itself, unless the ticket arrived earlier.
+    /// Chooses a ticket's number, because several nodes must sort their queues alike. Returns 0 to let a single node
+    /// choose, unless the ticket needs its place from an earlier `arrival`.
     private func nextNumber(for arrival: Instant?) -> Int64 {
         if let arrival, let time = nodes.clocks.latestTime(at: arrival) { return time }
         guard nodes.quorum.size > 1, let time = nodes.clocks.latestTime(at: context.now) else { return 0 }
@@ -151,7 +152,7 @@ final class TicketDriver {
     private func handle(_ event: AttemptDriver.Event, for waiter: Waiter) {
         switch (event, waiter.attempt) {
         case (.vote(let vote, let node), _) where waiters[waiter.id] !== waiter:
-            // A request that had to be sent again may have come behind the leave.
+            // A request that had to be sent again may have arrived after the ticket was withdrawn.
             if vote.mayKeepTicket, waiter.terms.kind.ticket?.mayWait == true { leave(waiter, at: node) }
         case (.vote(let vote, let node), _): note(.vote(vote, node: node), for: waiter)
         case (.askedAgain, _): break

@@ -1,23 +1,23 @@
 import Reactor
 
-/// What a task gets with the names.
+/// What a task receives when it has acquired a lock.
 package struct Grant: Sendable {
-    /// That of its request; the lease is released by it.
+    /// The id of the request, which also identifies the lease when it is released.
     package let id: LockRequest.ID
     package let state: LeaseState
-    /// When the names were taken, or passed on.
+    /// When the lease was granted or handed off.
     let began: Instant
     package let waited: Duration
     package var attempts = 0
-    /// How many times several nodes were asked again, for later tokens.
+    /// How many times the attempt had to ask the nodes again with a greater token.
     package var tokenRounds = 0
-    /// Empty where nobody wants to know (``LockRuntime/timesNodes``).
+    /// Empty unless ``LockRuntime/timesNodes`` is set.
     package var nodes: [NodeTiming] = []
-    /// The previous holder in this process, if it passed the lease on: then no node was asked.
+    /// The previous holder in this process, if the lease was handed off without a request to the nodes.
     package var predecessor: LockRequest.ID?
 }
 
-/// How one node did in the attempt that succeeded: for metrics.
+/// One node's outcome and latency in the successful attempt, for metrics.
 package struct NodeTiming: Sendable {
     package let report: NodeReport
     package let latency: Duration?
@@ -25,19 +25,19 @@ package struct NodeTiming: Sendable {
 
 package enum ReleaseResult: Sendable, Equatable {
     case released
-    /// It was released before.
+    /// The lease was already released.
     case notHeld
-    /// It had been lost before the release.
+    /// The lease was lost before the release.
     case lost(LeaseLossReason)
-    /// No answer in time: the names expire by themselves.
+    /// Too few nodes confirmed the release in time. The keys will expire by themselves.
     case unknown([NodeReport])
 }
 
 package enum DetachResult: Sendable {
     case detached(LockHandle)
-    /// It was released, detached or lost before.
+    /// The lease was already released, detached or lost.
     case ended
-    /// It is still held. The reason completes "The lease cannot be detached, because ...".
+    /// The lease is still held. The reason completes "The lease cannot be detached, because ...".
     case refused(reason: String)
     /// The lock could not be kept, and was released.
     case failed(LockError)

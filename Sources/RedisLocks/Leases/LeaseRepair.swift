@@ -1,13 +1,13 @@
 import Reactor
 
-/// Which nodes lack a lease, and when it is written to them.
+/// Tracks which nodes lack a lease, and decides when to write it to them.
 ///
 /// A bare majority does not survive the loss of a node. Some nodes did not grant the lease because they were late,
 /// failed, or had the key of another client's failed attempt; others restart while it is held. A repair always follows
 /// a renewal: only a majority that still says yes shows that nobody else has had the names since. A retry relies on that
 /// same renewal, so it comes soon after it, and never once the next has begun.
 struct LeaseRepair {
-    /// Not at once: a lease that is given back soon shall cost nothing more.
+    /// The first repair is delayed, so that a lease that is released soon costs no extra requests.
     private static let delay: Duration = .milliseconds(100)
     private static let mostEarlyRenewals = 3
     private static let mostRetries: Int = 3
@@ -15,7 +15,7 @@ struct LeaseRepair {
     /// When to renew early, for the nodes that have never had the lease.
     private(set) var nextRenewal: Instant?
     private var earlyRenewals = 0
-    /// The nodes that did not grant the names when the majority did, until they have.
+    /// The nodes that were not part of the original majority, and have not granted the lease since.
     private var missing: NodeSet = []
     private var underWay: NodeSet = []
     /// When to repeat the repairs that have met another client's key since the last renewal.
@@ -27,7 +27,7 @@ struct LeaseRepair {
 
     /// Whether a node was sent the lease again although an earlier acquire may still reach it.
     private(set) var mayWriteTwice: Bool = false
-    /// While the holder waits to detach the lease, the nodes that are known neither to have it nor to be out of order.
+    /// While the holder waits to detach the lease, the nodes that have neither confirmed it nor failed.
     private var awaited: NodeSet = []
 
     var isUnderWay: Bool { !underWay.isEmpty }
@@ -40,21 +40,21 @@ struct LeaseRepair {
         nextRenewal = now
     }
 
-    /// The node has the lease, or cannot take it now.
+    /// Call this when the node has the lease, or cannot accept it now.
     mutating func stopExpecting(_ node: Int) { awaited.remove(node) }
 
     /// The nodes that no acquire has reached, so that there is nothing to release.
     var unreached: NodeSet { NodeSet(unanswered.compactMap { $0.value == .notApplied ? $0.key : nil }) }
 
-    /// Whether an acquire may lie unread at the node.
+    /// Whether an acquire may still be waiting, unread, in the node's socket.
     func mayGrantLater(_ node: Int) -> Bool { unanswered[node] == .ambiguous }
 
-    /// The node has not voted for the lease.
+    /// Records that the node has not voted for the lease.
     mutating func missed(_ node: Int, _ outcome: NodeReport.Outcome, effect: NodeFailure.Effect?) {
         if let effect { unanswered[node] = effect }
         if mayGrantLater(node), underWay.contains(node) { mayWriteTwice = true }
         switch outcome {
-        // It may well grant the same a moment later.
+        // The node may well grant the same request a moment later.
         case .heldByOther, .timedOut, .unreachable: missing.insert(node)
         case .won, .refused, .quarantined, .clockSkewed, .unreplicated, .notNeeded: break
         }
@@ -67,7 +67,7 @@ struct LeaseRepair {
         nextRenewal = now + base * Double.random(in: 0.5...1.5, using: &generator)
     }
 
-    /// Whether a renewal is due for the missing nodes. Counts as making it.
+    /// Returns whether an early renewal is due for the missing nodes, and if so, counts it as sent.
     mutating func takeRenewal(at now: Instant) -> Bool {
         guard let due = nextRenewal, now >= due else { return false }
         nextRenewal = nil
@@ -76,7 +76,7 @@ struct LeaseRepair {
         return true
     }
 
-    /// Any renewal finds the nodes that lack the lease.
+    /// Cancels the planned renewal and retries, because every renewal finds the nodes that lack the lease.
     mutating func renewalBegan() {
         nextRenewal = nil
         nextRetry = nil
@@ -84,7 +84,7 @@ struct LeaseRepair {
         retries = 0
     }
 
-    /// Another client's key was in the way of a repair.
+    /// Schedules a retry of a repair that another client's key has blocked.
     ///
     /// A renewal wakes the waiters, whose attempts take the free node for a moment. They would be in the way after
     /// every renewal, so the repair is repeated without a new one.
@@ -94,7 +94,7 @@ struct LeaseRepair {
         nextRetry = nextRetry ?? now + BackOff.delay(failures: retries + 1, hint: nil, using: &generator)
     }
 
-    /// The nodes whose repair is due again. Counts as making it.
+    /// Returns the nodes whose repair is due again, and counts the retry as sent.
     mutating func takeRetries(at now: Instant) -> [Int] {
         guard let due = nextRetry, now >= due else { return [] }
         nextRetry = nil
@@ -103,7 +103,7 @@ struct LeaseRepair {
         return contested
     }
 
-    /// Returns whether to send the acquire: not while another is under way.
+    /// Returns whether to send the acquire, which is `false` while another is under way to that node.
     mutating func begin(at node: Int) -> Bool {
         guard !underWay.contains(node) else { return false }
         underWay.insert(node)

@@ -14,11 +14,11 @@ package final class LeaseState: Sendable {
     private struct Fields {
         var status = Status.held
         var deadline: Instant
-        /// Somebody was told that the deadline has passed: no renewal may take that back.
+        /// Whether a caller has seen the lease as expired. After that, no renewal may make it valid again.
         var wasSeenExpired = false
         var nextObserver: UInt64 = 0
         var observers: [Observer] = []
-        /// Of the holder's body.
+        /// Cancels the holder's body when the lease is lost.
         var canceller: TaskCanceller?
         /// What the nodes answered to a renewal that failed after the last success.
         var failedRenewal: [NodeReport] = []
@@ -53,13 +53,13 @@ package final class LeaseState: Sendable {
 
     var failedRenewal: [NodeReport] { fields.withLock { $0.failedRenewal } }
 
-    /// Whether its end was noted. Asks no clock.
+    /// Whether the end of the lease was recorded. This does not check the deadline.
     var hasEnded: Bool { fields.withLock { $0.status != .held } }
 
     // MARK: For the engine
 
-    /// Returns whether it counts: an answer that came in time may be booked too late, when the holder has been told of the
-    /// loss already.
+    /// Returns whether the lease was extended. A renewal that was confirmed in time may still get here too late, after
+    /// the holder has seen the lease expire.
     package func extend(to deadline: Instant) -> Bool {
         let observers = fields.withLock { fields -> [Observer]? in
             guard fields.status == .held, !fields.wasSeenExpired else { return nil }
@@ -72,7 +72,8 @@ package final class LeaseState: Sendable {
         return true
     }
 
-    /// The last renewals have too little time for an answer, so their timeouts do not replace a cause.
+    /// Records why a renewal failed. Timeouts do not replace an earlier cause, because the last renewals before the
+    /// deadline have too little time for an answer.
     func renewalFailed(_ reports: [NodeReport]) {
         let tellsCause = reports.contains { $0.outcome != .timedOut && $0.outcome != .notNeeded }
         fields.withLock { if tellsCause || $0.failedRenewal.isEmpty { $0.failedRenewal = reports } }
@@ -82,7 +83,7 @@ package final class LeaseState: Sendable {
         for observer in fields.withLock({ $0.observers }) { observer.tell(.atRisk(remaining: remaining)) }
     }
 
-    /// Ends the lease, once: a lost lease stays lost. Observers hear of it and are forgotten.
+    /// Ends the lease, and notifies and removes its observers. Later calls do nothing, so a lost lease stays lost.
     package func end(_ status: Status) {
         let (observers, canceller) = fields.withLock { fields -> ([Observer], TaskCanceller?) in
             guard fields.status == .held else { return ([], nil) }
@@ -101,7 +102,7 @@ package final class LeaseState: Sendable {
 
     /// Calls `observer` for every event and with `nil` at the end, on whatever thread it happens; it must be quick.
     ///
-    /// A lease that has ended is told at once, in the same way. Returns what ``removeObserver(_:)`` needs.
+    /// If the lease has already ended, `observer` is called at once. Returns the id for ``removeObserver(_:)``.
     @inline(never)  // See `TaskCanceller.run`.
     package func addObserver(_ observer: @escaping @Sendable (LeaseEvent?) -> Void) -> UInt64 {
         let (id, status) = fields.withLock { fields in
@@ -119,7 +120,7 @@ package final class LeaseState: Sendable {
         return id
     }
 
-    /// Who cancels the holder's body when the lease is lost: at once if it is.
+    /// Sets what cancels the holder's body on a loss. If the lease is already lost, the body is cancelled at once.
     @inline(never)
     func setCanceller(_ canceller: TaskCanceller?) {
         let status = fields.withLock { fields in

@@ -5,26 +5,28 @@ struct LeaseStateMachine {
     enum State: Equatable {
         case held
         case renewing(ExtendRound)
-        /// For good. Its keys stay until the holder, which may still be winding down, lets go.
+        /// A loss is final. The keys stay until the holder, which may still be winding down, releases the lease.
         case lost(LeaseLossReason)
         case releasing(ReleaseRound)
-        /// Its holder has detached it, or has let go after it was lost.
+        /// The holder has detached the lease, or has released it after it was lost.
         case abandoned
     }
 
     enum Action: Equatable {
         case warn(remaining: Duration)
-        /// Ask all nodes to extend it. Their answers name `renewal`, and are of no use after `deadline`.
+        /// Ask all nodes to extend the lease. Pass `renewal` back with their answers, which are useless after
+        /// `deadline`.
         case renew(renewal: Int, deadline: Instant)
         /// `lag`: how late the renewal was sent, compared with its plan.
         case extended(to: Instant, lag: Duration, took: Duration)
         case renewalFailed([NodeReport.Outcome?], times: Int)
-        /// Acquire it again at this node, under the same owner value: later requests follow on the same connection.
+        /// Acquire the lease again at this node, under the same owner value. Later requests follow on the same
+        /// connection.
         case repair(Int)
-        /// The node had forgotten it, and has it again.
+        /// The node had lost the lease, and has it again.
         case repaired(Int)
         case lost(LeaseLossReason)
-        /// It is not valid any more. That comes before any node can grant the names to others.
+        /// Mark the lease as invalid for its holder. This must happen before any node can grant the names to others.
         case invalidate
         case release(Int)
         case releaseInBackground(Int, mayGrantLater: Bool)
@@ -35,9 +37,9 @@ struct LeaseStateMachine {
     private(set) var deadline: Instant
     /// The latest deadline that the present holder's maximum hold allows.
     private(set) var latestDeadline: Instant?
-    /// The present holder's. The block has more, up to `lastToken`.
+    /// The current holder's fencing token. The tokens up to `lastToken` are reserved for hand-offs.
     private(set) var token: Int64
-    /// When the present deadline was decided upon.
+    /// When a majority last granted or renewed the lease.
     private(set) var lastConfirmed: Instant
 
     private let terms: LockTerms
@@ -73,7 +75,7 @@ struct LeaseStateMachine {
         repair.plan(terms.times, at: now, using: &generator)
     }
 
-    /// What the present holder looks at, from any thread.
+    /// Creates the state that the current holder may read from any thread.
     func stateForHolder() -> LeaseState {
         LeaseState(names: terms.names, token: token, deadline: deadline, latestDeadline: latestDeadline)
     }
@@ -121,7 +123,7 @@ struct LeaseStateMachine {
 
     private var expiry: LeaseLossReason { deadline == latestDeadline ? .maximumHold : .expired }
 
-    /// Nothing comes of it if the lease has ended before.
+    /// Does nothing if the lease has already ended.
     mutating func lose(_ reason: LeaseLossReason) -> [Action] {
         guard !hasEnded else { return [] }
         state = .lost(reason)
@@ -130,7 +132,7 @@ struct LeaseStateMachine {
 
     // MARK: Renewal
 
-    /// `isSteady`: whether the node's clock has run with ours since ``lastConfirmed``.
+    /// - Parameter isSteady: whether the node's clock has kept pace with ours since ``lastConfirmed``.
     mutating func extendAnswered(
         renewal: Int, by node: Int, with response: NodeResponse, isSteady: Bool, at now: Instant,
         using generator: inout some RandomNumberGenerator
@@ -138,7 +140,7 @@ struct LeaseStateMachine {
         if response != .reply(.notOurs) { repair.stopExpecting(node) }
         guard renewal == self.renewal, isLive(at: now) else { return [] }
         guard case .renewing(var round) = state else {
-            // A node that was slow to say no to a renewal that succeeded.
+            // A late answer to a successful renewal may still show that the node needs a repair.
             return failures == 0 && response == .reply(.notOurs) ? beginRepair(at: [node]) : []
         }
         switch round.answered(by: node, with: response, isSteady: isSteady, at: now) {
@@ -155,7 +157,7 @@ struct LeaseStateMachine {
         case .failed:
             state = .held
             failures += 1
-            // The less is left, the more often: nodes that are back in time must be asked in time.
+            // Retry more often as the deadline nears, so that nodes that recover in time are also asked in time.
             let patience = max((deadline - now) / 8, BackOff.shortest)
             nextRenewal = now + min(BackOff.delay(failures: failures, hint: nil, using: &generator), patience)
             return [.renewalFailed(round.outcomes, times: failures)]
@@ -164,8 +166,9 @@ struct LeaseStateMachine {
         }
     }
 
-    /// A third of the ttl later, a tenth more or less, so that a fleet that started together does not renew together.
-    /// Then back to a grid, so that one process's renewals share a write, and those who wait for the names wake once.
+    /// Schedules a renewal after a third of the ttl, with 10% jitter, so that a fleet that started together does not
+    /// renew together. The time is rounded down to a grid, so that one process's renewals share a write and wake the
+    /// waiters only once.
     private mutating func planRenewal(after instant: Instant, using generator: inout some RandomNumberGenerator) {
         let interval = terms.times.renewalInterval.nanoseconds
         let delay = interval - interval / 10 + Int64(generator.next() % UInt64(interval / 5))
@@ -178,14 +181,14 @@ struct LeaseStateMachine {
         _ outcome: NodeReport.Outcome, at now: Instant, using generator: inout some RandomNumberGenerator
     ) {
         guard case .quarantined(let remaining) = outcome else { return }
-        // All leases of all processes wait for the same instant.
+        // Add jitter, because the quarantine ends at the same instant for all leases of all processes.
         let spread = Duration.milliseconds(Int64.random(in: 1...100, using: &generator))
         nextRenewal = min(nextRenewal, now + remaining + spread)
     }
 
     // MARK: Repair
 
-    /// Its holder waits for all nodes to have it.
+    /// Starts to write the lease to all nodes that lack it, for a holder that waits to detach it.
     mutating func repairAll(at now: Instant) -> [Action] {
         guard quorum.size > 1, !hasEnded else { return [] }
         repair.expectAll(of: quorum, at: now)
@@ -205,25 +208,26 @@ struct LeaseStateMachine {
             return response.acquireOutcome == .won ? releaseInBackground(at: [node]) : []
         }
         renewAfterQuarantine(response.acquireOutcome, at: now, using: &generator)
-        // Only while the last renewal is one that has succeeded.
+        // A retry relies on the latest renewal, so that renewal must have succeeded.
         if case .heldByOther = response.acquireOutcome, state == .held, failures == 0 {
             repair.planRetry(of: node, at: now, using: &generator)
         }
         return hadForgotten ? [.repaired(node)] : []
     }
 
-    /// A node that the grant did not wait for has answered. `wasRepeated`: an earlier request may have reached it.
+    /// Handles an answer that arrived after the grant. `wasRepeated` means that an earlier request may have reached the
+    /// node.
     mutating func acquireAnswered(
         by node: Int, with response: NodeResponse, wasRepeated: Bool, at now: Instant,
         using generator: inout some RandomNumberGenerator
     ) -> [Action] {
         let outcome = response.acquireOutcome
         guard outcome != .won else {
-            // A server that did not know the script was sent it again, behind the release.
+            // If the server did not know the script, the acquire was sent again and arrived after the release.
             guard case .releasing(let round) = state, round.confirmed.contains(node) else { return [] }
             return [.releaseInBackground(node, mayGrantLater: false)]
         }
-        // Even if the lease has ended: this decides whether the node gets a release.
+        // Record this even if the lease has ended, because it decides whether the node gets a release.
         repair.missed(node, outcome, effect: response.failure.map { wasRepeated ? .ambiguous : $0.effect })
         renewAfterQuarantine(outcome, at: now, using: &generator)
         repair.plan(terms.times, at: now, using: &generator)
@@ -232,7 +236,7 @@ struct LeaseStateMachine {
 
     // MARK: Hand-off
 
-    /// Requests that are under way concern the present holder, so none is passed on before their answers.
+    /// A lease is not handed off during a renewal or a repair, because those requests concern the current holder.
     func mayHandOff(at now: Instant) -> Bool {
         state == .held && !repair.isUnderWay && token < lastToken
             && deadline - now > terms.times.minimumValidity
@@ -246,12 +250,12 @@ struct LeaseStateMachine {
         hasWarned = false
     }
 
-    /// A store has seen a greater token than those of the block.
+    /// Prevents further hand-offs, because a store has seen a greater token than the reserved ones.
     mutating func discardTokens() { lastToken = token }
 
     // MARK: Release
 
-    /// Its holder lets go. `absences`: why each node did not answer the last time it was asked; `nil` where it did.
+    /// - Parameter absences: why each node did not answer the last time it was asked; `nil` where it did.
     mutating func release(absences: [NodeReport.Outcome?], at now: Instant) -> [Action] {
         switch state {
         case .held where now < deadline, .renewing where now < deadline:
@@ -259,7 +263,7 @@ struct LeaseStateMachine {
             state = .releasing(round)
             return actions(for: round.requests, after: [.invalidate])
         case .held, .renewing:
-            // The loss lets the next in line ask, which must come behind the release.
+            // Report the loss last. It starts the next waiter's attempt, which must be sent after the release.
             state = .abandoned
             return releaseInBackground(at: quorum.nodes) + [.lost(expiry)]
         case .lost:
@@ -269,7 +273,7 @@ struct LeaseStateMachine {
         }
     }
 
-    /// Its keys stay on the nodes, for whoever resumes it.
+    /// Ends the lease in this process, but leaves its keys on the nodes so that it can be resumed.
     mutating func detach() -> [Action] {
         guard !hasEnded else { impossible("is detached") }
         state = .abandoned

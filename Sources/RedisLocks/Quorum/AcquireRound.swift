@@ -10,9 +10,9 @@ package struct AcquireRound {
         case voting
         /// The nodes will be asked again, because a lone node's answer was lost, or because the attempt was reopened.
         case awaitingResend
-        /// Nodes that were not waited for may still answer.
+        /// A majority has granted the names. The remaining nodes may still answer.
         case granted
-        /// Refused or given up. What a node still grants is released.
+        /// The attempt was refused or abandoned. Any grant that still arrives is released.
         case failed
     }
 
@@ -20,7 +20,7 @@ package struct AcquireRound {
         case wait
         /// Call ``restart(at:)`` and ask all nodes once more, as the same owner.
         case askAgain
-        /// The same after a back-off, which ends by `limit`.
+        /// Like `askAgain`, but after a back-off that ends no later than `limit`.
         case askLater(failures: Int, limit: Instant)
         case granted(top: Int64, deadline: Instant)
         /// Call ``abandon(absences:isClosing:)``.
@@ -31,49 +31,50 @@ package struct AcquireRound {
     }
 
     package enum Refusal: Equatable {
-        /// Others hold it. `hint`: the shortest time after which a majority may be free, if known.
+        /// Others hold the lock. `hint` is the shortest time after which a majority may be free, if known.
         case contended(hint: Duration?)
         case unreachable
         case misconfigured
         case fencingUnavailable
-        /// Granted, but with too little validity left.
+        /// The lease was granted, but with too little validity left.
         case late
-        /// Not asked: the answers of a majority would come too late.
+        /// No node was asked, because the answers of a majority would come too late.
         case tooFar(roundTrip: Duration)
 
         /// Whether other clients were in the way, and nothing has failed.
         var isDueToOthers: Bool { if case .contended = self { true } else { self == .fencingUnavailable } }
     }
 
-    /// A node that may have our owner value.
+    /// A release to send to a node that may have our owner value.
     package struct Release: Equatable {
         package let node: Int
-        /// The request may lie unread in the socket of a server that stands still.
+        /// Whether the acquire may still be waiting, unread, in the socket of a stalled server.
         package let mayGrantLater: Bool
     }
 
     private enum Vote: Equatable {
         case pending
         case won
-        /// The names are ours there, but the token is not.
+        /// The node has granted the names, but has already accepted an equal or greater token.
         case passed
         case lost(NodeReport.Outcome, NodeFailure.Effect?)
-        /// Not waited for, as it did not answer the last time either.
+        /// The round did not wait for the node, because it did not answer its previous request either.
         case skipped(NodeReport.Outcome)
     }
 
-    /// How many times an attempt asks for later tokens.
+    /// How many times an attempt may ask again with a greater token.
     package static let maximumTokenRounds = 3
 
     package private(set) var state = State.voting
-    /// From then on a refusal ends the wait, and even a hopeless attempt waits for late answers: they may show that the
-    /// holder is not the obstacle, or that the vote was split between several waiters, and is worth another try.
+    /// The end of the caller's wait. A refusal after this instant is final, so even a hopeless attempt then waits for
+    /// late answers. They may show that the holder is not the obstacle, or that the vote was split between several
+    /// waiters and is worth another try.
     package var budgetEnd: Instant?
     /// Whether even a hopeless round waits for all answers, to learn whether anything was written.
     var awaitsAllAnswers: Bool = false
     /// How many times the nodes were asked before the present request.
     package private(set) var number = 0
-    /// How many of these were because others had been given the token, or a later one.
+    /// How many of the repetitions were needed because others had been given an equal or greater token.
     package private(set) var tokenRounds = 0
     /// The greatest token that others were given instead of ours.
     private(set) var passedToken: Int64 = 0
@@ -86,7 +87,7 @@ package struct AcquireRound {
     /// The greatest token that was won.
     private var top: Int64 = 0
     private var resends = 0
-    /// Our owner value may stand there, by this request or by an earlier one.
+    /// The nodes that may have our owner value, from this request or an earlier one.
     private var mayHold: NodeSet
     private var mayHoldEarlier: NodeSet = []
 
@@ -101,11 +102,11 @@ package struct AcquireRound {
 
     // MARK: Events
 
-    /// A node has answered the present request. Answers to earlier ones must not be told.
+    /// Handles a node's answer to the current request. Do not pass answers to earlier requests.
     ///
     /// - Parameters:
-    ///   - node: its place in the list.
-    ///   - response: what it said, as far as its clock is trusted.
+    ///   - node: the node's index.
+    ///   - response: the node's answer, or a failure if its clock is not trusted.
     ///   - absences: why each node did not answer the last time it was asked; `nil` where it did.
     ///   - now: the present instant.
     package mutating func answered(
@@ -124,7 +125,7 @@ package struct AcquireRound {
         return action == .wait ? decide(without: absences) : action
     }
 
-    /// All nodes are asked once more: validity counts from this request, should they answer it.
+    /// Prepares to ask all nodes again. If they grant the lease, its validity counts from this new request.
     package mutating func restart(at now: Instant) {
         precondition(state == .voting || state == .awaitingResend, "An attempt that is \(state) is sent again.")
         state = .voting
@@ -139,15 +140,15 @@ package struct AcquireRound {
         precondition(state == .failed, "An attempt that is \(state) is reopened.")
         state = .awaitingResend
         tokenRounds = 0
-        // Their answers will be ignored, so these nodes need a release if the attempt is abandoned.
+        // Outstanding answers will be ignored, so these nodes need a release if the attempt is abandoned.
         for node in quorum.nodes where effect(at: node) == .ambiguous { votes[node] = .lost(.timedOut, .ambiguous) }
     }
 
     /// Ends an attempt that was refused, or whose waiter has left. Returns where to release now.
     ///
-    /// A node that is away is released only if its answer shows that the request reached it: otherwise it would get a
-    /// release for every try when it is back, and be busy with nothing else. That holds only while the others can grant
-    /// the names meanwhile, and while something can still be sent later.
+    /// An unresponsive node gets a release only once its outcome shows that the acquire may have reached it. Otherwise
+    /// it would be flooded with one release for every attempt when it recovers. A release is deferred in this way only
+    /// if the other nodes can form a majority and the client is not closing.
     package mutating func abandon(absences: [NodeReport.Outcome?] = [], isClosing: Bool = false) -> [Release] {
         precondition(state != .granted, "An attempt that is \(state) is abandoned.")
         state = .failed
@@ -167,7 +168,7 @@ package struct AcquireRound {
     /// Whether any node may have our owner value.
     var mayHaveWritten: Bool { !mayHold.isEmpty }
 
-    /// What came of each node; `nil` of one that has not answered.
+    /// The outcome at each node; `nil` for a node that has not answered.
     package var outcomes: [NodeReport.Outcome?] {
         votes.map { vote in
             switch vote {
@@ -178,7 +179,7 @@ package struct AcquireRound {
         }
     }
 
-    /// Whether a node that did not vote for us may have carried a request out; `nil` where its answer says so.
+    /// Whether a node that did not vote for us may have executed a request; `nil` if it has given a definite answer.
     package func effect(at node: Int) -> NodeFailure.Effect? {
         switch votes[node] {
         case .won, .passed: nil
@@ -233,8 +234,8 @@ package struct AcquireRound {
         return refuse(refusal)
     }
 
-    /// Does not wait for nodes that did not answer the last time either, if those that did answer are a majority: the
-    /// nodes that we have must not block everybody meanwhile.
+    /// Decides without the nodes that did not answer their previous request either, provided that a majority has
+    /// answered. Otherwise the grants that we already have would block everybody until the timeout.
     private mutating func decide(without absences: [NodeReport.Outcome?]) -> Action {
         let isAway = { (node: Int) in absences.indices.contains(node) && absences[node] != nil }
         guard quorum.nodes.allSatisfy({ votes[$0] != .pending || isAway($0) }) else { return .wait }
@@ -265,8 +266,9 @@ package struct AcquireRound {
         return .refused(refusal)
     }
 
-    /// The release may have overtaken the acquire, which is sent again to a server that does not know the script. To
-    /// release twice does no harm, and a node that was away has not been sent any release yet.
+    /// Releases a grant that arrives after the attempt has failed. The first release may have overtaken the acquire,
+    /// which is sent again to a server that does not know the script. Releasing twice does no harm, and an unresponsive
+    /// node has not been sent any release yet.
     private func releaseLateGrant(by node: Int, _ response: NodeResponse) -> Action {
         switch response {
         case .reply(.granted), .reply(.passed): .release(Release(node: node, mayGrantLater: false))
@@ -281,7 +283,7 @@ package struct AcquireRound {
         if quorum.isPrevented(by: refusing) { return .misconfigured }
         let losses = outcomes.compactMap { $0 == .won ? nil : $0 }
         if quorum.isPrevented(by: losses.count { !$0.isHeldByOther }) { return .unreachable }
-        // After how long enough of the held nodes are free for a majority; unknown if one of them never tells.
+        // The hint is the time until enough keys have expired for a majority, or `nil` if too few expiries are known.
         let waits = losses.compactMap { if case .heldByOther(let remaining) = $0 { remaining } else { nil } }.sorted()
         let needed = quorum.majority - (quorum.size - losses.count)
         return .contended(hint: waits.indices.contains(needed - 1) ? waits[needed - 1] : nil)
@@ -293,7 +295,7 @@ extension NodeResponse {
         if case .failure(let failure) = self { failure } else { nil }
     }
 
-    /// What an answer to ACQUIRE tells of the node.
+    /// This response as the outcome of an ACQUIRE.
     package var acquireOutcome: NodeReport.Outcome {
         switch self {
         case .reply(.granted), .reply(.passed): .won

@@ -1,23 +1,23 @@
 import Reactor
 
-/// What is known about the clocks of the nodes, by which they expire keys, and clients propose tokens.
+/// Tracks the nodes' clocks, by which the nodes expire keys and from which clients derive tokens.
 ///
 /// A node read its clock at some instant between our request and its answer, so its offset to our clock lies in an
-/// interval. Only what the intervals prove counts: a slow answer widens an interval and never accuses anybody. Offsets are
-/// kept from earlier answers, so nobody is waited for.
+/// interval. Only what the intervals prove counts, so a slow answer widens an interval but never makes a clock look
+/// wrong. Offsets are kept from earlier answers, so no request waits for a measurement.
 struct ClockMonitor {
-    /// Microseconds of a node's clock minus those of ours.
+    /// The bounds on a node's clock minus ours, in microseconds.
     private struct Offset {
         var low: Int64
         var high: Int64
         /// The node read its clock at some instant from `sent` to `at`.
         var sent: Instant
         var at: Instant
-        /// The greatest `low` of all answers so far, less what may have drifted since: the closest to the truth.
+        /// The tightest lower bound, which is the greatest `low` so far minus the possible drift since.
         var best: Int64
     }
 
-    /// A jump that was proven.
+    /// A jump of a clock that the measurements prove.
     private struct Step {
         var size: Duration
         var at: Instant
@@ -25,14 +25,14 @@ struct ClockMonitor {
 
     private let maximumSkew: Duration
     private let driftFactor: Double
-    /// How long a clock that stepped is distrusted: as long as a lease may live that was granted before.
+    /// How long a clock is distrusted after a jump. This covers the lifetime of any lease granted before the jump.
     private let memory: Duration
     private let quorum: Quorum
     private let origin: Instant
     private var offsets: [Offset?]
     private var steps: [Step?]
 
-    /// With fewer nodes there is nobody to compare with: of two clocks that differ, either may be right.
+    /// Fewer clocks cannot be compared, because if two clocks differ, either may be right.
     private static let fewestNodes = 3
 
     init(_ quorum: Quorum, maximumSkew: Duration, driftFactor: Double, memory: Duration, origin: Instant) {
@@ -45,8 +45,8 @@ struct ClockMonitor {
         steps = Array(repeating: nil, count: quorum.size)
     }
 
-    /// Notes an answer. Returns by how much the node's clock has certainly jumped since its answer before, against ours and
-    /// beyond what drift explains; zero when it has not.
+    /// Records a reading. Returns the least amount by which the node's clock has jumped against ours since the previous
+    /// reading, beyond what drift explains. That is zero if no jump is proven.
     @discardableResult
     mutating func observe(_ reading: ClockReading, of node: Int, at now: Instant) -> Duration {
         let low = reading.server - microseconds(reading.received)
@@ -64,25 +64,26 @@ struct ClockMonitor {
         let size = Duration.microseconds(max(0, new.low - old.high - drifted, old.low - new.high - drifted))
         if size > .zero {
             let before = steps[node].map { $0.at + memory > new.at ? $0.size : .zero } ?? .zero
-            // Dated now: what arrived together with this reading was dealt with before, so leases that it confirmed are older.
+            // Date the jump `now`. Answers that arrived together with this reading were handled earlier, so the leases
+            // that they confirmed must count as older than the jump.
             steps[node] = Step(size: max(size, before), at: now)
         }
         return size
     }
 
-    /// What the nodes' clocks show now, in microseconds: their median, and too little rather than too much, for a token that is ahead
-    /// of them may be forgotten. `nil` before a majority has told.
+    /// The median of the nodes' clocks, in microseconds; `nil` until a majority has reported its time. The estimate
+    /// errs on the low side, because the nodes may forget a token that is ahead of their clocks.
     func time(at now: Instant) -> Int64? {
         let known = offsets.compactMap { $0.map { least($0, at: now) } }
         return quorum.isReached(by: known.count) ? microseconds(now) + Self.median(known) : nil
     }
 
-    /// What the clock shows that is furthest ahead, in microseconds; `nil` before any has told.
+    /// The time on the clock that is furthest ahead, in microseconds; `nil` until a node has reported its time.
     func latestTime(at now: Instant) -> Int64? {
         offsets.compactMap { $0?.low }.max().map { microseconds(now) + $0 }
     }
 
-    /// Our clock may have run ahead since the node's was read: for hours, if nobody wanted a lock.
+    /// The least offset now. Our clock may have run fast since the last reading, which is hours old in an idle client.
     private func least(_ offset: Offset, at now: Instant) -> Int64 {
         offset.best - Int64(driftFactor * Double(max(now.nanoseconds(since: offset.at), 0) / 1000))
     }
@@ -96,31 +97,31 @@ struct ClockMonitor {
         else { return nil }
         let known = offsets.compactMap(\.self)
         guard known.count >= Self.fewestNodes else { return nil }
-        // Our own clock drifts, too: what was measured at another time has moved since, as much as drift allows.
+        // Our own clock drifts, too, so offsets that were measured at another time are widened by the possible drift.
         let low = Self.median(known.map { $0.low - drift(between: $0, and: own) })
         let high = Self.median(known.map { $0.high + drift(between: $0, and: own) })
         let distance = Duration.microseconds(max(0, own.low - high, low - own.high))
         return distance > maximumSkew ? distance : nil
     }
 
-    /// By how much the node's clock has jumped within the life of leases that may still be out, if that is more than
-    /// `drift`, the tolerance of the lease that is asked for: it may have let another holder's key expire early.
+    /// Returns how far the node's clock has jumped within the lifetime of current leases, if that exceeds `drift`, the
+    /// requested lease's drift allowance. Such a jump may have made another holder's key expire early.
     ///
-    /// When a majority has jumped it is as likely our own clock that did, and there is no telling: nobody is accused.
+    /// Returns `nil` if a majority seems to have jumped, because it is then just as likely that our own clock did.
     func step(of node: Int, beyond drift: Duration, at now: Instant) -> Duration? {
         guard let own = step(of: node, beyond: drift, since: now - memory) else { return nil }
         let jumped = offsets.indices.count { step(of: $0, beyond: drift, since: now - memory) != nil }
         return quorum.isReached(by: jumped) ? nil : own
     }
 
-    /// By how much the node's clock, or ours, has jumped since then, if that is more than `drift`.
+    /// Returns how far the node's clock, or ours, has jumped since `start`, if that is more than `drift`.
     func step(of node: Int, beyond drift: Duration, since start: Instant) -> Duration? {
         guard offsets.count >= Self.fewestNodes, let step = steps[node] else { return nil }
         return step.at >= start && step.size > drift ? step.size : nil
     }
 
-    /// How many microseconds a clock may have run away from ours between two looks at it, at whatever instants of their
-    /// intervals those were.
+    /// The most that a clock may have drifted from ours between two readings, in microseconds, wherever in their
+    /// intervals the readings were taken.
     private func drift(between first: Offset, and second: Offset) -> Int64 {
         let longest = max(second.at.nanoseconds(since: first.sent), first.at.nanoseconds(since: second.sent)) / 1000
         return Int64((driftFactor * Double(longest)).rounded(.up))
@@ -130,14 +131,14 @@ struct ClockMonitor {
         instant.nanoseconds(since: origin) / 1000
     }
 
-    /// Of an even number the lower one of the middle.
+    /// For an even number of values, returns the lower of the two in the middle.
     private static func median(_ values: [Int64]) -> Int64 {
         values.sorted()[(values.count - 1) / 2]
     }
 }
 
 extension Duration {
-    /// Rounded down.
+    /// The duration in whole microseconds, rounded down.
     var inMicroseconds: Int64 {
         nanoseconds / 1000
     }

@@ -12,15 +12,15 @@ struct ExtendRound: Equatable {
         case extended(deadline: Instant)
         /// Too many nodes said that the name is not ours: the lease is lost.
         case taken
-        /// Too many clocks have jumped: what the deadline was calculated with does not hold.
+        /// Too many clocks have jumped, so the deadline can no longer be trusted.
         case clockStepped
-        /// No majority was heard in time. The lease stands until its deadline, and may be tried again.
+        /// No majority confirmed in time. The lease stays valid until its deadline, and the renewal may be retried.
         case failed
     }
 
     private enum Vote: Equatable {
         case pending, yes, no
-        /// Said yes, but its clock jumped.
+        /// The node has extended the lease, but its clock has jumped.
         case unsteady
         case silent(NodeReport.Outcome)
     }
@@ -46,7 +46,7 @@ struct ExtendRound: Equatable {
     /// The nodes that have said that the name is not ours there.
     var missing: [Int] { quorum.nodes.filter { votes[$0] == .no } }
 
-    /// What came of each node; `nil` of one that has not answered.
+    /// The outcome at each node; `nil` for a node that has not answered.
     var outcomes: [NodeReport.Outcome?] {
         votes.map { vote in
             switch vote {
@@ -58,7 +58,7 @@ struct ExtendRound: Equatable {
         }
     }
 
-    /// `isSteady`: whether the node's clock has run with ours since the extension before.
+    /// - Parameter isSteady: whether the node's clock has kept pace with ours since the previous extension.
     mutating func answered(by node: Int, with response: NodeResponse, isSteady: Bool = true, at now: Instant) -> Action
     {
         guard votes[node] == .pending else { return .wait }

@@ -36,7 +36,7 @@ struct HandleRound {
     /// Whether no majority will respond until somebody changes a setting.
     var isRefused: Bool { quorum.isPrevented(by: failures.count { $0?.effect == .permanent }) }
 
-    /// `nil` until it is certain.
+    /// `nil` until the result is certain.
     var verdict: Verdict? {
         if quorum.isReached(by: votes.count { $0 == .found }) { return .found }
         if quorum.isPrevented(by: votes.count { $0 == .missing }) { return .missing }

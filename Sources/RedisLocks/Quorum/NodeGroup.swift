@@ -1,12 +1,12 @@
 import Hiredis
 import Reactor
 
-/// A client's nodes. Every request passes here, so what answers tell of a node's health and clock is noted in one place.
+/// A client's nodes. Every request passes through here, so each node's health and clock are tracked in one place.
 final class NodeGroup {
     enum State {
         case unconnected
         case connecting
-        /// A majority has answered, or has had the time of a connection attempt for it.
+        /// A majority has answered, or the first connection attempt to every node has ended.
         case ready
         case closed
     }
@@ -14,13 +14,13 @@ final class NodeGroup {
     /// Nodes whose answers come too late for a lock, and without which there is no majority.
     struct Distance: Equatable {
         var nodes: [Int]
-        /// Of the nearest of them.
+        /// The shortest round trip among these nodes.
         var roundTrip: Duration
-        /// Whether they have never been faster.
+        /// Whether these nodes have been too slow in every measurement so far.
         var isLasting: Bool
     }
 
-    /// Who may want the nodes to tell of changes.
+    /// The parts of the engine that may need change notifications from the nodes.
     enum Watcher { case waiters, tickets, observers }
 
     /// A smaller jump of a clock is not logged.
@@ -58,7 +58,7 @@ final class NodeGroup {
         }
     }
 
-    /// `isWanted` says whether a lost connection is replaced at once; `onChange` gets what a watched node tells.
+    /// `isWanted` says whether a lost connection is replaced at once. `onChange` receives the nodes' notifications.
     func observe(isWanted: @escaping () -> Bool, onChange: @escaping (NodeChange, Int) -> Void) {
         for (index, node) in nodes.enumerated() {
             node.isWanted = isWanted
@@ -68,7 +68,7 @@ final class NodeGroup {
 
     // MARK: Requests
 
-    /// `completion` is called exactly once; before this returns only if the client has ended.
+    /// `completion` is called exactly once. It is called synchronously only if the client was shut down.
     func send(_ request: NodeRequest, to node: Int, deadline: Instant, completion: @escaping (NodeResponse) -> Void) {
         guard state != .closed else {
             return completion(.failure(NodeFailure(.notApplied, .unreachable("the client was shut down"))))
@@ -103,7 +103,7 @@ final class NodeGroup {
         if step > Self.stepWorthTelling { report(.clockStepped(node: labels[node], by: step)) }
     }
 
-    /// Collects one answer from each of these nodes, in their order. `ask` must call what it is given, once.
+    /// Collects one answer from each node in `asked`, in that order. `ask` must call its callback exactly once.
     func gather(
         from asked: [Int], _ ask: (Int, @escaping (NodeResponse) -> Void) -> Void,
         completion: @escaping ([NodeResponse]) -> Void
@@ -120,7 +120,7 @@ final class NodeGroup {
         }
     }
 
-    /// An answer to an acquire as it counts: a grant is no vote if the node's clock is off.
+    /// Turns an answer to an acquire into a vote. A grant counts as a failure if the node's clock is off.
     func vote(in response: NodeResponse, of node: Int, times: LockTimes) -> NodeResponse {
         var vote = response
         if response.acquireOutcome == .won,
@@ -137,14 +137,14 @@ final class NodeGroup {
         zip(labels, outcomes).map { NodeReport(node: $0, outcome: $1 ?? .notNeeded) }
     }
 
-    /// The same for metrics. A node that did not vote the last time counts so again: else a missing minority, which no
-    /// grant waits for, would go unnoticed.
+    /// The reports with their latencies, for metrics. A node that has not answered yet is reported with its last
+    /// problem. Otherwise a missing minority, which no grant waits for, would go unnoticed.
     func timings(_ outcomes: [NodeReport.Outcome?], latencies: [Int: Duration]) -> [NodeTiming] {
         let reports = reports(quorum.nodes.map { outcomes[$0] ?? health.trouble(at: $0) })
         return quorum.nodes.map { NodeTiming(report: reports[$0], latency: latencies[$0]) }
     }
 
-    /// What the failover guard knows of these names' masters: of one that grants nothing, if there is one.
+    /// The failover guard's status for the masters of these names. A master that grants nothing takes precedence.
     func guardStatus(of names: [LockName]) -> GuardStatus? {
         let all = names.compactMap { nodes[0].guardStatus(of: $0) }
         return all.first { $0.warning != nil } ?? all.first ?? nodes[0].guardStatus(of: nil)
@@ -152,7 +152,7 @@ final class NodeGroup {
 
     // MARK: Connections
 
-    /// The first request may take as long as a connection attempt: ``onReady`` tells when that is over.
+    /// Connects to the nodes, and then calls ``onReady``. The first request may take as long as a connection attempt.
     func connect() {
         guard state == .unconnected else { return }
         state = .connecting
@@ -172,11 +172,11 @@ final class NodeGroup {
         onReady()
     }
 
-    /// Pings, and once more where the connection turns out to be broken or silent, which nobody may have noticed before.
+    /// Pings a node, and retries once, because the connection may have broken or gone silent without being noticed.
     func reach(_ node: Int, completion: @escaping (NodeResponse) -> Void) {
         send(.ping, to: node, deadline: timers.now + connectTimeout) { response in
             guard response.failure?.effect == .ambiguous else { return completion(response) }
-            // With time of its own: it takes all of the first one's to give a silent connection up.
+            // The retry gets its own deadline, because detecting a silent connection uses up the whole first timeout.
             self.send(.ping, to: node, deadline: self.timers.now + self.connectTimeout, completion: completion)
         }
     }
@@ -223,7 +223,7 @@ final class NodeGroup {
 
     // MARK: Notifications
 
-    /// Asks the nodes to tell of changes, or not to bother.
+    /// Turns change notifications on or off for one watcher. They stay on while any watcher needs them.
     func setWatched(_ isWatched: Bool, by watcher: Watcher = .waiters) {
         let wasWatched = !watchers.isEmpty
         if isWatched { watchers.insert(watcher) } else if wasWatched { watchers.remove(watcher) }
@@ -231,16 +231,16 @@ final class NodeGroup {
         for node in nodes { node.setWatched(isWatched) }
     }
 
-    /// The nodes that will tell when these names change, if they are asked for them now.
+    /// The nodes that would announce changes of these names after a request that is sent now.
     func watching(_ names: [LockName]) -> NodeSet {
         NodeSet(quorum.nodes.filter { names.allSatisfy(nodes[$0].isWatching) })
     }
 
-    /// Somebody counts on being told: a connection that has gone silent must be found out within that wait.
+    /// Makes the nodes detect a silent connection within `wait`, because a waiter relies on their notifications.
     func checkSilence(within wait: Duration, until end: Instant) {
         for node in nodes { node.checkSilence(within: wait, until: end) }
     }
 
-    /// What was sent to the node in this turn leaves now.
+    /// Writes the node's pending requests now, instead of at the end of the reactor's turn.
     func hurry(_ node: Int) { nodes[node].hurry() }
 }

@@ -1,15 +1,15 @@
 import Reactor
 
-/// What each node's last answers say of it.
+/// The health of each node, judged by its latest answers.
 struct NodeHealth {
     enum State: Equatable {
-        /// It answered, or has not been asked.
+        /// The node has answered, or has not been asked yet.
         case voting
-        /// It answers, but its quarantine or its clock keeps it from voting.
+        /// The node answers, but its quarantine or its clock keeps it from voting.
         case abstaining(NodeReport.Outcome)
-        /// It refuses until somebody changes a setting.
+        /// The node refuses requests until somebody changes a setting.
         case refusing(NodeReport.Outcome)
-        /// It failed to answer, last at that instant.
+        /// The node has failed to answer, most recently at the given instant.
         case silent(NodeReport.Outcome, at: Instant)
     }
 
@@ -27,13 +27,14 @@ struct NodeHealth {
         switch (response, states[node]) {
         case (.failure(let failure), _):
             states[node] = failure.effect == .permanent ? .refusing(failure.outcome) : .silent(failure.outcome, at: now)
-        // Only an acquire tells whether it votes again.
+        // Only an acquire shows whether the node votes again.
         case (.reply, .abstaining): break
         case (.reply, _): states[node] = .voting
         }
     }
 
-    /// What came of an acquire. An abstention is remembered: if that node is the last to answer, no grant waits to hear it.
+    /// Records the outcome of an acquire. An abstention is remembered, because a grant does not wait for the slowest
+    /// node and would otherwise never report it.
     mutating func voted(_ node: Int, _ outcome: NodeReport.Outcome) {
         switch outcome {
         case .quarantined, .clockSkewed: states[node] = .abstaining(outcome)
@@ -42,7 +43,7 @@ struct NodeHealth {
         }
     }
 
-    /// Why the node's last answer was no vote; `nil` if it was one.
+    /// Why the node did not vote in its last answer; `nil` if it did.
     func trouble(at node: Int) -> NodeReport.Outcome? {
         switch states[node] {
         case .voting: nil
@@ -50,7 +51,7 @@ struct NodeHealth {
         }
     }
 
-    /// How many nodes have failed to answer since then. One that was silent longer ago may be back.
+    /// How many nodes have failed to answer since `start`. A node that failed earlier may have recovered.
     func silentCount(since start: Instant) -> Int {
         states.count { if case .silent(_, let instant) = $0 { instant >= start } else { false } }
     }

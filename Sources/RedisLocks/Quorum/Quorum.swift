@@ -1,4 +1,4 @@
-/// What a majority of so many nodes is. One node is a quorum of one.
+/// The majority rule for a given number of nodes. A single node is a quorum of one.
 package struct Quorum: Sendable, Equatable {
     package let size: Int
 
@@ -7,14 +7,14 @@ package struct Quorum: Sendable, Equatable {
     package var nodes: Range<Int> { 0..<size }
     package var majority: Int { size / 2 + 1 }
 
-    /// Whether so many nodes are a majority.
+    /// Whether `count` nodes are a majority.
     package func isReached(by count: Int) -> Bool { count >= majority }
 
-    /// Whether the others are no majority without so many nodes.
+    /// Whether losing `count` nodes leaves too few for a majority.
     package func isPrevented(by count: Int) -> Bool { !isReached(by: size - count) }
 }
 
-/// Some of the nodes, by their places in the list. There are never more than a few.
+/// A set of node indices. One word is enough, because there are only a few nodes.
 struct NodeSet: Equatable, ExpressibleByArrayLiteral {
     private var bits: UInt64 = 0
 

@@ -6,20 +6,21 @@ final class ReleaseRetrier {
         let request: NodeRequest
         let node: Int
         let ttl: Duration
-        let isPatient: Bool
+        let outlastsStall: Bool
         var end: Instant
         var failures = 0
     }
 
     /// After a longer stall, a late grant is left to expire.
     private static let longestStall: Duration = .seconds(600)
-    /// Each waits for a connection, and costs memory until then. If there are more, the others wait for one ttl only.
-    private static let mostPatient = 1024
+    /// How many releases may wait out a stall. Each uses memory until there is a connection, so any further ones wait
+    /// for only one ttl.
+    private static let mostOutlasting = 1024
 
     private let nodes: NodeGroup
     private let timers: any TimerScheduler
     private var generator: any RandomNumberGenerator
-    private var patientCount = 0
+    private var outlastingCount = 0
 
     init(_ nodes: NodeGroup, runtime: LockRuntime) {
         self.nodes = nodes
@@ -27,28 +28,28 @@ final class ReleaseRetrier {
         generator = runtime.makeGenerator()
     }
 
-    /// Repeated if it may have been lost with its connection, and if the server is busy or cannot write.
+    /// Sends a release, and repeats it if it may have been lost, or if the server is busy or cannot write.
     ///
-    /// `mayGrantLater`: an acquire may lie unread in the socket of a server that stands still. When the server goes on,
-    /// it grants the names to this owner, which is gone: they would be blocked for a whole ttl.
+    /// `mayGrantLater` means that an acquire may be waiting in the socket of a stalled server. When that server
+    /// resumes, it grants the names to an owner that is gone, which would block them for a whole ttl.
     func release(_ terms: LockTerms, owner: OwnerID, at node: Int, mayGrantLater: Bool) {
-        let isPatient = mayGrantLater && patientCount < Self.mostPatient
-        if isPatient { patientCount += 1 }
+        let outlastsStall = mayGrantLater && outlastingCount < Self.mostOutlasting
+        if outlastsStall { outlastingCount += 1 }
         // A key that is there already expires within a ttl.
         let ttl = terms.times.keyLifetime
-        let end = timers.now + (isPatient ? max(ttl, Self.longestStall) : ttl)
+        let end = timers.now + (outlastsStall ? max(ttl, Self.longestStall) : ttl)
         let request = NodeRequest.release(names: terms.names, owner: owner, kind: terms.kind)
-        send(Release(request: request, node: node, ttl: ttl, isPatient: isPatient, end: end))
+        send(Release(request: request, node: node, ttl: ttl, outlastsStall: outlastsStall, end: end))
     }
 
     private func send(_ release: Release) {
         nodes.send(release.request, to: release.node, deadline: release.end) { response in
-            if !self.sendsAgain(release, after: response), release.isPatient { self.patientCount -= 1 }
+            if !self.sendsAgain(release, after: response), release.outlastsStall { self.outlastingCount -= 1 }
         }
     }
 
     private func sendsAgain(_ release: Release, after response: NodeResponse) -> Bool {
-        // On a clock that is moved by hand, the timer of a client that has ended would wait for ever.
+        // Do not retry after a shutdown. With a manual test clock, the timer would stay pending forever.
         guard let failure = response.failure, nodes.state != .closed else { return false }
         switch (failure.effect, failure.outcome) {
         case (.ambiguous, _), (.notApplied, .refused): break
@@ -56,7 +57,7 @@ final class ReleaseRetrier {
         }
         var release = release
         release.failures += 1
-        // The server answers again, so it has read everything before.
+        // The server answers again, so it has read all earlier requests.
         if case .refused = failure.outcome { release.end = min(release.end, timers.now + release.ttl) }
         let next = timers.now + BackOff.delay(failures: release.failures, hint: nil, using: &generator)
         guard next < release.end else { return false }

@@ -2,13 +2,14 @@
 struct ReleaseRound: Equatable {
     enum State: Equatable {
         case voting
-        /// Nodes that were not waited for are still seen to.
+        /// The verdict is known. Answers from the remaining nodes are still handled.
         case decided
     }
 
     enum Action: Equatable {
         case send(to: Int)
-        /// The node did not answer. One more request waits for its connection, so that waiters need not wait for the expiry.
+        /// The node did not answer. Send another release when it reconnects, so that waiters need not wait for the
+        /// expiry.
         case retryInBackground(at: Int)
         case finish(Verdict)
     }
@@ -25,7 +26,8 @@ struct ReleaseRound: Equatable {
         case pending(retries: Int)
         case released, denied
         case silent(NodeReport.Outcome?)
-        /// Not asked: it never got the acquire, and is away. It must not get a release for each such lock when it is back.
+        /// The node is not asked, because it is unresponsive and never got the acquire. Otherwise it would get a
+        /// release for each such lock when it recovers.
         case spared(NodeReport.Outcome)
     }
 
@@ -35,14 +37,15 @@ struct ReleaseRound: Equatable {
     private let quorum: Quorum
     private let names: Int
     private var votes: [Vote]
-    /// A request whose answer was lost may have deleted the key: "nothing to delete" then means released.
+    /// The nodes where a request whose answer was lost may have deleted the key. There, a missing key counts as
+    /// released.
     private var ambiguous: NodeSet = []
-    /// The nodes that have said how much they deleted.
+    /// The nodes that have reported how many keys they deleted.
     private(set) var confirmed: NodeSet = []
 
     /// - Parameters:
     ///   - quorum: the nodes.
-    ///   - names: how many the lease has.
+    ///   - names: the number of names that the lease covers.
     ///   - unreached: the nodes that no acquire has reached, so that there is nothing to release.
     ///   - absences: why each node did not answer the last time it was asked; `nil` where it did.
     init(_ quorum: Quorum, names: Int, unreached: NodeSet, absences: [NodeReport.Outcome?]) {
@@ -53,7 +56,7 @@ struct ReleaseRound: Equatable {
         }
     }
 
-    /// What the round begins with.
+    /// The first requests to send.
     var requests: [Action] { quorum.nodes.filter(isPending).map(Action.send) }
 
     mutating func answered(by node: Int, with response: NodeResponse) -> [Action] {
@@ -83,8 +86,8 @@ struct ReleaseRound: Equatable {
         if quorum.isPrevented(by: denied) { return finish(.taken) }
         let isOver = !quorum.nodes.contains(where: isPending)
         guard isOver || denied > 0 else { return [] }
-        // With a node that denies it, the spared ones may show that the lease was lost. They are asked at once if they
-        // can decide it: another node may be silent until the end.
+        // Once a node denies having the lease, the spared nodes may prove that it was lost. Ask them at once if they
+        // can decide the result, because another node may stay silent until the timeout.
         let spared = quorum.nodes.filter { if case .spared = votes[$0] { true } else { false } }
         if denied > 0, !spared.isEmpty, isOver || quorum.isPrevented(by: denied + spared.count) {
             for node in spared { votes[node] = .pending(retries: 0) }

@@ -1,22 +1,22 @@
 import Reactor
 
-/// What a waiter knows of each node since it asked: whether the next attempt may succeed, and who will tell when.
+/// Tracks what each node has reported since a waiter's attempt, and advises the waiter when to try again.
 struct AvailabilityTracker {
     enum Advice: Equatable {
         /// A majority may be free.
         case tryNow
-        /// The nodes tell when it may be; if they have not by then, it is worth a try.
+        /// The nodes will announce a release. If none is announced by this instant, try again anyway.
         case waitUntil(Instant)
-        /// Nobody tells, or nobody knows when the names expire.
+        /// A release may go unannounced, or the expiry of the names is unknown.
         case backOff
     }
 
     private enum View: Equatable {
         case unanswered
-        /// It granted us the names, which we have released since, or something has happened since it said "held".
+        /// The names may be free. Either the node granted them and we released them, or it has announced a change.
         case open
         case held(until: Instant?)
-        /// Silent, or not voting: nobody announces its return.
+        /// The node is silent or does not vote, and its recovery will not be announced.
         case away
     }
 
@@ -24,10 +24,10 @@ struct AvailabilityTracker {
     private var views: [View]
     /// The nodes that still announce changes of the names.
     private var watching: NodeSet
-    /// Whether we had some nodes: in a refused attempt, competing waiters then had the rest, and nobody a majority.
+    /// Whether some nodes voted for us. In a refused attempt, this suggests that competing waiters split the vote.
     private(set) var wasSplit = false
 
-    /// `watching`: the nodes that will tell of changes after they have answered.
+    /// - Parameter watching: the nodes that will announce changes after they have answered.
     init(_ quorum: Quorum, watching: NodeSet) {
         self.quorum = quorum
         self.watching = watching
@@ -44,7 +44,7 @@ struct AvailabilityTracker {
         }
     }
 
-    /// The nodes are asked again in the same attempt: what they said before counts no more.
+    /// Discards the earlier answers, because the same attempt asks the nodes again.
     mutating func askedAgain() {
         views = Array(repeating: .unanswered, count: quorum.size)
     }
@@ -53,7 +53,7 @@ struct AvailabilityTracker {
         if views[node] != .away { views[node] = .open }
     }
 
-    /// The node has lost what was registered.
+    /// Records that the node has lost our registration for notifications.
     mutating func stoppedWatching(at node: Int) {
         watching.remove(node)
     }
@@ -69,10 +69,10 @@ struct AvailabilityTracker {
         return .waitUntil(expiry)
     }
 
-    /// Whether the node had nothing to say, so that it is worth a try when it is back.
+    /// Whether the node was silent or did not vote, so that its recovery is a reason to try again.
     func isAway(_ node: Int) -> Bool { views[node] == .away }
 
-    /// When a majority is free by itself; `nil` when too few nodes know.
+    /// When the names will have expired on a majority; `nil` if too few nodes have reported an expiry.
     var expiry: Instant? {
         let ends = views.compactMap { if case .held(let end) = $0 { end } else { nil } }.sorted()
         let needed = quorum.majority - views.count { $0 == .open }

@@ -8,13 +8,13 @@ package enum BackOff {
 
     /// - Parameters:
     ///   - failures: how many attempts have failed in a row, from 1.
-    ///   - hint: when the lock may be free, as the node told: a longer wait would waste it.
+    ///   - hint: the time until the lock expires, according to the nodes. A longer wait would leave it idle.
     package static func delay(
         failures: Int, hint: Duration?, using generator: inout some RandomNumberGenerator
     ) -> Duration {
         let doublings = min(max(failures - 1, 0), 5)
         var longest = min(first * (1 << doublings), ceiling)
-        // One millisecond past the expiry: before it, the key is still there.
+        // Allow one millisecond past the expiry, because the key exists until then.
         if let hint { longest = min(longest, max(hint, .zero) + shortest) }
         return .microseconds(Int64.random(in: 1000...max(1000, longest.milliseconds * 1000), using: &generator))
     }

@@ -1,13 +1,13 @@
 /// How a request's attempts take turns with the waiters of other processes. Only ``BatchLocks`` departs from the standard.
 enum ClaimPolicy: Sendable {
-    /// As ``WaiterStateMachine`` decides: an attempt ignores claims unless it expects to wait.
+    /// ``WaiterStateMachine`` decides. An attempt ignores claims unless it expects to wait.
     case standard
     /// Every attempt honours the claims of others, except the last one of a wait.
     case honours
-    /// Every attempt honours them, and the request's own claims keep free names until its wait ends.
+    /// Every attempt honours the claims of others, and the request's own claims reserve free names until its wait ends.
     case keepsFreeNames
 
-    /// What an attempt tells the nodes; `nil` if it ignores claims.
+    /// The claim that an attempt sends to the nodes; `nil` if the attempt ignores claims.
     ///
     /// - Parameters:
     ///   - isClaiming: whether a standard request would leave a claim with this attempt.

@@ -1,19 +1,20 @@
 import Reactor
 
-/// A waiter's place among the waiters of other processes: how long it has waited, and how long it stays quiet.
+/// Tracks a waiter's age, and the quiet period in which it makes no attempts so that older waiters can go first.
 struct ClaimTracker {
     /// Whether the last attempt respected claims.
     private(set) var isClaiming: Bool = false
-    /// As the nodes have advised.
+    /// The end of the quiet period that the nodes have advised.
     private var quietUntil: Instant?
     private var firstAttempt: Instant?
 
     func age(at now: Instant) -> Duration { now - (firstAttempt ?? now) }
 
-    /// Until then older waiters go first, so a release is no reason to ask.
+    /// The instant until which older waiters go first, so that a release is no reason for an attempt.
     ///
-    /// The nodes see only ages, and after one long hold they take a few waiters for a crowd. So a waiter stays quiet no longer
-    /// than its waits usually take. Otherwise the lock would be idle, or go to the same process again and again.
+    /// The nodes see only the waiters' ages, so after one long hold they overestimate how many are waiting. The quiet
+    /// period is therefore limited to the usual wait. Otherwise the lock would be idle, or go to the same process again
+    /// and again.
     func endOfQuiet(usualWait: Duration) -> Instant? {
         guard let quietUntil, let firstAttempt else { return nil }
         return min(quietUntil, firstAttempt + usualWait)

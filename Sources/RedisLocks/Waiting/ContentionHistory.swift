@@ -1,20 +1,21 @@
 /// Names that were refused lately because another process had them. The next request for one of them will probably have
 /// to wait, and should let those processes go first that have waited for longer.
 ///
-/// Claims order the processes that use them. The turn counts are for those that do not: beside a released client, which
-/// waits out of courtesy, a client that did not would leave it a quarter of its share.
+/// Claims order the processes that use them, and the turn counts are for those that do not. Earlier releases of this
+/// client delay their attempts out of courtesy, and would get only a quarter of their share beside a client that did
+/// not.
 ///
-/// Bounded: the older half is forgotten when there are too many.
+/// The history is bounded. When it has too many names, the older half is forgotten.
 struct ContentionHistory {
     /// How this process and the others take turns with a name.
     private struct Turns {
-        /// How often we asked in vain since it was ours: others had it about as often.
+        /// How often we were refused since we last held the name, which estimates how many turns others have had.
         var ofOthers = 0
-        /// The usual value of `ofOthers` when we get the name; the last times count most.
+        /// A moving average of `ofOthers` at the times when we get the name.
         var usual = 0.0
-        /// How often in a row nobody had it when we asked.
+        /// How many times in a row the name was free at our first attempt.
         var unopposed = 0
-        /// How often it was left to others since one of them had it.
+        /// How often we have given way since another process last held the name.
         var offered = 0
         /// How long the last two grants took.
         var waits: (last: Duration, before: Duration) = (.zero, .zero)
@@ -22,16 +23,16 @@ struct ContentionHistory {
 
     private var recent: [LockName: Turns] = [:]
     private var older: [LockName: Turns] = [:]
-    private static let half = 1_024
-    /// After so many, we assume that no other process wants it. Not after the first: a task that comes back at once
-    /// beats waiters that a loaded machine has yet to wake.
+    private static let generationSize = 1_024
+    /// After this many unopposed grants, we assume that no other process wants the name. One is not enough, because a
+    /// task that comes back at once beats waiters that a loaded machine has yet to wake.
     private static let mostUnopposed = 8
-    /// A turn that nobody takes is lost. Once, a waiter may have been slow to wake.
+    /// Giving way wastes time if nobody takes the lock. We try twice, because a waiter may have been slow to wake.
     private static let mostOffered = 2
-    /// One rival has a name once between two turns of ours, and now and then twice.
+    /// The greatest `usual` that a single rival explains. It holds a name once between our turns, and sometimes twice.
     private static let oneRival = 1.5
 
-    /// Somebody else has them.
+    /// Records that another process holds the names.
     mutating func refused(_ names: [LockName]) {
         for name in names {
             var turns = self[name] ?? Turns()
@@ -41,11 +42,11 @@ struct ContentionHistory {
         }
     }
 
-    /// They are ours.
+    /// Records that this process has acquired the names.
     ///
     /// - Parameters:
     ///   - names: what was granted.
-    ///   - atOnce: nobody had them when we asked.
+    ///   - atOnce: whether the first attempt succeeded.
     ///   - waited: the time since the first attempt.
     mutating func granted(_ names: [LockName], atOnce: Bool, waited: Duration = .zero) {
         for name in names {
@@ -57,8 +58,8 @@ struct ContentionHistory {
         }
     }
 
-    /// Which part of the longest courtesy delay this process should wait: 0 when it is its turn, nearly 1 right after
-    /// it. With a single rival always 0, as nobody has waited for longer.
+    /// The fraction of the longest courtesy delay that this process should wait: 0 when its turn has come, and nearly 1
+    /// right after its turn. With a single rival, the result is always 0, because nobody has waited longer.
     func courtesy(for names: [LockName]) -> Double {
         names.reduce(0) { most, name in
             guard let turns = self[name], turns.usual > Self.oneRival else { return most }
@@ -73,7 +74,8 @@ struct ContentionHistory {
         }
     }
 
-    /// Whether to leave the names to another process, which probably waits for them: it has had one of them lately. Counts as doing so.
+    /// Returns whether to leave the names to another process, which held one of them recently and is probably waiting.
+    /// If so, the offer is counted.
     mutating func givesWay(_ names: [LockName]) -> Bool {
         var isWanted = false
         for name in names {
@@ -92,7 +94,7 @@ struct ContentionHistory {
     private subscript(name: LockName) -> Turns? { recent[name] ?? older[name] }
 
     private mutating func set(_ turns: Turns, for name: LockName) {
-        if recent.count >= Self.half, recent[name] == nil {
+        if recent.count >= Self.generationSize, recent[name] == nil {
             older = recent
             recent = [:]
         }

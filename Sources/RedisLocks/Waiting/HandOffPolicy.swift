@@ -1,6 +1,6 @@
 import Reactor
 
-/// When a lease is passed on inside the process, and when the process pauses so that others get the names.
+/// Decides when a lease is handed off inside the process, and when the process pauses so that others get the names.
 ///
 /// This is lock cohorting (Dice, Marathe, Shavit 2012). The next task in line gets the names with the next token of a
 /// block that was reserved when they were acquired. That token is always unique. It is greater than all before it while
@@ -10,41 +10,41 @@ struct HandOffPolicy {
     struct Streak: Equatable {
         let began: Instant
         var handOffs = 0
-        /// Whether it began before the present lease, which was taken right behind our own release.
+        /// Whether the streak began before the current lease, which was acquired right after our own release.
         var isContinued = false
     }
 
-    /// How a waiter that is first in line follows what this process held before.
+    /// What the first waiter in line inherits from the previous holder in this process.
     struct Turn: Equatable {
-        /// Goes on if its first attempt succeeds.
+        /// The streak that continues if the waiter's first attempt succeeds.
         var streak: Streak?
-        /// Until then it does not ask.
+        /// The waiter makes no attempt before this instant.
         var pausesUntil: Instant?
-        /// Whether it was next when a task of this process let go. That task often comes back soon.
+        /// Whether the waiter was next when a task of this process released the lock. That task often comes back soon.
         var followsHolder = false
 
-        /// For the one behind a waiter that has left.
+        /// The turn that the next waiter inherits if this one leaves the line.
         var withoutHolder: Turn { Turn(streak: streak, pausesUntil: pausesUntil) }
     }
 
     /// The holders of one lease.
     private struct Cohort {
         var own: Streak
-        /// With the leases before it.
+        /// The streak that includes the leases directly before this one.
         var streak: Streak
-        /// How long the nodes took to grant it.
+        /// How long the nodes took to grant the lease.
         let latency: Duration
     }
 
-    /// Longer than it takes to wake another process, so that changes do not take most of the time.
+    /// A turn lasts longer than it takes to wake another process, so that switching does not take most of the time.
     private static let shortestTurn: Duration = .milliseconds(1)
-    /// Microseconds: about what it takes another process to wake up, and to ask.
+    /// Roughly how long another process needs to wake up and make an attempt, in microseconds.
     private static let pause: ClosedRange<Int64> = 500...1500
     private static let longestRoundTrips: Duration = .milliseconds(100)
-    /// A pause that nobody uses is lost, so without known rivals there is at most one in this time.
+    /// A pause that nobody uses is wasted, so without known rivals there is at most one in this interval.
     private static let pauseInterval: Duration = .milliseconds(20)
-    /// Milliseconds. Other processes may be further from the server, or ask only from time to time: for them, one pause
-    /// is long in every ten seconds of streaks.
+    /// The length of a long pause, in milliseconds. There is one for every ten seconds of streaks, for processes that
+    /// are further from the server or that only poll.
     private static let longPause: ClosedRange<Int64> = 5...50
     private static let longPauseInterval: Duration = .seconds(10)
 
@@ -64,7 +64,7 @@ struct HandOffPolicy {
 
     private var mayPause: Bool { hasRivals && limits.maximumCount > 0 }
 
-    // MARK: Asking
+    // MARK: Acquiring
 
     /// How many tokens an attempt asks for: enough for all hand-offs, if a task will probably follow.
     func blockSize(isFollowed: Bool) -> Int64 { isFollowed ? Int64(limits.maximumCount) + 1 : 1 }
@@ -79,7 +79,7 @@ struct HandOffPolicy {
     /// Whether another process has had one of the names lately.
     func isContended(_ names: [LockName]) -> Bool { contention.contains(anyOf: names) }
 
-    /// How much it is the turn of processes that have waited for longer, from 0 to 1.
+    /// How strongly to defer to processes that have waited longer, from 0 to 1.
     func courtesy(for names: [LockName]) -> Double { hasRivals ? contention.courtesy(for: names) : 0 }
 
     func usualWait(for names: [LockName]) -> Duration { contention.usualWait(for: names) }
@@ -97,7 +97,7 @@ struct HandOffPolicy {
         cohorts[request.id] = cohort
     }
 
-    // MARK: Letting go
+    // MARK: Releasing
 
     /// Counts a hand-off, if the limits allow it.
     mutating func handOff(from holder: LockRequest.ID, to next: LockRequest, at now: Instant) -> Bool {
@@ -114,20 +114,20 @@ struct HandOffPolicy {
         streak.handOffs >= limits.maximumCount || now - streak.began >= limits.maximumTime
     }
 
-    /// Others may have had the names since.
+    /// Ends the holder's streak, because other processes may have held the names since the loss.
     mutating func lost(by holder: LockRequest.ID) { cohorts[holder] = nil }
 
-    /// The names go back to the nodes. Returns the turn of those who are next in line.
+    /// Records a release to the nodes, and returns the turn of the waiters that are next in line.
     ///
-    /// They ask right behind the release, where hardly any other process can come in between. So their lease continues
-    /// the streak: otherwise many short ones would keep other processes out for ever.
+    /// Their attempt follows the release so closely that hardly any other process can come in between. So their lease
+    /// continues the streak. Otherwise many short streaks would keep other processes out forever.
     mutating func released(
         _ names: [LockName], by holder: LockRequest.ID, hasSuccessor: Bool, at now: Instant,
         using generator: inout some RandomNumberGenerator
     ) -> Turn {
         guard let cohort = cohorts.removeValue(forKey: holder) else { return Turn() }
         let streak = cohort.streak
-        // One holder is no streak, however long it held the names.
+        // A single holder does not count as a streak, however long it held the names.
         let isOver = (streak.handOffs > 0 || streak.isContinued) && isSpent(streak, at: now)
         var next = Turn(streak: isOver ? nil : streak, followsHolder: true)
         guard mayPause else { return next }
@@ -141,7 +141,7 @@ struct HandOffPolicy {
                 next.pausesUntil = now + pause(after: cohort, using: &generator)
             }
         } else if !hasSuccessor, now - streak.began >= Self.shortestTurn, contention.givesWay(names) {
-            // A task that comes back needs the round trips that another process needs: to let it go first saves nothing.
+            // A returning task needs as many round trips as another process, so letting it go first saves nothing.
             next = Turn(pausesUntil: now + pause(after: cohort, using: &generator))
         }
         if !hasSuccessor { releases.released(names, next: next, at: now) }

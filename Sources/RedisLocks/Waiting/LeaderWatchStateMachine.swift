@@ -1,4 +1,5 @@
-/// One question about who leads under a name: it is answered at once, or when the leader is not the one that the caller knows.
+/// One query for the leader under a name. It is answered at once, or when the leader differs from the one that the
+/// caller knows.
 struct LeaderWatchStateMachine {
     typealias Answer = Result<Leader?, LockError>
 
@@ -11,7 +12,7 @@ struct LeaderWatchStateMachine {
         case reading
         /// A change was announced during the read, so the result may be old.
         case readingOutdated
-        /// It waits for a notification, or for its timer.
+        /// The watch waits for a notification or for its timer.
         case waiting
         case finished
     }
@@ -24,7 +25,8 @@ struct LeaderWatchStateMachine {
         case finish(Answer)
     }
 
-    /// Between two reads: where the nodes announce nothing, and in case an announcement is lost.
+    /// The time between two reads is `pollInterval` if the nodes announce no changes. Otherwise it is `longestSilence`,
+    /// in case a notification is lost.
     private static let pollInterval: Duration = .milliseconds(500)
     private static let longestSilence: Duration = .seconds(10)
 
@@ -47,7 +49,7 @@ struct LeaderWatchStateMachine {
         quorum = Quorum(of: labels.count)
     }
 
-    /// `tracked` are the nodes that will announce the next change. Returns the number that the answers must name.
+    /// `tracked` are the nodes that will announce the next change. Returns the number to pass back with the answers.
     mutating func beginRead(tracked: NodeSet) -> Int {
         precondition(state == .waiting, "A watch that is \(state) begins to read.")
         state = .reading

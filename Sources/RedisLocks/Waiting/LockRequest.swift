@@ -2,24 +2,24 @@ import Reactor
 
 /// A task's request for names.
 package struct LockRequest: Sendable {
-    /// Names the task while it waits, and while it holds the lease.
+    /// Identifies the task while it waits, and while it holds the lease.
     package typealias ID = UInt64
 
     package let id: ID
     var terms: LockTerms
-    /// Names that the task has already, and keeps until it has these as well.
+    /// The names that the task already holds, and keeps while it waits for the requested ones.
     let held: [LockName]
     var started: Instant
     /// When the wait is over.
     var budgetEnd: Instant
-    /// Whether a body runs under the lease, which is given time to end at shutdown.
+    /// Whether a body runs under the lease. At shutdown, a body is given time to end.
     let hasBody: Bool
-    /// Whether it prolongs a wait that began at `started`, and ended during a pause.
+    /// Whether the request prolongs a wait that began at `started` and ended during a pause.
     var isProlonged: Bool = false
     var claimPolicy: ClaimPolicy = .standard
-    /// Told each new place in the server's queue.
+    /// Called with each new position in the server's queue.
     var onPosition: (@Sendable (Int) -> Void)?
-    /// Set if it takes over a detached lease, instead of waiting for the name.
+    /// Set if the request takes over a detached lease, instead of waiting for the name.
     package var handle: LockHandle?
     /// Whether that takeover keeps asking while the servers fail.
     package var waitsForServers: Bool = false
@@ -34,7 +34,7 @@ package struct LockRequest: Sendable {
             "it was granted through a queue; only a plain lock can be detached, on a name that nobody uses in another mode"
     }
 
-    /// Whether it may stand in line, or must be answered at once.
+    /// Whether the request may wait in line. Otherwise it must be answered at once.
     var mayQueue: Bool { budgetEnd > started }
 }
 

@@ -7,21 +7,21 @@ import Reactor
 struct RecentReleases {
     /// A request that comes later than this after a release has given other processes their chance.
     private static let gap: Duration = .milliseconds(1)
-    /// With this many entries, those that are over are removed.
-    private static let most = 256
+    /// When the table reaches this size, its outdated entries are removed.
+    private static let capacity = 256
 
     private var releases: [LockName: (next: HandOffPolicy.Turn, at: Instant)] = [:]
 
     mutating func released(_ names: [LockName], next: HandOffPolicy.Turn, at now: Instant) {
-        if releases.count >= Self.most {
+        if releases.count >= Self.capacity {
             releases = releases.filter { now - $0.value.at < Self.gap || ($0.value.next.pausesUntil ?? now) > now }
         }
         // If still too many are left, names change so fast that none is held for long.
-        if releases.count >= Self.most { releases = [:] }
+        if releases.count >= Self.capacity { releases = [:] }
         for name in names { releases[name] = (next, now) }
     }
 
-    /// The longest pause of the names, or else their longest streak.
+    /// Returns a turn with the longest pause among the names, or with their longest streak if none has a pause.
     func turn(for names: [LockName], at now: Instant) -> HandOffPolicy.Turn {
         var turn = HandOffPolicy.Turn()
         for name in names {

@@ -2,28 +2,29 @@ import Reactor
 
 /// How long one waiter waits between two attempts, where no notification decides it.
 struct RetryPolicy {
-    /// Within this time start those who were told together. It doubles with each split vote.
+    /// The window over which waiters that were notified together spread their attempts. Each split vote doubles it.
     private static let spread: Duration = .microseconds(256)
     /// The longest delay in favour of other processes: about twice what they need to hear of a release, and to ask.
     private static let longestCourtesy: Duration = .milliseconds(1)
     /// How many times in a row a split vote is tried again at once.
     private static let mostSplits = 8
-    /// Four were enough in each of tens of thousands of simulated starts with two to eight contenders, near and far.
+    /// How often a split vote is retried after the wait has ended. Four retries were enough in each of tens of
+    /// thousands of simulated starts with two to eight contenders, near and far.
     private static let mostLateTries = 5
 
     private var backOffs = 0
-    /// How often in a row it had some nodes, and not enough.
+    /// How many attempts in a row have won some votes, but no majority.
     private var splits = 0
     private var lateTries = 0
     private(set) var throttle = NotificationThrottle()
 
-    /// Others hold the names, for so long if the nodes know.
+    /// Records that others hold the names. `remaining` is the time until they expire, if the nodes know it.
     mutating func refused(remaining: Duration?, wasSplit: Bool, latency: Duration, at now: Instant) {
         splits = wasSplit ? splits + 1 : 0
         throttle.refused(until: remaining.map { now + $0 }, at: now, after: latency)
     }
 
-    /// Refused again and again although a majority looks free: whatever the reason, trying at once does not help.
+    /// Whether attempts keep failing although a majority looks free, so that retrying at once does not help.
     var isFutile: Bool { splits > Self.mostSplits }
 
     mutating func resetBackOff() { backOffs = 0 }
@@ -36,7 +37,7 @@ struct RetryPolicy {
     /// The delay when a majority may be free; `nil` for none. With several nodes it is random: waiters that start
     /// together would take some nodes each, and none a majority.
     ///
-    /// `courtesy`, from 0 to 1, says how much it is the turn of other processes.
+    /// `courtesy`, from 0 to 1, says how strongly to defer to other processes.
     func delay(_ quorum: Quorum, courtesy: Double, using generator: inout some RandomNumberGenerator) -> Duration? {
         let courtesy = Self.longestCourtesy * courtesy
         guard quorum.size > 1 else { return courtesy > .zero ? courtesy : nil }

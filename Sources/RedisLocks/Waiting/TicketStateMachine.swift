@@ -8,13 +8,13 @@ struct TicketStateMachine {
         /// The client's first connections are being made.
         case connecting
         case attempting
-        /// Others are ahead of it. See ``TicketTracker/nextAttempt(poll:repairTime:watching:at:)``.
+        /// Others are ahead of the ticket. See ``TicketTracker/nextAttempt(poll:repairTime:watching:at:)``.
         case queued(poll: Instant, repairTime: Duration)
-        /// Its attempt has failed for another reason. A wake-up does not shorten this wait.
+        /// The last attempt failed for a reason other than contention. A wake-up does not shorten this wait.
         case backingOff(until: Instant)
-        /// Its time is over, but the name may be free, which is worth a few more attempts.
+        /// The wait has ended, but the name may be free, which is worth a few more attempts.
         case retrying
-        /// It gives up, or goes back to waiting as a plain lock.
+        /// The task gives up, or goes back to waiting for a plain lock.
         case leaving
     }
 
@@ -30,22 +30,22 @@ struct TicketStateMachine {
     enum News {
         /// An answer to the last attempt, in time or late.
         case vote(NodeResponse, node: Int)
-        /// The ticket was admitted, or may have missed that.
+        /// The ticket was admitted, or may have missed the notification of its admission.
         case woken
         case changed(node: Int)
         case stoppedWatching(node: Int)
     }
 
     private(set) var state: State = .connecting
-    /// With the ticket of the last attempt.
+    /// The request, whose terms contain the ticket of the last attempt.
     private(set) var request: LockRequest
     private(set) var tracker: TicketTracker
     private(set) var diagnosis: WaitDiagnosis
     /// The nodes that may have the ticket.
     private(set) var mayStand: NodeSet = []
-    /// Its place in the queue at the last refusal.
+    /// The ticket's position in the queue at the last refusal.
     private(set) var position: Int?
-    /// When it first asked, if a pause may have cost it that place before it learnt its number.
+    /// When the ticket first asked. This is set if a pause may have cost it its place before it learnt its number.
     private(set) var arrival: Instant?
 
     private let quorum: Quorum
@@ -63,7 +63,8 @@ struct TicketStateMachine {
 
     var attempt: Int64 { ticket.attempt }
 
-    /// An attempt begins. `number` is asked while the ticket has none; `watching` are the nodes that can announce changes.
+    /// Begins an attempt. `number` is called if the ticket has no number yet. `watching` are the nodes that can
+    /// announce changes.
     mutating func begin(number: () -> Int64, watching: NodeSet, at now: Instant) {
         guard state != .attempting, state != .leaving else { impossible("begins an attempt") }
         state = .attempting
@@ -89,13 +90,13 @@ struct TicketStateMachine {
         case .reply(.queued(let place)) where quorum.size == 1: ticket.number = place.number
         // That reply has no number, so the next attempt derives one from when the ticket arrived.
         case .reply(.quarantined) where ticket.number == 0: arrival = arrival ?? tracker.sent
-        // The script may have failed only when it came to the token.
+        // The script may have queued the ticket, and failed only when it came to issue the token.
         case .failure(let failure) where failure.effect == .permanent: mayStand.insert(node)
         default: break
         }
     }
 
-    /// Its attempt has failed. `outcomes` are those of the nodes that decided it.
+    /// Handles a failed attempt. `outcomes` are the answers that decided it.
     mutating func refused(
         _ refusal: AcquireRound.Refusal, outcomes: [NodeReport.Outcome?], watching: NodeSet, at now: Instant,
         using generator: inout some RandomNumberGenerator
@@ -131,7 +132,8 @@ struct TicketStateMachine {
         }
     }
 
-    /// A name that may be free is worth a few more requests: behind expired tickets, and after a split vote.
+    /// Retries after the wait has ended if the name may be free, as it may be behind expired tickets or after a split
+    /// vote.
     private mutating func afterBudget(
         _ outcomes: [NodeReport.Outcome?], at now: Instant, using generator: inout some RandomNumberGenerator
     ) -> Action {

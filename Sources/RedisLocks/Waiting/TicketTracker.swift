@@ -2,13 +2,13 @@ import Reactor
 
 /// What the nodes have told a ticket since its last attempt began, and when that makes it ask again.
 struct TicketTracker {
-    /// Tickets further back look later when something expires, so that many expiries cause no herd.
+    /// The delay for each position in the queue before a ticket reacts to an expiry. It prevents a thundering herd.
     private static let stagger: Duration = .milliseconds(2)
 
     let sent: Instant
     /// The nodes that will announce a change of the name.
     private(set) var tracked: NodeSet
-    /// The nodes that have announced one.
+    /// The nodes that have announced a change.
     var changed: NodeSet { NodeSet(firstChanges.keys) }
 
     private let quorum: Quorum
@@ -45,7 +45,7 @@ struct TicketTracker {
     /// Whether a script has left expired tickets for its next run.
     var hasUnfinishedWork: Bool { places.contains { $0.place.nextExpiry == 0 } }
 
-    /// Of several nodes the worst, because a majority must admit the ticket.
+    /// The ticket's worst position among the nodes, because a majority must admit it.
     var position: Int? { places.map(\.place.position).max() }
 
     /// Whether the nodes that give this reply leave no majority.
@@ -54,10 +54,10 @@ struct TicketTracker {
         return refusing > 0 && quorum.isPrevented(by: refusing + answers.values.count { $0.vote.failure != nil })
     }
 
-    /// When a ticket that stands in the queue must ask again; `nil` if the nodes will tell.
+    /// When a queued ticket must ask again; `nil` if it can wait for a notification.
     ///
     /// - Parameters:
-    ///   - poll: when to ask if a majority will not tell.
+    ///   - poll: when to ask if a majority will send no notification.
     ///   - repairTime: how long to leave the nodes alone after a change, if the holder lacks one of them.
     ///   - watching: the nodes that can announce changes.
     ///   - now: the present instant.

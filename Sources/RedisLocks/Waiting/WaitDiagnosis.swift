@@ -1,11 +1,11 @@
 import Reactor
 
-/// What a waiter has heard from the nodes, late answers too: the error that it gets when its time is over.
+/// Collects the nodes' answers to a waiter, including late ones, to choose its error when the wait ends.
 struct WaitDiagnosis {
-    /// What a waiter has heard, and since when its present attempt has been asking.
+    /// A waiter's diagnosis, and the start of its current attempt.
     typealias Progress = (diagnosis: WaitDiagnosis, asked: Instant?)
 
-    /// Why its last attempt failed; `nil` before the first has.
+    /// Why the waiter's last attempt failed; `nil` if none has failed yet.
     private(set) var refusal: AcquireRound.Refusal?
     private let quorum: Quorum
     /// What each node said last.
@@ -23,14 +23,14 @@ struct WaitDiagnosis {
         if vote.holderName != nil || !holderNames.isEmpty { holderNames[node] = vote.holderName }
     }
 
-    /// The one that most nodes name: a minority may have been taken by another waiter.
+    /// The holder that most nodes report. Another waiter may have taken a minority of them.
     private var holderName: String? {
         let names = holderNames.values.sorted()
         return names.max { left, right in names.count { $0 == left } < names.count { $0 == right } }
     }
 
     mutating func refused(_ refusal: AcquireRound.Refusal, outcomes decisive: [NodeReport.Outcome?]) {
-        // An attempt may be decided before the last of those has answered that make it hopeless.
+        // Count late answers, too, because an attempt may be decided before all permanent refusals have arrived.
         self.refusal = quorum.isPrevented(by: refusing.count) ? .misconfigured : refusal
         for case (let node, let outcome?) in decisive.enumerated() { outcomes[node] = outcome }
     }
@@ -52,15 +52,15 @@ struct WaitDiagnosis {
         case .tooFar(let roundTrip): return .tooFar(request.terms, reports, roundTrip: roundTrip)
         case .fencingUnavailable: return .noFencing(names, reports)
         case .misconfigured: return .refusedByNodes(reports, names: names)
-        // Then the holder is not the obstacle.
+        // If too few nodes can vote, the holder is not the obstacle.
         case .contended where quorum.isPrevented(by: reports.count { !$0.outcome.canVote }):
             return .unreachable(request, reports, of: nodes, waited: waited)
         case .contended: return .stillHeld(names, reports, waited: waited, heldHere: false, by: holderName)
         }
     }
 
-    /// The error for a waiter that never asked. Those who are first in line ask for all behind them, and know whether
-    /// the lock or the nodes are the problem: `heads` has what they heard, and since when they have been asking.
+    /// The error for a waiter that never made an attempt. `heads` is the progress of the waiters that are first in
+    /// line. They ask on behalf of all behind them, and so know whether the lock or the nodes are the problem.
     static func error(
         for request: LockRequest, behind heads: [Progress], nodes: NodeGroup,
         at now: Instant
@@ -76,8 +76,8 @@ struct WaitDiagnosis {
                 let reports = nodes.reports(head.quorum.nodes.map { head.outcomes[$0] })
                 return .unreachable(request, reports, of: nodes, waited: waited)
             }
-            // The first in line has more time, and may not have been refused yet. To connect takes time as well: before
-            // the first answer, silence says something only when it has lasted as long as a request may.
+            // The first waiter has a longer wait, and may not have been refused yet. While the client is still
+            // connecting, silence indicates an outage only after it has lasted for a request's timeout.
             let isCutOff =
                 nodes.state == .ready
                 ? nodes.quorum.isPrevented(by: nodes.health.silentCount(since: (asked ?? now) - timeout))

@@ -27,12 +27,12 @@ struct WaitQueue {
     private var members: [ID: [LockName]] = [:]
     /// The names that waiting tasks hold already; no entry for those that hold none.
     private var heldByID: [ID: [LockName]] = [:]
-    /// The same by name. Thousands may wait inside the body of one lock.
+    /// The inverse of `heldByID`. It is needed because thousands of tasks may wait inside the body of one lock.
     private var waitingHolders: [LockName: Set<ID>] = [:]
     /// How many ids want several names. Only they can wait for one name and block another.
     private var setCount = 0
 
-    /// How many stand in line, holders included.
+    /// The number of waiters and holders.
     var count: Int { members.count }
 
     /// `false` while everybody has one name, and has it alone. That is the usual case, and needs no look-up.
@@ -49,7 +49,7 @@ struct WaitQueue {
         lines[name]?.ids.first
     }
 
-    /// Joins the line, with the names that it has already and keeps. Returns whether the newcomer is up at once.
+    /// Adds a waiter, which keeps the names in `held` while it waits. Returns whether it is up at once.
     mutating func join(_ id: ID, names: [LockName], holding held: [LockName] = []) -> Bool {
         let dependents = dependents(onHolderOf: held)
         let known = members.updateValue(names, forKey: id)
@@ -107,10 +107,10 @@ struct WaitQueue {
         return found
     }
 
-    /// A holder of `held` is about to ask for `names`. Those waiters that it will have to wait for go before all that
-    /// wait for the holder; behind one of these, they would wait for the holder, and it for them.
+    /// Call this before a holder of `held` asks for `names`. It moves the waiters that the holder will have to wait for
+    /// ahead of all that wait for the holder. Otherwise they and the holder would wait for each other.
     ///
-    /// Returns who is up because of it, in the order in which they joined.
+    /// Returns the waiters that are up as a result, in the order in which they joined.
     mutating func advanceHolders(of names: [LockName], neededByHolderOf held: [LockName]) -> [ID] {
         let holders = waitingHolders(of: names)
         guard !holders.isEmpty else { return [] }
@@ -129,7 +129,7 @@ struct WaitQueue {
         return moved.filter(isUp).sorted()
     }
 
-    /// Leaves the line. Returns who is up because of it, in the order in which they joined.
+    /// Removes `id` from all lines. Returns the waiters that are up as a result, in the order in which they joined.
     mutating func leave(_ id: ID) -> [ID] {
         guard let names = members.removeValue(forKey: id) else { return [] }
         if names.count > 1 { setCount -= 1 }
@@ -144,7 +144,7 @@ struct WaitQueue {
         return next.filter(isUp).sorted()
     }
 
-    /// Removes `id` from one line. Returns who is first there because of it.
+    /// Removes `id` from one line. If it was first, returns the id that is first now.
     private mutating func remove(_ id: ID, from name: LockName) -> ID? {
         guard var line = lines.removeValue(forKey: name) else { return nil }
         let wasFirst = line.ids.first == id

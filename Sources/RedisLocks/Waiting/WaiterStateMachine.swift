@@ -3,26 +3,27 @@ import Reactor
 /// One task that wants names, from its request until its answer: when it asks the nodes, and when it gives up.
 struct WaiterStateMachine {
     enum State: Equatable {
-        /// Behind other tasks of this process. In all later states it is first in line.
+        /// The waiter is behind other tasks of this process. In all later states, it is first in line.
         case queued
         /// Other processes have their turn.
         case yielding
         /// The client's first connections are being made.
         case connecting
-        /// It pings nodes that were too slow. An attempt's grants would be of no use, and would keep others out.
+        /// The waiter pings nodes that were too slow. An attempt's grants would be useless, and would keep others out.
         case measuring
         case attempting
-        /// It has met a server's queue, and a ``TicketStateMachine`` waits in its place. It gets no events meanwhile.
+        /// The name has a queue on the server, so a ``TicketStateMachine`` waits instead. This machine gets no events
+        /// meanwhile.
         case ticketed
-        /// It reads the name, so that the node announces its next change.
+        /// The waiter reads the name, so that the node announces its next change.
         case registering(until: Instant)
-        /// The nodes will tell when the names change; at that instant they expire.
+        /// The waiter waits for a change notification, or until the names expire.
         case parked(until: Instant)
-        /// Nobody will tell.
+        /// The waiter cannot rely on a notification, so it tries again after a back-off.
         case backingOff
-        /// A majority may be free, and it asks after a short delay.
+        /// A majority may be free, so the waiter tries again after a short delay.
         case retrying
-        /// Its time is over, or the nodes refuse for good.
+        /// The wait has ended, or the nodes refuse permanently.
         case givingUp
     }
 
@@ -32,24 +33,25 @@ struct WaiterStateMachine {
         case wait(until: Instant)
         /// Wait, and count on notifications meanwhile.
         case park(until: Instant)
-        /// Wait, because notifications have announced nothing. `isChronic`: worth a line in the log.
+        /// Wait, because recent notifications were spurious. `isChronic` means that this is worth logging.
         case throttle(until: Instant, isChronic: Bool)
         case connect
         case ping([Int])
-        /// With `claimAge`, the time since its first attempt, it takes turns with the waiters of other processes.
+        /// With `claimAge`, the time since its first attempt, the waiter takes turns with those of other processes.
         case attempt(Query, isTracked: Bool, claimAge: Duration? = nil)
         /// Read the name by `deadline`, and park.
         case register(Query, deadline: Instant, parkUntil: Instant)
         case giveUp
     }
 
-    /// Names one attempt or registration, whose answers may come when another has begun, or another waiter is first.
+    /// Identifies an attempt or a registration. Its answers may arrive after the next has begun, or when another waiter
+    /// is first.
     struct Query: Equatable {
         let waiter: LockRequest.ID
         var number = 0
     }
 
-    /// What a decision depends on that is not the waiter's own.
+    /// The inputs to a decision that come from outside the waiter.
     struct Conditions {
         var now: Instant
         var isConnected = true
@@ -59,7 +61,7 @@ struct WaiterStateMachine {
         var timeout: Duration
         /// The nodes that announce changes of the names.
         var watching: NodeSet = []
-        /// Whether other processes had the names lately, and how much it is their turn, from 0 to 1.
+        /// Whether other processes held the names recently, and how strongly to defer to them, from 0 to 1.
         var isContended = false
         var courtesy = 0.0
         var hasSuccessor = false
@@ -68,7 +70,7 @@ struct WaiterStateMachine {
         var usualWait: Duration = .zero
     }
 
-    /// So long a server may be slow at first, and near after all.
+    /// How long a server may be slow at first before the waiter concludes that it is too far away.
     private static let slowStart: Duration = .seconds(5)
 
     let request: LockRequest
@@ -77,10 +79,10 @@ struct WaiterStateMachine {
     private(set) var diagnosis: WaitDiagnosis
     private let quorum: Quorum
     private var query: Query
-    /// What the answers to `query` and later notifications have told; `nil` where that decides nothing.
+    /// What the answers to `query` and later notifications have shown; `nil` while no decision depends on that.
     private var availability: AvailabilityTracker?
     private var retries = RetryPolicy()
-    /// The attempt that follows a declined ticket, and must not lead to another at once.
+    /// The number of the attempt that follows a declined ticket. That attempt must not take a ticket again.
     private var attemptWithoutTicket: Int?
     private(set) var claims: ClaimTracker = ClaimTracker()
 
@@ -91,9 +93,9 @@ struct WaiterStateMachine {
         query = Query(waiter: request.id)
     }
 
-    // MARK: Its turn
+    // MARK: First in line
 
-    /// `pausesUntil`: until then other processes have their turn.
+    /// - Parameter pausesUntil: the instant until which other processes have their turn.
     mutating func becameFirst(pausesUntil: Instant?, _ conditions: Conditions) -> Action {
         guard state == .queued else { impossible("becomes first in line") }
         guard let pausesUntil, pausesUntil > conditions.now else { return ask(conditions) }
@@ -134,14 +136,14 @@ struct WaiterStateMachine {
         }
         state = .attempting
         attempts += 1
-        // Tracking costs two commands, so it is for attempts that will probably be refused. Who asks for the last time
-        // needs no news, but the next in line does.
+        // Tracking costs two commands, so it is only for attempts that will probably be refused. A waiter's last
+        // attempt needs notifications only if another waiter is next in line.
         let wantsNews =
             (attempts > 1 || conditions.isContended) && (conditions.now < request.budgetEnd || conditions.hasSuccessor)
         if wantsNews, !conditions.watching.isEmpty {
             availability = AvailabilityTracker(quorum, watching: conditions.watching)
         }
-        // Without notifications, it would not come in time for a name that is kept for it.
+        // Without notifications, the waiter would come too late for a name that its claim reserves.
         let mayClaim = conditions.usesClaims && availability != nil && conditions.now < request.budgetEnd
         let age = claims.beginAttempt(claiming: mayClaim, at: conditions.now)
         return .attempt(nextQuery(), isTracked: availability != nil, claimAge: age)
@@ -159,7 +161,8 @@ struct WaiterStateMachine {
 
     // MARK: A server's queue
 
-    /// Its attempt was refused because tickets have the name. Returns whether it takes one, too; otherwise it is simply refused.
+    /// Handles a refusal because tickets hold the name. Returns whether the waiter takes a ticket, too. If not, the
+    /// refusal is an ordinary one.
     mutating func takeTicket(at now: Instant) -> Bool {
         guard state == .attempting else { impossible("meets a queue") }
         guard now < request.budgetEnd, attempts != attemptWithoutTicket else { return false }
@@ -168,7 +171,7 @@ struct WaiterStateMachine {
         return true
     }
 
-    /// The queue does not take it. It asks again, since it has missed all news.
+    /// Makes a new attempt after the queue has declined the ticket, because the waiter has missed all notifications.
     mutating func ticketDeclined(_ conditions: Conditions) -> Action {
         guard state == .ticketed else { impossible("is declined") }
         attemptWithoutTicket = attempts + 1
@@ -177,7 +180,7 @@ struct WaiterStateMachine {
 
     // MARK: Refusals
 
-    /// Its attempt has failed. `outcomes` are those of the nodes that decided it, which took `latency`.
+    /// Handles a failed attempt. `outcomes` are the answers that decided it, and `latency` is how long they took.
     mutating func refused(
         _ refusal: AcquireRound.Refusal, outcomes: [NodeReport.Outcome?], latency: Duration, _ conditions: Conditions,
         using generator: inout some RandomNumberGenerator
@@ -191,9 +194,9 @@ struct WaiterStateMachine {
             return backOff(hint: nil, at: now, using: &generator)
         }
         guard now < request.budgetEnd else {
-            // The name may be free, and only kept for another waiter. The last attempt ignores that.
+            // The name may be free, but claimed by another waiter. Make one last attempt, which ignores claims.
             if claims.isClaiming { return ask(conditions) }
-            // A waiter that got no node may give up, since those that got some ask again.
+            // A waiter that got no vote may give up, because those that got some will try again.
             guard outcomes.contains(.won),
                 let delay = retries.lateTry(latency: latency, timeout: conditions.timeout, using: &generator)
             else { return giveUp() }
@@ -212,7 +215,7 @@ struct WaiterStateMachine {
         return follow(advice, hint: hint, conditions, using: &generator)
     }
 
-    /// Whether it is one name on one node, which is either held or free, never partly held.
+    /// Whether the lock is one name on one node, which is either held or free, never partly held.
     private var isOneKey: Bool { quorum.size == 1 && request.terms.names.count == 1 }
 
     private mutating func register(_ conditions: Conditions) -> Action {
@@ -237,7 +240,7 @@ struct WaiterStateMachine {
         }
     }
 
-    /// One millisecond past the expiry: before it, the key is still there.
+    /// Wakes one millisecond past the expiry, because the key exists until then.
     private func wakeUp(after expiry: Instant) -> Instant { min(expiry + BackOff.shortest, request.budgetEnd) }
 
     private mutating func backOff(
@@ -254,9 +257,10 @@ struct WaiterStateMachine {
             return .wait(until: min(end, request.budgetEnd))
         }
         if let earliest = retries.throttle.earliest(at: now, isOneHolder: isOneKey) {
-            // Many were told at the same time.
+            // Add jitter, because many waiters were notified at the same time.
             let delay = (earliest - now) * Double.random(in: 0.75...1, using: &generator)
-            // Only if certain: of several keys, some may have changed, and quick changes look alike at first.
+            // Log only if the notifications are certainly spurious. With several keys, some may really have changed,
+            // and quick changes of holder look the same at first.
             let isChronic = isOneKey && retries.throttle.age(at: now).map { $0 > .seconds(1) } ?? false
             return .throttle(until: min(now + delay, request.budgetEnd), isChronic: isChronic)
         }
@@ -269,7 +273,7 @@ struct WaiterStateMachine {
     // MARK: News
 
     enum News {
-        /// An answer to an attempt, in time or late, as it counts.
+        /// A node's vote in an attempt, which may already be decided.
         case vote(NodeResponse, node: Int, Query)
         case askedAgain
         /// The answer to a registration.
@@ -278,7 +282,7 @@ struct WaiterStateMachine {
         case stoppedWatching(node: Int)
     }
 
-    /// Notes what a node has told. Returns whether ``reconsider(_:using:)`` is due.
+    /// Records news from a node. Returns whether the caller must call ``reconsider(_:using:)``.
     mutating func note(_ news: News, at now: Instant) -> Bool {
         switch news {
         case .vote(let vote, let node, let asked):
@@ -314,21 +318,21 @@ struct WaiterStateMachine {
         }
     }
 
-    /// Whether to ask once more, as this node announces changes from now on and has not registered the names.
+    /// Whether to make another attempt to register the names, now that this node has begun to announce changes.
     func wantsToRegister(at node: Int) -> Bool {
         guard let availability, state != .attempting else { return false }
         return state == .backingOff || availability.isAway(node)
     }
 
-    // MARK: Behind a waiter that leaves
+    // MARK: Taking over from a waiter that leaves
 
-    /// The nodes that were out of its reach are out of ours.
+    /// Nodes that were unreachable for the predecessor are unreachable for this waiter, too.
     mutating func inheritOutage(from predecessor: WaiterStateMachine) {
         if predecessor.diagnosis.refusal == .unreachable { diagnosis = predecessor.diagnosis }
     }
 
-    /// Goes on with its attempt. Otherwise each of many that are cancelled while a server is slow would send it two
-    /// more requests. Returns whether that is allowed.
+    /// Continues the predecessor's attempt, and returns whether that is allowed. Otherwise every waiter that is
+    /// cancelled while a server is slow would send that server two more requests.
     mutating func takeOverAttempt(firstSent: Instant, from predecessor: WaiterStateMachine) -> Bool {
         guard state == .queued else { impossible("takes an attempt over") }
         // Our token must be greater than all that were granted before we asked.
@@ -338,7 +342,8 @@ struct WaiterStateMachine {
         return true
     }
 
-    /// Waits for the notifications that it has registered, and need not ask; `nil` if there are none.
+    /// Waits on the predecessor's registration for notifications, which saves a request. Returns `nil` if there is
+    /// none.
     mutating func takeOverRegistration(from predecessor: WaiterStateMachine) -> Action? {
         guard state == .queued else { impossible("takes a registration over") }
         guard request.terms.names == predecessor.request.terms.names else { return nil }

@@ -9,7 +9,7 @@ final class BatchMember<Request: Sendable>: Sendable {
     }
 
     let request: Request
-    /// The caller's, since the batch may run in another task.
+    /// The caller's span. It is captured here because the batch may run in another task.
     let span: CallSpan? = .current
     private let state: Mutex<State> = Mutex(State())
 
@@ -29,7 +29,7 @@ final class BatchMember<Request: Sendable>: Sendable {
         }
     }
 
-    /// - Returns: whether the caller may leave at once.
+    /// - Returns: whether the caller may return at once, because its request has not been sent.
     func cancel() -> Bool {
         let state = state.withLock { state in
             state.isCancelled = true
@@ -85,7 +85,8 @@ extension Array {
         return results
     }
 
-    /// One read for all members, which may leave at any time. Where `body` returns too few lists, the rest are empty.
+    /// Performs one read for all members, whose callers may cancel at any time. If `body` returns too few lists, the
+    /// remaining members get empty ones.
     func read<Request, Value>(
         _ body: ([Request]) async throws(StoreError) -> [[Value]]
     ) async -> [Result<[Value], StoreError>] where Element == BatchMember<Request> {
@@ -103,11 +104,11 @@ extension StoreError {
         StoreError(.cancelled, "The task was cancelled; nothing was changed.", attempts: 0)
     }
 
-    /// No caller gets this error: the member goes on in a smaller group.
+    /// No caller sees this error, because the request is sent again in the group that ``Grouping`` chooses.
     static var leftOutOfBatch: StoreError {
         StoreError(.failed, "The request cannot be decided in a batch.", attempts: 0).with(.leftOut)
     }
 
-    /// The same, where taking turns would not help.
+    /// Like ``leftOutOfBatch``, but for a cause that would persist even if batches took turns.
     static var unfitForBatch: StoreError { leftOutOfBatch.with(.unfit) }
 }

@@ -2,27 +2,29 @@ import DequeModule
 
 /// How a lane forms batches. The first member of a batch always fits.
 struct BatchLimits: Sendable {
-    /// How many batches may be under way.
+    /// How many batches may run at once. Each running batch occupies one place.
     var places: Int = 1
-    /// How many of them may have the same bucket.
+    /// How many running batches may contain the same bucket.
     var placesPerBucket: Int = 1
     var members: Int = 256
-    /// Distinct buckets.
+    /// The maximum number of distinct buckets in a batch.
     var buckets: Int = .max
-    /// The buckets of all members, added up: a batch of large carts must end within the store's timeout.
+    /// The maximum number of cart lines in a batch, so that a batch of large carts ends within the store's timeout.
     let lines: Int = 2_048
-    /// A batch that takes longer waits for a lock or has a silent connection, so it stops holding up other calls.
+    /// The time after which a batch counts as stalled and gives up its place. Such a batch is probably waiting for a
+    /// lock or on an unresponsive connection, and must not hold up other calls.
     var stallTime: Duration?
     /// Whether the lane follows the scheduler's ``TurnPolicy``.
     var mayTakeTurns: Bool = false
 }
 
-/// How a batch stands to the others of its lane when it starts.
+/// How a batch relates to the other batches of its lane when it starts.
 enum BatchRole: Equatable, Sendable {
     /// No other batch is under way. Only such a batch may wait for a row and still have a place.
     case only
     case parallel
-    /// It takes turns with other lanes and processes, and no batch of its own lane starts until it has ended or stalled.
+    /// The batch takes turns with other lanes and processes. No other batch of its lane starts until it has ended or
+    /// stalled.
     case turn(wait: Duration)
 
     var turnWait: Duration? { if case .turn(let wait) = self { wait } else { nil } }
@@ -30,9 +32,10 @@ enum BatchRole: Equatable, Sendable {
 
 /// Decides which calls go next, and which go together. It has no tasks and no clock: ``Batcher`` performs its actions.
 ///
-/// Each key has a lane of its own. A call that finds a free place, and none of its buckets under way, goes at once and alone.
-/// When a place becomes free, it takes the waiting calls whose buckets are free, in their order. Buckets are given by their
-/// hash values, which are cheap to compare: a collision only makes a call wait for another batch.
+/// Each key has its own queue, called a lane. A call starts at once, as a batch of one, if the lane has a free place
+/// and the call's buckets are not in use. When a place becomes free, the waiting calls whose buckets are free form the
+/// next batch, in order. Buckets are identified by their hash values, which are cheap to compare: a collision only
+/// makes a call wait for another batch.
 struct BatchScheduler<Key: Hashable, Call> {
     struct Batch {
         let number: Int
@@ -43,7 +46,7 @@ struct BatchScheduler<Key: Hashable, Call> {
 
     struct Actions {
         var start: [Batch] = []
-        /// Call ``BatchScheduler/tick(_:at:)`` then.
+        /// The time at which to call ``BatchScheduler/tick(_:at:)``.
         var tickAt: ContinuousClock.Instant?
     }
 
@@ -57,7 +60,7 @@ struct BatchScheduler<Key: Hashable, Call> {
         var stalled: Int = 0
         /// How many running batches have each bucket.
         var load: [Int: Int] = [:]
-        /// The buckets of waiting carts. Later calls leave them alone, or a cart of two popular buckets could starve.
+        /// The buckets of waiting carts. Later calls must not take them, or a cart of two popular buckets could starve.
         var reserved: Set<Int> = []
         var tickAt: ContinuousClock.Instant?
 
@@ -69,7 +72,8 @@ struct BatchScheduler<Key: Hashable, Call> {
             }
             guard buckets.contains(where: isTaken) else { return false }
             guard buckets.count > 1 else { return true }
-            // Behind a batch that may be waiting for a row, the cart would delay the buyers of its other items.
+            // A cart behind a batch that may be waiting for a row reserves no buckets, because that would delay the
+            // buyers of its other items.
             let blocked: Set<Int> = running.first.flatMap { $0.role == .only ? $0.buckets : nil } ?? []
             if blocked.isDisjoint(with: buckets) { reserved.formUnion(buckets) }
             return true
@@ -106,7 +110,7 @@ struct BatchScheduler<Key: Hashable, Call> {
             for bucket in buckets { load[bucket, default: 0] += 1 }
             // A batch that is still waiting for its turn has not stalled.
             let stallTime = limits.stallTime.map { max($0, (role.turnWait ?? .zero) * 5 / 4) }
-            // Longer with each stalled batch, so that work that is merely slow does not pile up.
+            // The stall time grows with each stalled batch, so that work that is merely slow does not pile up.
             running.append((number, buckets, role, stallTime.map { now + $0 * (stalled + 1) }))
             return batch
         }
@@ -118,12 +122,13 @@ struct BatchScheduler<Key: Hashable, Call> {
         }
     }
 
-    /// Beyond so many members in all batches, new batches are small: each member takes an entry in PostgreSQL's lock table.
+    /// Once all running batches together have this many members, new batches are kept small, because each member takes
+    /// an entry in PostgreSQL's lock table.
     private static var maximumMembers: Int { 1_024 }
     private static var smallBatch: Int { 16 }
 
     private var lanes: [Key: Lane] = [:]
-    /// It outlives the lanes, which end whenever all their calls are answered at once.
+    /// The policy is kept outside the lanes, because a lane is discarded whenever it becomes idle.
     private(set) var turns: TurnPolicy = TurnPolicy()
     private var latestBatch: Int = 0
     private var membersUnderWay: Int = 0
@@ -132,7 +137,7 @@ struct BatchScheduler<Key: Hashable, Call> {
 
     func isActive(_ key: Key) -> Bool { lanes[key] != nil }
 
-    /// - Parameter limits: those of a new lane.
+    /// - Parameter limits: the limits to use if the key has no lane yet.
     mutating func add(
         _ call: Call, buckets: [Int], to key: Key, limits: @autoclosure () -> BatchLimits,
         at now: ContinuousClock.Instant
@@ -168,7 +173,7 @@ struct BatchScheduler<Key: Hashable, Call> {
         return fillPlaces(of: &lane, key, at: now)
     }
 
-    /// Takes out a waiting call whose caller has left.
+    /// Removes a waiting call whose caller was cancelled.
     mutating func removeFirst(from key: Key, where isLeaving: (Call) -> Bool) {
         guard let index = lanes[key]?.waiting.firstIndex(where: { isLeaving($0.call) }) else { return }
         lanes[key]?.waiting.remove(at: index)

@@ -4,7 +4,8 @@ import Synchronization
 final class Batcher<Key: Hashable & Sendable, Request: Sendable, Answer: Sendable>: Sendable {
     /// Returns an answer for each member, in their order.
     typealias Work = @Sendable (Key, [BatchMember<Request>], BatchRole) async -> [Answer]
-    /// What a batch's answer tells a waiting call for the same bucket; `nil` if that call has to ask for itself.
+    /// Derives from a batch's answer the answer for a waiting call that wants the same bucket. `nil` means that the
+    /// call must run itself.
     typealias Broadcast = @Sendable (Answer) -> ((Request) -> Answer?)?
 
     private typealias Call = (member: BatchMember<Request>, buckets: [Int], answer: Promise<Answer?>)
@@ -33,7 +34,8 @@ final class Batcher<Key: Hashable & Sendable, Request: Sendable, Answer: Sendabl
 
     func isActive(_ key: Key) -> Bool { scheduler.withLock { $0.isActive(key) } }
 
-    /// A call that need not wait runs in its own task. Returns `nil` if the task was cancelled before the request was sent.
+    /// Returns the answer, or `nil` if the task was cancelled before the request was sent. A call that need not wait
+    /// runs in the caller's task.
     func submit(_ request: Request, key: Key, buckets: [Bucket] = []) async -> Answer? {
         let call: Call = (BatchMember(request), buckets.map(\.hashValue), Promise())
         let actions = update { $0.add(call, buckets: call.buckets, to: key, limits: limits(key), at: .now) }

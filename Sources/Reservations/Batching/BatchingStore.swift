@@ -1,9 +1,10 @@
-/// What a batch does about the rows and locks that others have. No batch waits for a holder or a reservation.
+/// How a batch handles rows and locks that other transactions hold. No batch waits for the lock on a holder or a
+/// reservation.
 package enum BatchMode: Equatable, Sendable {
     case wait
-    /// It leaves out the members that would have to wait.
+    /// The batch leaves out the members that would have to wait.
     case skip
-    /// It first waits, for at most so long, until no other batch of this mode is running. Then it skips.
+    /// The batch waits up to `wait` until no other batch of this mode is running, and then proceeds as in ``skip``.
     case takeTurn(wait: Duration)
 }
 
@@ -11,16 +12,17 @@ package enum BatchMode: Equatable, Sendable {
 ///
 /// Only the library's own stores conform. A wrapper must see every call, so it gets them one by one.
 package protocol BatchingStore: ReservationStore {
-    /// How many calls it takes at once. With 1, it gets no batches.
+    /// The maximum number of calls in a batch. A store that returns 1 gets no batches.
     var maximumBatchSize: Int { get }
 
-    /// How many batches of any items it works on at once. With 0, it cannot skip locked rows, and gets batches of one item.
+    /// How many batches of mixed items the store runs at once. A store that cannot skip locked rows returns 0, and gets
+    /// a separate batch for each item.
     var concurrentBatches: Int { get }
 
-    /// Whether it knows ``BatchMode/takeTurn(wait:)``. Otherwise such a batch only skips.
+    /// Whether the store supports ``BatchMode/takeTurn(wait:)``. If not, it treats that mode as ``BatchMode/skip``.
     var canTakeTurns: Bool { get }
 
-    /// A waiting batch of one, for which a store may have a faster path.
+    /// Decides a batch of one claim in the mode ``BatchMode/wait``, for which a store may have a faster path.
     func attempt(onlyMember claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimAnswer?
     func resolve(onlyMember resolution: Resolution) async throws(StoreError) -> ResolutionOutcome?
 
@@ -30,11 +32,12 @@ package protocol BatchingStore: ReservationStore {
     /// - Returns: `nil` for a claim that was left out, and has changed nothing.
     func attempt(batch: [Claim], by rule: ClaimRule, mode: BatchMode) async throws(StoreError) -> [ClaimAnswer?]
 
-    /// The same for confirmations, or for cancellations; a batch never has both.
+    /// Decides a batch of confirmations or a batch of cancellations, never a mix. Returns `nil` for one that was left
+    /// out.
     func resolve(batch: [Resolution], mode: BatchMode) async throws(StoreError) -> [ResolutionOutcome?]
 
-    /// The buckets of each reservation, sorted; none for an unknown id. It may also return none for a reservation that
-    /// ``resolve(batch:mode:)`` would leave out because it is no live hold.
+    /// Returns the sorted buckets of each reservation. The list is empty for an unknown id. It may also be empty for a
+    /// reservation that ``resolve(batch:mode:)`` would leave out because it is not a live hold.
     func buckets(of ids: [ReservationID]) async throws(StoreError) -> [[Bucket]]
 
     /// Waits while another transaction has one of these buckets locked.
@@ -44,7 +47,7 @@ package protocol BatchingStore: ReservationStore {
     func awaitHolder(_ holder: String, timeout: Duration?) async throws(StoreError)
 }
 
-/// For a store that locks no single rows.
+/// The defaults suit a store without row-level locks.
 extension BatchingStore {
     package var canTakeTurns: Bool { true }
 

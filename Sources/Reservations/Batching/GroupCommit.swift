@@ -1,10 +1,10 @@
-/// Commits concurrent writes together. Those with the same `Kind` work in the same way, and only they share a batch.
+/// Commits concurrent writes together. Only writes of the same `Kind` share a batch, because they are handled alike.
 final class GroupCommit<Kind: Hashable & Sendable, Request: Sendable, Answer: Attempt & Sendable>: Sendable {
     typealias Work = @Sendable (Kind, [BatchMember<Request>], BatchMode) async -> [Answer]
 
     private struct Lane: Hashable {
         let kind: Kind
-        /// The items or the cart of its writes; empty for any items.
+        /// The items or the cart that this lane's writes share. It is empty in the lane for mixed items.
         let buckets: [Bucket]
     }
 
@@ -16,8 +16,8 @@ final class GroupCommit<Kind: Hashable & Sendable, Request: Sendable, Answer: At
     private let batcher: Batcher<Lane, Request, Reply>
 
     /// - Parameters:
-    ///   - buckets: those of a request, sorted.
-    ///   - maximumBuckets: how many a batch may have.
+    ///   - buckets: returns the sorted buckets of a request.
+    ///   - maximumBuckets: returns how many distinct buckets a batch may have.
     init(
         store: any BatchingStore, stallTime: Duration, buckets: @escaping @Sendable (Request) -> [Bucket],
         maximumBuckets: @escaping @Sendable (Kind) -> Int? = { _ in nil },
@@ -28,7 +28,8 @@ final class GroupCommit<Kind: Hashable & Sendable, Request: Sendable, Answer: At
         let mayTakeTurns = mayTakeTurns ?? { _ in store.canTakeTurns }
         self.mayTakeTurns = mayTakeTurns
         batcher = Batcher { lane in
-            // Several places for an item, so that carts without a blocked bucket can pass those with it.
+            // An item's lane runs several batches at once, so that other carts can overtake those with a blocked
+            // bucket.
             BatchLimits(
                 places: lane.buckets.isEmpty ? max(store.concurrentBatches, 2) : 3, members: store.maximumBatchSize,
                 buckets: maximumBuckets(lane.kind) ?? .max, stallTime: stallTime,
@@ -43,7 +44,7 @@ final class GroupCommit<Kind: Hashable & Sendable, Request: Sendable, Answer: At
             let mode: BatchMode =
                 switch role {
                 case _ where !lane.buckets.isEmpty: .wait
-                // A lone call, or the crowd for one popular item, delays nobody else if it waits.
+                // A single call, or a batch of identical carts for one item, delays nobody else if it waits.
                 case .only where !isMixed && Self.items(of: cart).count <= 1: .wait
                 case .only, .parallel: .skip
                 case .turn(let wait): .takeTurn(wait: wait)

@@ -1,17 +1,20 @@
-/// With whom a write may share its transaction. A write that was left out, or has failed, goes on in a smaller group.
+/// Which other writes may share a write's transaction. A write that was left out or has failed moves to a smaller
+/// group.
 enum Grouping: Equatable, Sendable {
-    /// With the writes for any items, in a batch that waits for no row.
+    /// Writes for any items share a batch that waits for no row. `skips` counts how often this write was left out.
     case anyItem(skips: Int)
-    /// With the writes for the same items, in a batch that waits.
+    /// Writes for the same items share a batch that waits for locked rows.
     case sameItems
-    /// With the writes for the same buckets, after a lock timeout: a blocked bucket then delays nobody else.
+    /// Writes for the same buckets share a batch. This follows a lock timeout, so that a blocked bucket delays nobody
+    /// else.
     case sameCart
-    /// After an error that any member may have caused.
+    /// The write has its own transaction. This follows an error that any member of a batch may have caused.
     case alone
 
     /// How often a write is skipped before it waits. A row that another batch had is usually free at the second attempt.
     private static let maximumSkips: Int = 2
-    /// Where batches overlap, writes that left them early would keep the popular rows locked, and make the others leave too.
+    /// The limit is higher while batches take turns. Writes that moved to waiting batches too early would keep the
+    /// popular rows locked, and force the other writes to follow them.
     private static let maximumSkipsInTurns: Int = 8
 
     enum Next: Equatable {
@@ -34,7 +37,7 @@ enum Grouping: Equatable, Sendable {
                 guard case .anyItem(let skips) = self, skips + 1 < limit else { return .regroup(.sameItems) }
                 return .regroup(.anyItem(skips: skips + 1))
             case .busy:
-                // Without an attempt there was no room for the batch, and its parts would need more.
+                // Zero attempts mean that the store had no capacity for the batch. Splitting it would need even more.
                 if error.attempts > 0, batch.isMixed, self != .sameCart { return .regroup(.sameCart) }
             case .failed, .refusedByConstraint, .misconfigured:
                 if batch.isShared { return .regroup(.alone) }

@@ -1,6 +1,7 @@
 /// Decides whether batches take turns with those of other lanes and processes, or run side by side.
 ///
-/// Turns begin when about a quarter of the members are skipped. They hide whether batches still overlap, so they end after a while.
+/// Batches begin to take turns when about a quarter of their members are skipped. While they do, there is no way to
+/// tell whether they would still conflict, so they stop after a fixed period.
 struct TurnPolicy {
     private static let period: Duration = .seconds(3)
     private static let waits: ClosedRange<Duration> = .milliseconds(400) ... .seconds(2)
@@ -9,14 +10,14 @@ struct TurnPolicy {
 
     /// A skipped member adds 3, and any other member subtracts 1.
     private var score: Int = 0
-    /// How long a batch waits for its turn. It follows the length of the queue: in a busy shop, batches that gave up would lock
-    /// rows during the turns of others.
+    /// How long a batch waits for its turn. The wait grows with the queue of batches, because in a busy shop, batches
+    /// that gave up would lock rows during the turns of others.
     private(set) var wait: Duration = waits.lowerBound
     private var end: ContinuousClock.Instant?
 
     func takesTurns(at now: ContinuousClock.Instant) -> Bool { end.map { now < $0 } ?? false }
 
-    /// - Parameter duration: of a batch that took a turn, with its wait.
+    /// - Parameter duration: how long a batch took, including the wait for its turn.
     mutating func record(duration: Duration) {
         wait = min(max(duration * 2, Self.waits.lowerBound), Self.waits.upperBound)
     }

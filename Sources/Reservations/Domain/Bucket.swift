@@ -82,7 +82,7 @@ public struct Bucket: Hashable, Sendable, Codable {
     /// The largest capacity that this bucket can have: 1 for a seat, and 1,000,000,000 for the other kinds.
     public var maximumCapacity: Int { kind == .seat ? 1 : 1_000_000_000 }
 
-    /// Why this cannot be a bucket; `nil` when it can.
+    /// The reason why this bucket is invalid, or `nil` if it is valid.
     package var flaw: Wording? {
         let name = Wording("The item", korean: "상품 이름")
         if let flaw = Self.flaw(of: item, called: name) { return flaw }
@@ -103,7 +103,7 @@ public struct Bucket: Hashable, Sendable, Codable {
             return name.appending(
                 " has more than \(maximumLength) bytes.", korean: " 항목이 \(maximumLength)바이트보다 깁니다.")
         }
-        // All of C0, DEL, and C1; and what a lock's name cannot hold.
+        // Reject control characters (C0, DEL and C1), and braces, which a lock's name cannot contain.
         let isBad = { (scalar: Unicode.Scalar) in
             scalar.value < 0x20 || (0x7F...0x9F).contains(scalar.value) || scalar == "{" || scalar == "}"
         }

@@ -4,8 +4,8 @@
     import Glibc
 #endif
 
-/// Texts that name something (items, holders, keys) are compared by their bytes, as databases compare them: `String` holds the
-/// two spellings of "é" for one text, and would show the reservations of one holder to another.
+/// Identifiers (items, holders, keys) are compared byte by byte, as databases compare them. `String` treats the two
+/// Unicode spellings of "é" as equal, which would show one holder's reservations to another.
 extension String {
     package func hasSameBytes(as other: String) -> Bool {
         guard utf8.count == other.utf8.count else { return false }
@@ -21,7 +21,7 @@ extension String {
 }
 
 extension Hasher {
-    /// For types whose `==` is ``Swift/String/hasSameBytes(as:)``.
+    /// Hashes the text's bytes, for types whose `==` uses ``Swift/String/hasSameBytes(as:)``.
     mutating func combine(bytesOf text: String) {
         combine(text.utf8.count)
         var text = text
@@ -30,7 +30,7 @@ extension Hasher {
 }
 
 extension Reservation {
-    /// Whether it is this holder's. Always true for an operator (`nil`).
+    /// Whether the reservation belongs to this holder. It is always `true` for `nil`, which stands for an operator.
     package func belongs(to holder: String?) -> Bool {
         holder.map { $0.hasSameBytes(as: self.holder) } ?? true
     }

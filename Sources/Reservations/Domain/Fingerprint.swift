@@ -1,12 +1,13 @@
-/// A short digest of a request, by which a repeated idempotency key is told from one that is used for something else.
+/// A short digest of a request, which distinguishes a repeated request from a different one with the same idempotency
+/// key.
 ///
-/// FNV-1a of 128 bits over the operation and its fields, each with its length before it. No cryptography is needed:
-/// keys belong to one caller, who would only get their own earlier answer from a collision; by accident, two requests
-/// collide once in 2^128. It is the same in every process, on every machine and in every version.
+/// The digest is 128-bit FNV-1a over the operation and its length-prefixed fields. It need not be cryptographic: keys
+/// belong to one caller, so a deliberate collision would only return that caller's own earlier result. The chance of an
+/// accidental collision is 1 in 2^128. The digest is the same in every process, on every machine and in every version.
 package enum Fingerprint {
     package static func of(_ operation: String, _ fields: [String]) -> String {
         let digest = digest(of: [operation] + fields)
-        // Not `String(_:radix:)`, which divides 128 bits for each digit.
+        // `String(_:radix:)` would perform a 128-bit division for each digit.
         return String(unsafeUninitializedCapacity: 32) { digits in
             for index in 0..<32 {
                 let value = UInt8(truncatingIfNeeded: digest >> (124 - 4 * index)) & 15
@@ -16,7 +17,7 @@ package enum Fingerprint {
         }
     }
 
-    /// For a request with lines, which must be merged and sorted.
+    /// Returns the fingerprint of a request that has a cart, whose lines must be merged and sorted.
     static func of(_ operation: String, _ cart: Cart, _ fields: [String]) -> String {
         let lines = cart.lines.flatMap { line in
             [line.bucket.kind.rawValue, line.bucket.item, line.bucket.label, line.bucket.night, "\(line.quantity)"]
@@ -24,7 +25,7 @@ package enum Fingerprint {
         return of(operation, ["\(cart.lines.count)"] + lines + fields)
     }
 
-    /// A length of time as a field: exact, and not by `Duration.description`, whose rounding may change.
+    /// Formats a duration exactly. `Duration.description` is unsuitable, because its rounding may change.
     package static func text(of duration: Duration?) -> String {
         guard let (seconds, attoseconds) = duration?.components else { return "default" }
         return "\(seconds) s, \(attoseconds) as"

@@ -117,7 +117,7 @@ public struct Cart: Hashable, Sendable {
         self.lines = quantities.map { Line($0.key, quantity: $0.value) }.sorted { $0.bucket < $1.bucket }
     }
 
-    /// For stores, which read what was checked when it was written.
+    /// Creates a cart without validation, for example from stored lines, which were validated when they were written.
     package init(trusted lines: [Line]) {
         self.lines = lines.sorted { $0.bucket < $1.bucket }
     }
@@ -126,7 +126,8 @@ public struct Cart: Hashable, Sendable {
 extension [Line] {
     func units(of item: String) -> Int { reduce(0) { $0 + ($1.bucket.item.hasSameBytes(as: item) ? $1.quantity : 0) } }
 
-    /// The buckets that differ, sorted; negative where the others have more.
+    /// Returns a line for each bucket whose quantities differ, sorted. The quantity is negative where `others` has
+    /// more.
     func subtracting(_ others: [Line]) -> [Line] {
         let signed = map { ($0.bucket, $0.quantity) } + others.map { ($0.bucket, -$0.quantity) }
         let sums = Dictionary(signed, uniquingKeysWith: +).filter { $0.value != 0 }

@@ -44,7 +44,7 @@ public struct ReservationID: Hashable, Sendable, Codable, CustomStringConvertibl
         let milliseconds = UInt64(max(0, time.timeIntervalSince1970 * 1000))
         var bytes = [UInt8](repeating: 0, count: 16)
         for index in 0..<6 { bytes[index] = UInt8(truncatingIfNeeded: milliseconds >> UInt64(8 * (5 - index))) }
-        // Many bytes at a time, for each draw is a system call.
+        // Draw 64 bits at a time, because each draw is a system call.
         let random = UInt128(generator.next()) << 64 | UInt128(generator.next())
         for index in 6..<16 { bytes[index] = UInt8(truncatingIfNeeded: random >> (8 * (index - 6))) }
         bytes[6] = 0x70 | (bytes[6] & 0x0F)
@@ -52,12 +52,12 @@ public struct ReservationID: Hashable, Sendable, Codable, CustomStringConvertibl
         return ReservationID(bytes: bytes)
     }
 
-    /// The id of the reservation that takes the place of this one when it is confirmed too late. Always the same one, so
-    /// that a confirmation which is sent twice sells once. And the replacement's replacement is this one again.
+    /// The id of the reservation that replaces this one after a late confirmation. It is derived from this id, so a
+    /// confirmation that is sent twice sells only once. The mapping is its own inverse.
     package var replacement: ReservationID {
         var bytes = withUnsafeBytes(of: uuid.uuid) { Array($0) }
         for index in 6..<16 { bytes[index] = ~bytes[index] }
-        // Version and variant stay, whatever they are: the caller may have brought an id that is not of version 7.
+        // Restore the original version and variant bits, because the caller's id need not be a version 7 UUID.
         bytes[6] ^= 0xF0
         bytes[8] ^= 0xC0
         return ReservationID(bytes: bytes)
@@ -78,7 +78,7 @@ public struct ReservationID: Hashable, Sendable, Codable, CustomStringConvertibl
 
     /// The UUID in lower case, with dashes.
     public var description: String {
-        // `lowercased()` knows all of Unicode, and takes long. This bit is set in digits and dashes already.
+        // `lowercased()` is slow because it handles all of Unicode. Digits and dashes already have the lower-case bit.
         String(decoding: uuid.uuidString.utf8.map { $0 | 0x20 }, as: UTF8.self)
     }
 
@@ -170,10 +170,11 @@ public struct Reservation: Hashable, Sendable, Codable {
     /// Optional, so that a reservation which was encoded without it can be decoded.
     private var exchange: Bool?
 
-    /// Whether a partial return or an exchange made it: it was never held, and is no late confirmation.
+    /// Whether a partial return or an exchange created this reservation, that is, it was never held and is not a late
+    /// confirmation.
     var continuesSale: Bool { replaces != nil && replaces != id.replacement && hardDeadline <= createdAt }
 
-    /// Whether it has its units.
+    /// Whether the reservation still occupies its units.
     var isLive: Bool { state == .held || state == .confirmed }
 
     /// Creates a reservation from stored values. You need this initializer only to implement a store.
@@ -207,7 +208,7 @@ public struct Reservation: Hashable, Sendable, Codable {
         return with(.expired, at: expiresAt)
     }
 
-    /// The same in another state.
+    /// Returns a copy in another state.
     package func with(_ state: State, at time: Date?) -> Reservation {
         Reservation(
             id: id, holder: holder, lines: lines, state: state, expiresAt: expiresAt, hardDeadline: hardDeadline,
@@ -215,7 +216,7 @@ public struct Reservation: Hashable, Sendable, Codable {
         ).linked(like: self)
     }
 
-    /// The same, held until another time.
+    /// Returns a copy that expires at another time.
     package func held(until time: Date) -> Reservation {
         Reservation(
             id: id, holder: holder, lines: lines, state: state, expiresAt: time, hardDeadline: hardDeadline,
@@ -259,7 +260,8 @@ public struct LedgerEntry: Hashable, Sendable, Codable {
         /// A confirmed reservation was returned, and its units became available again.
         case `return`
 
-        /// A reservation has one entry for each bucket and phase: it is resolved once, whoever tries.
+        /// The step of the life cycle. A reservation has at most one entry for each bucket and phase, so it can be
+        /// resolved only once.
         package var phase: Int {
             switch self {
             case .stock: 0

@@ -5,9 +5,9 @@
 #endif
 
 extension Shortage {
-    /// What a buyer is told.
+    /// The shortage in the form in which it is reported to the buyer.
     var shortfall: ReservationError.Shortfall {
-        // Holds whose time is up were looked for before. What is left of them somebody has in his hands just now.
+        // The request has already tried to release expired holds, so another transaction is ending any that remain.
         let overdue = max(0, (state?.held ?? 0) - heldByHolder - heldByOthers)
         let release = overdue > 0 ? asOf : nextReleaseAt
         return ReservationError.Shortfall(
@@ -93,7 +93,7 @@ extension ReservationError {
             retryAfter: RetryAdvice.jittered(min(max(.seconds(1), drain), .seconds(3_600))))
     }
 
-    /// - Parameter hasEnded: whether it was open before.
+    /// - Parameter hasEnded: `true` if the waiting line has stopped, and `false` if it has not opened yet.
     static func lineClosed(hasEnded: Bool) -> ReservationError {
         ReservationError(
             .lineClosed,
@@ -103,7 +103,8 @@ extension ReservationError {
             retryAfter: RetryAdvice.jittered(.seconds(1)))
     }
 
-    /// The service has another configuration than when the request was put into the line, or than other processes.
+    /// The request is queued in a waiting line that this service lacks, because its configuration has changed or
+    /// differs from that of other processes.
     static var lineElsewhere: ReservationError {
         ReservationError(
             .lineClosed,
@@ -184,7 +185,7 @@ extension ReservationError {
             retryAfter: RetryAdvice.outOfStock(shortages), attempts: attempts)
     }
 
-    /// - Parameter reservation: as it is; its state forbids what was asked.
+    /// - Parameter reservation: the reservation in its current state, which does not allow the operation.
     static func conflict(_ reservation: Reservation, _ operation: String, attempts: Int) -> ReservationError {
         if let next = reservation.replacedBy, reservation.state != .expired {
             return ReservationError(
@@ -206,9 +207,9 @@ extension ReservationError {
             attempts: attempts)
     }
 
-    /// What a store could not do.
+    /// Converts a store's error.
     ///
-    /// - Parameter doubt: for how long an unknown effect may still come about.
+    /// - Parameter doubt: how much longer an attempt with an unknown outcome may still take effect.
     init(_ error: StoreError, attempts: Int, doubt: Duration = .zero) {
         if error.effect == .unknown {
             let wait = max(RetryAdvice.busy(attempts: attempts), RetryAdvice.jittered(doubt))

@@ -239,13 +239,13 @@ public struct ReservationError: Error, Sendable {
         public let pointer: String
         /// An English sentence that says what is wrong with the value.
         public let detail: String
-        /// What, in Korean.
+        /// The Korean translation of ``detail``.
         let korean: String
 
         package init(pointer: String, detail: String, korean: String? = nil) {
             self.pointer = pointer
             self.detail = detail
-            // Flaws of a configuration, which no buyer ever sees, have one language.
+            // Flaws in a configuration are not translated, because no buyer sees them.
             self.korean = korean ?? "'\(pointer)' 항목의 값이 올바르지 않습니다."
         }
 
@@ -290,7 +290,8 @@ public struct ReservationError: Error, Sendable {
     ///
     /// It is 0 if the call failed before it reached the store.
     public let attempts: Int
-    /// Whether the call ended and its request stayed in a line, for another task that waits for it.
+    /// Whether the request stayed in its waiting line although this call ended, for example because another task waits
+    /// for it.
     var keepsPlace = false
 
     /// Creates an error, for example to test your error handling.

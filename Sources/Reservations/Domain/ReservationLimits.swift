@@ -37,7 +37,7 @@ public struct ReservationLimits: Sendable, Hashable {
     /// Creates limits with the default values.
     public init() {}
 
-    /// Under these, every request is valid that was valid under any limits.
+    /// The most permissive limits, which accept every request that any valid limits accept.
     static var widest: ReservationLimits {
         var limits = ReservationLimits()
         limits.linesPerRequest = 1_000
@@ -48,7 +48,8 @@ public struct ReservationLimits: Sendable, Hashable {
         return limits
     }
 
-    /// Builds a request. If only other limits allow it, `refusal` is the error for a request that is not a repetition.
+    /// Builds a request, falling back to ``widest`` if these limits refuse it. In that case, the caller must throw
+    /// `refusal` unless the request repeats one that was accepted earlier.
     func build<Request>(
         _ build: (ReservationLimits) throws(ReservationError) -> Request
     ) throws(ReservationError) -> (request: Request, refusal: ReservationError?) {

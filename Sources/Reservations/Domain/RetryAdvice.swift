@@ -1,6 +1,7 @@
-/// When it may be worth trying again. Spread out, so that those who were refused together do not come back together.
+/// Suggests how long to wait before a retry. The waits have jitter, so that callers who were refused together do not
+/// retry together.
 package enum RetryAdvice {
-    /// The wait with up to a quarter of it on top.
+    /// Adds a random jitter of up to 25%.
     package static func jittered(
         _ wait: Duration, using generator: inout some RandomNumberGenerator
     ) -> Duration {
@@ -12,12 +13,12 @@ package enum RetryAdvice {
         return jittered(wait, using: &generator)
     }
 
-    /// After contention: 1 s, longer the more tries were in vain, at most 5 s.
+    /// The wait after contention: one second for each failed attempt, from 1 to 5 seconds, plus jitter.
     static func busy(attempts: Int) -> Duration {
         jittered(.seconds(min(max(attempts, 1), 5)))
     }
 
-    /// When the last of the shortfalls may end, at least 1 s from now; `nil` when waiting is in vain.
+    /// The time until every shortfall may have ended, at least 1 second, or `nil` if waiting cannot help.
     static func outOfStock(_ shortages: [Shortage]) -> Duration? {
         let waits = shortages.map(\.shortfall).compactMap { $0.mayBecomeAvailable ? $0.nextReleaseIn : nil }
         guard waits.count == shortages.count, let longest = waits.max() else { return nil }

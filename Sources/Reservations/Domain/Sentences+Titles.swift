@@ -20,7 +20,7 @@ extension ReservationError {
 }
 
 extension ReservationError.Code {
-    /// Only for sentences: what comes of it names no bucket of any store.
+    /// Replaces the items' names. Use the result only for display, because its buckets do not exist in any store.
     fileprivate func renaming(_ name: (String) -> String) -> Self {
         switch self {
         case .outOfStock(let shortfalls): .outOfStock(shortfalls.map { $0.renaming(name) })
@@ -31,7 +31,7 @@ extension ReservationError.Code {
         case .itemNotOpen(let item, let opensAt): .itemNotOpen(name(item), opensAt: opensAt)
         case .buyerLimit(let item, let limit, let current):
             .buyerLimit(item: name(item), limit: limit, current: current)
-        // Seats go by their labels, and no other sentence has an item in it.
+        // Seats are shown by their labels, and the remaining sentences mention no item.
         default: self
         }
     }

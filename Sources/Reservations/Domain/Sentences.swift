@@ -42,7 +42,7 @@ extension ReservationError {
 }
 
 extension Duration {
-    /// Whole seconds, rounded up: who comes back then is not too early.
+    /// The duration in whole seconds, rounded up so that a buyer who waits this long does not retry too early.
     var wholeSeconds: Int {
         let (seconds, attoseconds) = components
         return Int(clamping: seconds).addingClamped(attoseconds > 0 ? 1 : 0)
@@ -156,7 +156,8 @@ enum EnglishSentences {
     }
 }
 
-/// Names stand in quotation marks and before a noun, so that no particle has to fit their last sound.
+/// Names are quoted and followed by a noun, because a Korean particle directly after a name would depend on its last
+/// sound.
 enum KoreanSentences {
     static func sentence(for error: ReservationError) -> String {
         switch error.code {

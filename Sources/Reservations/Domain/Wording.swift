@@ -1,4 +1,4 @@
-/// What is wrong with a request, for whoever sent it, in the languages of ``ReservationError/Language``.
+/// A description of what is wrong with a request, in each ``ReservationError/Language``.
 package struct Wording: Hashable, Sendable {
     package let english: String
     package let korean: String

@@ -118,7 +118,8 @@ public struct Inventory: Sendable {
             switch outcome {
             case .done(let result):
                 caller.telemetry.done("count-stock", since: start)
-                // A key that has appeared during this call is that of its own attempt whose response was lost.
+                // If the key was unknown before this call, it was stored by this call's own attempt whose response was
+                // lost.
                 guard result.isRepetition, retry.wasInDoubt, !wasKnown else { return result }
                 return StocktakeResult(isRepetition: false, changes: result.changes, available: result.available)
             case .belowCommitments(let lines): throw Self.tooLow(lines, attempts: retry.attempts)

@@ -1,9 +1,9 @@
-/// What an item must still have for new terms to be written: see ``ItemTerms/ifUnchanged(from:seats:)``.
+/// The state that an item must still be in for new terms to be written. See ``ItemTerms/ifUnchanged(from:seats:)``.
 package struct ItemCondition: Sendable, Hashable {
     private struct Terms: Hashable {
         let limit: Int?
         let attributes: [String: String]
-        /// In milliseconds, as the stores keep them.
+        /// The bounds of the sale window in milliseconds, which is the precision of the stores.
         let times: [Double?]
 
         init(_ terms: ItemTerms) {
@@ -25,7 +25,8 @@ package struct ItemCondition: Sendable, Hashable {
 
     package var includesSeats: Bool { locations != nil }
 
-    /// Throws unless the stored item is as it was read, or as the call would leave it, which a repetition finds.
+    /// Throws if the stored item has changed since it was read. An item that already has the new values passes, so that
+    /// the call can be repeated.
     ///
     /// - Parameter seats: the stored seats, if ``includesSeats``.
     package func check(

@@ -47,7 +47,8 @@ struct ItemRange {
         end = [before, Self.end(of: prefix)].compactMap(\.self).min(by: precedes)
     }
 
-    /// The first text after all that begin with `prefix`. UTF-8 has the order of its scalars.
+    /// Returns the smallest text that sorts after all texts with this prefix. UTF-8 bytes sort in the same order as
+    /// scalars.
     private static func end(of prefix: String) -> String? {
         var scalars = prefix.unicodeScalars
         while let last = scalars.popLast() {

@@ -1,6 +1,7 @@
-/// What only new buckets are held to: `H1 `, or `É1` in another spelling, would be a second seat that looks like the first.
+/// Refuses names of new buckets that could be mistaken for others: names with surrounding white space, such as `H1 `,
+/// and twins. A twin differs from an existing name, such as `É1`, only in its Unicode normalization.
 actor NameValidator {
-    /// A `Set` finds a `String` in whatever normalization.
+    /// A cached list of names. Its `Set` finds twins, because `String` equality ignores normalization.
     private struct Listing {
         var names: Set<String>
         var usesLeft: Int
@@ -8,15 +9,17 @@ actor NameValidator {
     }
 
     private let store: any ReservationStore
-    /// The seats of each item, and under `nil` all items. Long ones are used again, once for each hundred names: else
-    /// stocking a hall would take quadratic time. So a twin of a name that another process has made within seconds may pass.
+    /// The cached seat labels of each item, and the names of all items under `nil`. A long list is reused once for
+    /// every hundred names in it, or stocking a hall would take quadratic time. As a result, a twin of a name that
+    /// another process created in the last few seconds may be accepted.
     private var kept: [Bucket?: Listing] = [:]
 
     init(store: any ReservationStore) {
         self.store = store
     }
 
-    /// Why the bucket cannot be made; `nil` when it can, or exists. Does not ask the store about plain names.
+    /// Returns why the bucket cannot be created, or `nil` if it can or already exists. Only doubtful names need a
+    /// query.
     func flaw(of bucket: Bucket) async throws(StoreError) -> Wording? {
         guard [bucket.item, bucket.label].contains(where: Self.isDoubtful),
             try await store.states(of: [bucket]).isEmpty
@@ -29,7 +32,8 @@ actor NameValidator {
         return try await twin(of: bucket.item, in: nil)
     }
 
-    /// The same for many, which may also be twins of each other. Only a new name makes it read the other names, once at most.
+    /// Returns the first flaw among many buckets, which may also be twins of each other. Each list of existing names is
+    /// read at most once, and only if there is a new name to check.
     nonisolated func flaw(among buckets: [Bucket]) async throws(StoreError) -> (index: Int, wording: Wording)? {
         let doubtful = buckets.filter { Self.isDoubtful($0.item) || Self.isDoubtful($0.label) }
         var existing: Set<Bucket> = []
@@ -61,7 +65,8 @@ actor NameValidator {
 
     // MARK: White space
 
-    /// With the spaces of no width, and the byte order mark of a spreadsheet's first cell.
+    /// Reports white space at either end of a name. That includes zero-width spaces, and the byte order mark that a
+    /// spreadsheet's first cell may have.
     private static func space(around name: String) -> Wording? {
         let ends = [name.unicodeScalars.first, name.unicodeScalars.last].compactMap(\.self)
         let space = ends.first { $0.properties.isWhitespace || [0x200B, 0x2060, 0xFEFF].contains($0.value) }
@@ -79,7 +84,7 @@ actor NameValidator {
 
     // MARK: Spellings
 
-    /// Of ASCII, only these three have another spelling.
+    /// Only three ASCII characters have a canonically equivalent spelling: `K`, the semicolon and the backtick.
     private static func mayHaveTwin(_ name: String) -> Bool {
         name.utf8.contains { $0 > 0x7F || "K;`".utf8.contains($0) }
     }

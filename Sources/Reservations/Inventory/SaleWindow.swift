@@ -42,7 +42,7 @@ public struct SaleWindow: Sendable, Hashable, Codable {
 
     package func hasClosed(at time: Date) -> Bool { closesAt.map { time >= $0 } ?? false }
 
-    /// Completes "The sale of an item ..."; `nil` if the window can be stored.
+    /// What is wrong with the window, as the end of the sentence "The sale of an item ...", or `nil` if it is valid.
     package var flaw: String? {
         let years: Range<TimeInterval> = 0..<7_258_118_400
         guard [opensAt, closesAt].allSatisfy({ years.contains($0?.timeIntervalSince1970 ?? 0) }) else {

@@ -4,10 +4,9 @@ struct StockUpdate {
     let levels: [StockLevel]
     let terms: [ItemTerms]
 
-    /// Those of the counts, then those of the levels.
     var buckets: [Bucket] { counts.map(\.bucket) + levels.map(\.bucket) }
 
-    /// Where the caller has passed this element of ``buckets``.
+    /// Returns the JSON pointer to the argument from which this element of ``buckets`` came.
     func pointer(to index: Int) -> String {
         index < counts.count ? "/counts/\(index)" : "/levels/\(index - counts.count)"
     }

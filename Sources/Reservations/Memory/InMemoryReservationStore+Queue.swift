@@ -32,7 +32,7 @@ extension InMemoryReservationStore: QueueingReservationStore {
     /// Decides a batch of queued requests in one transaction. See ``QueueingReservationStore/decide(_:)``.
     public func decide(_ batch: QueueBatch) async throws(StoreError) -> BatchOutcome {
         try await transaction(.decide) { (tables, now) throws(StoreError) in
-            // Tried on a copy: all of it or nothing.
+            // Work on a copy, so that the batch takes effect completely or not at all.
             var draft = tables
             let outcome = try draft.transaction(at: now) { try LineRules($0).decide(batch) }
             if outcome.isDecided { tables = draft }

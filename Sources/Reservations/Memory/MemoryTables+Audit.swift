@@ -40,7 +40,7 @@ extension MemoryTables {
                     .init(.oversell, "\(bucket): held \(row.held) and sold \(row.sold) of \(row.capacity)."))
             }
         }
-        // The gravest first, for there is room for some only.
+        // The most serious findings come first, because the report keeps only a limited number.
         findings += strayRequests() + overdue(before: now.addingTimeInterval(-(grace / .seconds(1))))
         return AuditReport(
             findings: findings, orderFindings: OrderAudit(tables: self, now: now, grace: grace).findings,

@@ -4,9 +4,10 @@
     import Foundation
 #endif
 
-/// The tables of the in-memory store. Tests write to them as one may write to a database by hand, and so break the rules.
+/// The tables of the in-memory store. Tests modify them directly to create inconsistencies, as a manual edit of a
+/// database would.
 package struct MemoryTables: Sendable {
-    /// One bucket.
+    /// The counters of one bucket.
     package struct Row: Sendable {
         package var capacity = 0
         package var held = 0
@@ -15,30 +16,30 @@ package struct MemoryTables: Sendable {
         package var fence: Int64 = 0
     }
 
-    /// One item.
     package struct Item: Sendable {
         package var terms: ItemTerms
         package var isClosed = false
-        /// When it got its present limit.
+        /// When the current limit per buyer was set.
         package var limitedAt = Date.distantPast
-        /// When it got its present window.
+        /// When the current sale window was set.
         package var scheduledAt: Date = .distantPast
     }
 
-    /// By a counted bucket, which compares bytes.
+    /// The key is the item's counted bucket rather than its name, so that names are compared byte by byte.
     package var items: [Bucket: Item] = [:]
     package var rows: [Bucket: Row] = [:]
     package var locations: [Bucket: SeatLocation] = [:]
-    /// One for all items.
+    /// All items share one layout version.
     var layoutVersion: Int64 = 0
-    /// As written: a hold whose time is up may still be `held`.
+    /// The reservations as they were written, so an expired hold may still have the state `held`.
     package var reservations: [ReservationID: Reservation] = [:]
-    /// Those that are `held`.
+    /// The ids of the reservations whose stored state is `held`.
     package var holds: Set<ReservationID> = []
     package var ledger: [LedgerEntry] = []
     package private(set) var requests: [RequestName: RequestRow] = [:]
     var partitions: [PartitionRow] = []
-    /// Indexes of the requests that wait: how many of each caller, as bytes; and the names by partition and number.
+    /// Two indexes of the waiting requests: their count by the caller's UTF-8 bytes, and their names by partition and
+    /// number.
     private(set) var waitingOfCaller: [[UInt8]: Int] = [:]
     private(set) var waitingIn: [Int: [Int64: RequestName]] = [:]
 
@@ -56,7 +57,7 @@ package struct MemoryTables: Sendable {
         rows.keys.filter(isWanted).sorted().compactMap(state)
     }
 
-    /// - Parameter isWanted: gets each item as a counted bucket, which compares bytes.
+    /// - Parameter isWanted: receives each item as its counted bucket, so that names are compared byte by byte.
     func totals(where isWanted: (Bucket) -> Bool) -> [ItemTotals] {
         let byItem = Dictionary(grouping: rows.filter { isWanted(.counted($0.key.item)) }) {
             Bucket.counted($0.key.item)
@@ -156,7 +157,7 @@ package struct MemoryTables: Sendable {
         return old.count
     }
 
-    // MARK: Lines
+    // MARK: Waiting lines
 
     mutating func preparePartitions(_ count: Int) throws(StoreError) -> [Int64] {
         if partitions.isEmpty { partitions = Array(repeating: PartitionRow(), count: count) }
@@ -164,7 +165,7 @@ package struct MemoryTables: Sendable {
         return partitions.indices.map(served)
     }
 
-    /// Up to this number, all have had their turn or left the line.
+    /// Returns the number up to which all requests of a partition have had their turn or left the queue.
     private func served(_ index: Int) -> Int64 {
         let line = partitions[index]
         return waitingIn[index]?.keys.lazy.filter { $0 > line.served }.min().map { $0 - 1 } ?? line.accepted
@@ -186,7 +187,7 @@ package struct MemoryTables: Sendable {
     ) -> [WaitingRequest] {
         let found = waitingIn[partition, default: [:]].filter {
             guard $0.key > number, $0.key <= last, let since = requests[$0.value]?.since else { return false }
-            // A time in the future means that the clock was set back: it may have waited for long.
+            // A time in the future means that the clock was set back, so the request may have waited for a long time.
             return since <= limit || since > now
         }
         return found.sorted { $0.key < $1.key }.prefix(max(count, 0)).map {

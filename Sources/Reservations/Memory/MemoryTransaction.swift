@@ -4,7 +4,8 @@
     import Foundation
 #endif
 
-/// Has the tables while the store is locked. It cannot roll back: only counters can refuse a write, and rules write those first.
+/// A transaction that owns the ``MemoryTables`` while the store is locked. It has no rollback, because only a write to
+/// the counters can fail, and the rules write those first.
 final class MemoryTransaction: StoreTransaction {
     private var tables = MemoryTables()
     let now: Date
@@ -13,7 +14,7 @@ final class MemoryTransaction: StoreTransaction {
         self.now = now
     }
 
-    /// Swapped, for a second reference would make the first write copy all.
+    /// Swaps the tables in or out. A second reference to them would trigger copy-on-write at the first change.
     fileprivate func exchange(_ other: inout MemoryTables) { swap(&tables, &other) }
 
     func time(after duration: Duration) -> Date { now.addingTimeInterval(duration / .seconds(1)) }
@@ -27,7 +28,7 @@ final class MemoryTransaction: StoreTransaction {
         return Array(all.prefix(max(limit, 0)))
     }
 
-    /// Refuses what the constraints of a schema do.
+    /// Enforces the same constraints as the schemas of the SQL stores.
     func apply(_ moves: [Move], fence: Int64) throws {
         var changed: [Bucket: MemoryTables.Row] = [:]
         for move in moves {
@@ -126,7 +127,7 @@ final class MemoryTransaction: StoreTransaction {
 
     func rename(holder: String, to pseudonym: String) -> Int { tables.rename(holder: holder, to: pseudonym) }
 
-    // MARK: Requests and lines
+    // MARK: Requests and waiting lines
 
     func request(_ name: RequestName) -> RequestRow? { tables.requests[name] }
 

@@ -4,12 +4,12 @@
     import Foundation
 #endif
 
-/// Checks the links in the tables, and that the reservations keep to the items' terms.
+/// Checks the links between reservations and their replacements, and that reservations obey their items' terms.
 struct OrderAudit {
     let tables: MemoryTables
     let now: Date
     let grace: Duration
-    /// Those whose place is also another seat's.
+    /// The seats that share their location with another seat.
     private let doubledSeats: Set<Bucket>
 
     init(tables: MemoryTables, now: Date, grace: Duration) {

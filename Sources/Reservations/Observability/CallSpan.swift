@@ -22,7 +22,7 @@ final class CallSpan: Sendable {
     static func run<Value>(
         _ operation: String, strategy: String?, _ body: () async throws(ReservationError) -> Value
     ) async throws(ReservationError) -> Value {
-        // A `Result`, because `withSpan` would record the message of an error that is thrown.
+        // The closure returns a `Result`, because `withSpan` would record the message of a thrown error.
         let result: Result<Value, ReservationError> = await withSpan("reservations \(operation)") { span in
             let call: CallSpan = CallSpan(span)
             span.attributes["reservations.strategy"] = strategy

@@ -1,8 +1,8 @@
 import Metrics
 import Synchronization
 
-/// The metrics, made once. Names follow Prometheus' conventions; the documentation lists them. Labels come from small sets:
-/// never an item, a holder or an id.
+/// Creates and caches the service's metrics. Their names follow Prometheus conventions, and the documentation lists
+/// them. Labels have low cardinality: they never contain an item, a holder or an id.
 final class ReservationMetrics: Sendable {
     let expired = Counter(label: "reservations_expired_total")
     let staleFences = Counter(label: "reservations_stale_fences_total")
@@ -15,13 +15,13 @@ final class ReservationMetrics: Sendable {
     private let counters = Mutex<[Key: Counter]>([:])
     private let timers = Mutex<[Key: Timer]>([:])
 
-    /// One for each answer of the service: `code` is `held`, `done`, `replayed` or the code of an error.
+    /// Counts the service's results. `code` is `held`, `done`, `replayed` or the code of an error.
     func outcome(_ operation: String, _ code: String, strategy: String = "") -> Counter {
         counter(
             "reservations_outcomes_total", [("operation", operation), ("outcome", code), ("strategy", strategy)])
     }
 
-    /// How often databases were asked to claim, the stores' own repetitions included.
+    /// Counts how often claims were sent to the database, including the stores' own retries.
     func attempts(by strategy: String) -> Counter {
         counter("reservations_attempts_total", [("strategy", strategy)])
     }

@@ -91,7 +91,8 @@ final class Telemetry: Sendable {
         logger.debug("Holds expired", metadata: ["count": "\(count)"])
     }
 
-    /// A request that ended with an error: what buyers cause is for debugging, what an operator must see to is not.
+    /// Records a request that ended with an error. Errors that buyers cause are logged at the debug level, and those
+    /// that need an operator at higher levels.
     func refused(
         _ operation: String, _ error: ReservationError, by strategy: Strategy? = nil,
         since start: ContinuousClock.Instant

@@ -4,7 +4,7 @@
     import Foundation
 #endif
 
-/// A place in the feed that is recognized as lost after a restore.
+/// A position in the feed that can detect whether a restore has lost it.
 ///
 /// A restored store hands out the same numbers again, so a bookmark also has a digest of the ledger entry with its number. The
 /// digest leaves out holder and actor, which an erasure changes. Consumers store the text, so its format must not change.
@@ -20,7 +20,7 @@ package struct Bookmark: Sendable, Hashable {
         digest = nil
     }
 
-    /// The time is needed: after a restore, a repeated confirmation may get its old number again.
+    /// The digest includes the time, because after a restore, a repeated confirmation may get its old number again.
     package init(sequence: Int64, reservation: ReservationID?, at time: Date) {
         let microseconds = Int64(exactly: (time.timeIntervalSince1970 * 1_000_000).rounded()) ?? 0
         let fields = ["\(sequence)", reservation?.description ?? "", "\(microseconds)"]
@@ -55,7 +55,8 @@ package struct Bookmark: Sendable, Hashable {
 
     var isPlainCursor: Bool { digest == nil }
 
-    /// Whether the store still has the entry. A store of the application's own may number its events apart from its ledger.
+    /// Whether the store still has the entry. The events are checked too, because a custom store may number them
+    /// independently of its ledger.
     func isValid(in store: any OrderStore) async throws(StoreError) -> Bool {
         if isPlainCursor { return true }
         if try await store.ledger(ofItem: nil, after: sequence - 1, limit: 1).first.map(Bookmark.init) == self {

@@ -1,7 +1,7 @@
-// SQL that is the same for SQLite and PostgreSQL. The parameters are expressions of the store, never values.
+// SQL that SQLite and PostgreSQL share. The parameters are SQL expressions that the store supplies, never user data.
 
 extension Reservation.State {
-    /// Whether the row `r` has this state.
+    /// Returns the SQL condition under which the reservation row `r` has this state.
     package func condition(now: String) -> String {
         switch self {
         case .held: "r.state = 'held' AND r.expires_at > \(now)"
@@ -12,7 +12,8 @@ extension Reservation.State {
 }
 
 extension OrderFinding {
-    /// Selects rule and reservation. Terms count from `grace` after they were set: requests under way had not seen them.
+    /// Returns a query for each violated rule and its reservation. Terms apply only from `grace` after they were set,
+    /// because requests that were in progress had not seen them.
     ///
     /// `hasSeating` says whether the schema has exchanges, windows and locations. An old backup is audited as it is.
     package static func query(now: String, grace: String, hasSeating: Bool) -> String {

@@ -51,7 +51,7 @@ public struct Orders: Sendable {
         let (cart, refusal) = try self.cart(of: lines)
         try limits.check(holder: holder, key: key)
         return try await caller.withDeadline("change") { () async throws(ReservationError) in
-            // A reservation's lines never change, so this holds in the transaction, too.
+            // A reservation's lines never change, so this check is still valid in the later transaction.
             let old = try await resolver.existing(id, holder: holder)
             let request = Self.request("change", of: old, cart, key: key)
             if let refusal = refusal ?? waitingLineRefusal(of: cart, after: old), try await !caller.isKnown(request) {
@@ -100,7 +100,7 @@ public struct Orders: Sendable {
         return try await exchange(id, to: lines, holder: holder, actor: holder, key: key)
     }
 
-    /// Of anybody's reservation when `holder` is `nil`.
+    /// Performs an exchange. If `holder` is `nil`, the reservation may belong to any holder.
     func exchange(
         _ id: ReservationID, to lines: [Line], holder: String?, actor: String, key: String
     ) async throws(ReservationError) -> Reservation {
@@ -134,7 +134,8 @@ public struct Orders: Sendable {
         }
     }
 
-    /// Neither a change nor an exchange is a way past a waiting line.
+    /// Refuses additional units of an item that has a waiting line, so that a change or an exchange cannot bypass the
+    /// queue.
     private func waitingLineRefusal(of cart: Cart, after old: Reservation) -> ReservationError? {
         for line in cart.lines.subtracting(old.lines)
         where line.quantity > 0 && caller.configuration.strategy(for: Cart(trusted: [line])).line != nil {
@@ -148,7 +149,8 @@ public struct Orders: Sendable {
         return (built.request, built.refusal)
     }
 
-    /// The reservation that was paid for, before all partial returns and exchanges. Their keys belong to it.
+    /// Returns the reservation that was originally paid for. The keys of all later partial returns and exchanges are
+    /// scoped to it.
     private func order(of reservation: Reservation) async throws(ReservationError) -> Reservation {
         var order = reservation
         while order.continuesSale, let earlier = order.replaces {
@@ -190,7 +192,7 @@ public struct Orders: Sendable {
         return try await giveBack(lines, of: id, holder: holder, actor: holder, key: key)
     }
 
-    /// Of anybody's reservation when `holder` is `nil`.
+    /// Performs a partial return. If `holder` is `nil`, the reservation may belong to any holder.
     func giveBack(
         _ lines: [Line], of id: ReservationID, holder: String?, actor: String, key: String
     ) async throws(ReservationError) -> Reservation {
@@ -206,7 +208,8 @@ public struct Orders: Sendable {
                 return try await replace(old, by: Cart(trusted: rest), isReturn: true, actor: actor, request)
             }
             if order.id != old.id {
-                // This request may have returned them itself. The store then repeats its answer, whatever the cart is.
+                // An earlier call with this key may have returned the missing units. The store then replays its result
+                // and ignores the cart.
                 if try await caller.isKnown(request) {
                     return try await replace(old, by: Cart(trusted: order.lines), isReturn: true, actor: actor, request)
                 }
@@ -281,7 +284,7 @@ public struct Orders: Sendable {
         let found = try await caller.query("find") { () async throws(StoreError) in
             try await store.reservations(matching: query, after: last, limit: limit + 1)
         }
-        // One may have ended while the store read it.
+        // Filter again, because a reservation may have ended while the store was reading it.
         return SearchPage(
             reservations: found.prefix(limit).filter(query.matches),
             next: found.count > limit ? found[limit - 1].id : nil)

@@ -94,12 +94,13 @@ public struct EventPage: Sendable, Hashable {
         end = events.last.map(Bookmark.init)
     }
 
-    /// One ledger entry for each reservation and phase: the same one at every read.
+    /// The ledger entry that represents one phase of a reservation. Every read must choose the same entry.
     package typealias Step = (
         sequence: Int64, kind: LedgerEntry.Kind, reservation: Reservation, actor: String, at: Date
     )
 
-    /// The feed is a view of the ledger: it costs no write, and has what older programs did.
+    /// Creates a page from ledger entries. Because the feed is a view of the ledger, it needs no extra write, and
+    /// includes the changes that older versions of the library made.
     ///
     /// - Parameter end: the entry up to which the ledger was read if there were fewer steps than `limit`.
     package init(_ steps: [Step], after cursor: Int64, limit: Int, end: Bookmark) {
@@ -121,7 +122,8 @@ public struct EventPage: Sendable, Hashable {
         self.end = end
     }
 
-    /// `nil` for a step that is a part of another's event.
+    /// Returns `nil` for a step that has no event of its own, such as the cancellation of a hold that a change
+    /// replaces.
     private static func kind(of step: Step) -> ReservationEvent.Kind? {
         let reservation = step.reservation
         let isLate = reservation.replaces == reservation.id.replacement

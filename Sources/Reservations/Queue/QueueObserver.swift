@@ -54,7 +54,7 @@ final class QueueObserver: Sendable {
             "This process decides in a waiting line now", metadata: ["partition": "\(partition)", "token": "\(token)"])
     }
 
-    /// - Parameter wasOwner: `false` when the process only failed to get the line's lock, and tries again.
+    /// - Parameter wasOwner: `false` if the process only failed to acquire the partition's lock, and will try again.
     func ownershipEnded(_ partition: Int, _ error: any Error, wasOwner: Bool) {
         guard (error as? LockError)?.code != .waitTimedOut else { return }
         guard wasOwner else { return trouble("The lock of a waiting line cannot be had", error) }

@@ -121,11 +121,12 @@ public final class WaitingLine: Service, Sendable {
                     group.addTask { await self.listen(to: partition) }
                     group.addTask { await self.lookUp(in: partition, at: signals[partition]) }
                     if self.configuration.ownsPartitions {
-                        // High priority: before the tasks of buyers that it has just answered.
+                        // The owner has high priority, so that it runs before the tasks of the buyers it has just
+                        // answered.
                         group.addTask(priority: .high) { await PartitionOwner(partition, of: self).run() }
                     }
                 }
-                // One process would be enough; those that own lines all do it.
+                // One process would be enough to measure the lag, but every process that may own partitions does so.
                 if self.configuration.ownsPartitions { group.addTask { await self.measureLag() } }
                 group.addTask { await self.watch() }
                 group.addTask { await self.showPresence() }
@@ -133,7 +134,7 @@ public final class WaitingLine: Service, Sendable {
         }
     }
 
-    /// The partitions, made if need be: tried until the store is there.
+    /// Creates any missing partitions and returns their progress. Retries while the store is busy or unreachable.
     private func prepared() async throws -> [Int64] {
         var attempts = 0
         while true {
@@ -150,16 +151,16 @@ public final class WaitingLine: Service, Sendable {
         }
     }
 
-    // MARK: Those who wait
+    // MARK: Waiting callers
 
     private func listen(to partition: Int) async {
         repeat {
             for await progress in await queue.announcements(of: partition) { board.note(progress, of: partition) }
-            // The server refuses; that may change.
+            // The stream ends if the server refuses the subscription. That may change, so subscribe again later.
         } while await pause(.seconds(30))
     }
 
-    /// Looks up those whose number has come.
+    /// At each signal, looks up the requests whose turn has come.
     private func lookUp(in partition: Int, at signals: AsyncStream<Void>) async {
         for await _ in signals {
             let due = board.due(in: partition)
@@ -176,7 +177,7 @@ public final class WaitingLine: Service, Sendable {
                 if let request, request.state == .waiting {
                     board.stillWaits(name, in: partition, number: request.number)
                 } else {
-                    // The store has forgotten the request and its answer.
+                    // If the store has forgotten the request and its result, the request is reported as withdrawn.
                     board.settle(
                         name, in: partition, number: request?.number, .decided(request?.state ?? .withdrawn))
                 }
@@ -188,8 +189,8 @@ public final class WaitingLine: Service, Sendable {
 
     private static let lookUpLimit = 500
 
-    /// Once a second: ends waits that are over their limit, and asks the store about lines of which nothing was heard,
-    /// since announcements may get lost.
+    /// Once a second, ends the waits that have exceeded their limits. It also reads the progress of partitions without
+    /// recent announcements from the store, because announcements may be lost.
     private func watch() async {
         while await pause(.seconds(1)) {
             board.dismissLate(at: .now)
@@ -217,7 +218,7 @@ public final class WaitingLine: Service, Sendable {
                     await touch(Array(names[start..<min(start + Self.lookUpLimit, names.count)]), in: partition)
                 }
             }
-            // An owner must know whether others can show themselves, also when nobody waits in its process.
+            // An owner must know whether the queue can record presence, even if no caller waits in its own process.
             if !isAnybodyHere, configuration.ownsPartitions { await touch([Self.nobody], in: 0) }
         }
     }
@@ -230,8 +231,8 @@ public final class WaitingLine: Service, Sendable {
             try await queue.touch(names, in: partition)
         } catch {
             guard error.code != .cancelled else { return }
-            // A queue may answer but store nothing, such as a full one: nobody can show presence then, and nobody is
-            // silent.
+            // A queue may serve reads but refuse writes, for example when it is full. No caller can show its presence
+            // then, so none may count as absent.
             interruptPresence()
             observer.trouble("Presence cannot be noted: nobody is skipped for being silent", error)
         }
@@ -240,7 +241,7 @@ public final class WaitingLine: Service, Sendable {
     /// Callers could not show their presence until now, so nobody is skipped for the next `silence`.
     func interruptPresence() { attendance.withLock { $0.interrupt(at: now()) } }
 
-    /// Since when callers could show their presence without a gap: this process ran, and the queue took it down.
+    /// Returns the time since which this process has run, and the queue has recorded presence, without interruption.
     @discardableResult
     package func presentSince() -> ContinuousClock.Instant {
         attendance.withLock { attendance in
@@ -284,7 +285,8 @@ public final class WaitingLine: Service, Sendable {
             do throws(StoreError) {
                 let lags = try await store.lag()
                 observer.lags(lags)
-                // Asked only when somebody has waited for long, which is usual in a rush.
+                // Read the progress only if a request has waited for a long time. That alone is no stall: it is usual
+                // in a rush.
                 guard detector.isPossible(lags) else { continue }
                 let served = try await store.preparePartitions(configuration.partitions)
                 observer.stalled(detector.note(served: served, lags, at: .now))
@@ -298,7 +300,7 @@ public final class WaitingLine: Service, Sendable {
 
     // MARK: Intake
 
-    /// The line of a cart: that of its first bucket's item, the same in every process.
+    /// Returns a cart's partition, which depends only on its first item and is the same in every process.
     func partition(of cart: Cart) -> Int {
         let item = cart.buckets.first?.item ?? ""
         return Int(Fingerprint.digest(of: ["line", item]) % UInt128(configuration.partitions))
@@ -310,7 +312,7 @@ public final class WaitingLine: Service, Sendable {
     /// `false`, new requests fail with ``ReservationError/Code/lineClosed``, so use it in your readiness probe.
     public var isRunning: Bool { board.isOpen }
 
-    /// How many wait to be written down.
+    /// The number of requests that are waiting to be written to the store.
     package var gathered: Int { intakes.reduce(0) { $0 + $1.gathered } }
 
     func hasPartition(_ partition: Int) -> Bool {
@@ -320,7 +322,8 @@ public final class WaitingLine: Service, Sendable {
     func limits(for partition: Int) -> IntakeLimits {
         var waiting = configuration.maximumWaiting
         if let time = board.serviceTime(in: partition), time > .zero {
-            // Fewer would tell nothing new: a line that was slow for a while would stay closed for good.
+            // Always admit enough requests to measure the rate, or a partition that was once slow would refuse them
+            // forever.
             let fitting = max(Double(TicketBoard.fewestWaiting), configuration.maximumWait / time)
             waiting = Int(min(Double(waiting), fitting))
         }
@@ -337,9 +340,9 @@ public final class WaitingLine: Service, Sendable {
         return try await store.withdraw(name, asker: ticket.asker)
     }
 
-    /// Puts a request into its line. The stream tells this process what becomes of it.
+    /// Queues a request in its partition. The returned stream delivers the request's updates.
     ///
-    /// - Parameter limit: until when, at most; then the stream ends with ``TicketNews/tooLate``.
+    /// - Parameter limit: the time at which the stream ends with ``TicketNews/tooLate``, or `nil` for no limit.
     func enter(
         _ claim: Claim, until limit: ContinuousClock.Instant? = nil
     ) async throws(StoreError) -> (partition: Int, asker: Int64, IntakeOutcome, AsyncStream<TicketNews>?) {
@@ -351,9 +354,10 @@ public final class WaitingLine: Service, Sendable {
         }
         var claim = claim
         let name = claim.name
-        let isLeft = submissions.comes(name)
-        // 0 for a ticket, whose place is kept. A new number while an earlier call of this name is leaving.
-        claim.asker = limit == nil ? 0 : isLeft ? .random(in: 1...Int64.max) : asker
+        let isBeingWithdrawn = submissions.comes(name)
+        // A ticket uses the asker 0, which keeps its place. While an earlier call is withdrawing the same request, a
+        // fresh asker protects this submission from that withdrawal.
+        claim.asker = limit == nil ? 0 : isBeingWithdrawn ? .random(in: 1...Int64.max) : asker
         let partition = partition(of: claim.cart)
         var isIn = false
         defer { if let owed = submissions.hasCome(name, isIn: isIn) { giveUp(name, asker: owed) } }
@@ -362,7 +366,8 @@ public final class WaitingLine: Service, Sendable {
         return (partition, claim.asker, outcome, news)
     }
 
-    /// For a call that left while another one was entering, which does not wait now. In a task of its own, for both may be cancelled.
+    /// Performs a withdrawal that was deferred for a concurrent submission, which was then not queued. It runs in its
+    /// own task, because both calls may be cancelled.
     private func giveUp(_ name: RequestName, asker: Int64) {
         Task {
             defer { submissions.hasLeft(name) }

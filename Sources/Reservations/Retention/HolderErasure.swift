@@ -24,7 +24,7 @@ struct HolderEraser {
         let limits = caller.configuration.limits
         try limits.check(holder: holder, key: nil)
         let store = try caller.store(as: (any OrderStore).self)
-        // Chosen once, so that a repetition after a lost answer counts the same reservations.
+        // The pseudonym is chosen once, so that a retry after a lost response counts the same reservations.
         let digits = (0..<24).map { _ in String(Int.random(in: 0..<16), radix: 16) }.joined()
         let pseudonym = String((Self.pseudonymPrefix + digits).prefix(limits.textLength))
         return try await caller.withDeadline("erase", isLimited: false) { () async throws(ReservationError) in

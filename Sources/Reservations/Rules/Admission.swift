@@ -1,18 +1,19 @@
-/// Decides on claims, one or many. Each bucket is read once, and written once by ``finish()``.
+/// Decides one or more claims in a transaction. Each bucket is read once, and written once by ``finish()``.
 struct Admission {
     private let rows: any StoreTransaction
     private let rule: ClaimRule
-    /// With what was held here; `nil` where there is none.
+    /// The cached states, including the holds made in this transaction. A value is `nil` if the bucket does not exist.
     private var states: [Bucket: BucketState?] = [:]
     private var taken: [Bucket: Int] = [:]
-    /// As told to buyers without any hold: the same for all of them.
+    /// The cached holds on each bucket as seen by buyers who have no hold, which are the same for all such buyers.
     private var foreign: [Bucket: Holds] = [:]
 
     init(_ rows: any StoreTransaction, rule: ClaimRule = .atomic) {
         (self.rows, self.rule) = (rows, rule)
     }
 
-    /// Why no new hold is made, in the order of the contract. The key is the caller's to check. Reads only.
+    /// Returns why the claim gets no new hold, checking in the order of ``ReservationStore/claim(_:by:)``. It writes
+    /// nothing, and the caller must check the idempotency key.
     mutating func refusal(of claim: Claim) throws -> ClaimOutcome? {
         if let found = try rows.reservation(claim.id, holder: nil) {
             guard found.belongs(to: claim.holder) else {
@@ -40,7 +41,7 @@ struct Admission {
         return shortages.isEmpty ? nil : .short(shortages)
     }
 
-    /// What the stock lacks; if nothing, what the items' terms refuse.
+    /// Returns the shortages of stock or, if there are none, the first refusal by an item's terms.
     mutating func obstacles(to lines: [Line], holder: String) throws -> [Shortage] {
         let shortages = try shortages(of: lines, holder: holder)
         guard shortages.isEmpty, let refusal = try InventoryRules(rows).refusal(of: lines, holder: holder) else {
@@ -60,7 +61,7 @@ struct Admission {
         }
     }
 
-    /// For a claim without a ``refusal(of:)``.
+    /// Creates the hold for a claim for which ``refusal(of:)`` has returned `nil`.
     mutating func hold(_ claim: Claim) throws -> Reservation {
         let total = max(claim.totalHold, .zero)
         let reservation = Reservation(

@@ -56,7 +56,8 @@ package struct InventoryRules {
         switch try set(counted + stocktake.levels, terms: stocktake.terms, actor: stocktake.actor, dryRun: isDryRun) {
         case .belowCommitments(let lines): return .belowCommitments(lines)
         case .done(let changes):
-            // Keys are forgotten by their age, and a count that is applied again invents units however late that is.
+            // Keys are deleted by age, so date this one in the distant future. Applying a count again would invent
+            // units, however much later that happened.
             if replay == nil, !isDryRun {
                 try rows.write(RequestRow(stocktake.request, .bucket(counted[0].bucket), since: .distantFuture))
             }
@@ -81,7 +82,8 @@ package struct InventoryRules {
 
     /// The first line that its item's terms refuse.
     ///
-    /// - Parameter lines: sorted; negative for what the holder gives up at the same time.
+    /// - Parameter lines: the sorted lines, with negative quantities for units that the holder gives up at the same
+    ///   time.
     func refusal(of lines: [Line], holder: String) throws -> Shortage? {
         var checked = ""
         for line in lines where line.quantity > 0 && !line.bucket.item.hasSameBytes(as: checked) {

@@ -35,7 +35,7 @@ package struct LineRules {
         return outcomes
     }
 
-    /// `nil` if it may wait, again or for the first time.
+    /// Returns the outcome for a key that is already in use, or `nil` if the request may join or rejoin the queue.
     private func repetition(of request: RequestKey, by asker: Int64) throws -> IntakeOutcome? {
         switch try Rules(rows).replay(of: request) {
         case nil: return nil
@@ -45,7 +45,7 @@ package struct LineRules {
             guard var row = try rows.request(request.name), let place = row.place else {
                 throw StoreError.danglingAnswer
             }
-            // For two askers, the place is kept.
+            // If two askers have sent the request, it keeps its place when either of them stops waiting.
             if row.asker != 0, row.asker != asker {
                 row.asker = 0
                 try rows.write(row)
@@ -121,7 +121,7 @@ package struct LineRules {
         try rows.write(ended)
     }
 
-    // MARK: Those who wait
+    // MARK: Waiting callers
 
     package func withdraw(_ name: RequestName, asker: Int64?) throws -> QueuedRequest? {
         if let row = try rows.request(name), row.state == .queued, asker ?? row.asker == row.asker {

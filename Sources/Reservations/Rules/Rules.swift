@@ -1,4 +1,5 @@
-/// The contract of ``ReservationStore``, for stores that decide in this process. PostgreSQL has the same in its functions.
+/// Implements the contract of ``ReservationStore`` for stores that decide in this process. The PostgreSQL store
+/// implements the same rules in SQL functions.
 ///
 /// Each rule decides first, and then writes.
 package struct Rules {
@@ -19,9 +20,9 @@ package struct Rules {
         }
         let before = try rows.state(of: change.bucket)
         let committed = (before?.held ?? 0) + (before?.sold ?? 0)
-        let (capacity, isBeyond) = (before?.capacity ?? 0).addingReportingOverflow(change.delta)
-        if isBeyond ? change.delta < 0 : capacity < committed { return .belowCommitments(committed: committed) }
-        if isBeyond || capacity > change.bucket.maximumCapacity { return .aboveMaximum }
+        let (capacity, didOverflow) = (before?.capacity ?? 0).addingReportingOverflow(change.delta)
+        if didOverflow ? change.delta < 0 : capacity < committed { return .belowCommitments(committed: committed) }
+        if didOverflow || capacity > change.bucket.maximumCapacity { return .aboveMaximum }
         try rows.post([Move(bucket: change.bucket, kind: .stock, capacity: change.delta)], of: nil, actor: change.actor)
         try remember(change.request, .bucket(change.bucket))
         return .done(try state(of: change.bucket))
@@ -48,7 +49,7 @@ package struct Rules {
             do {
                 if let refusal = try refusal(of: claim, &admission) { return refusal }
             } catch is StoreError {
-                // A faulty claim gets its error when it is made by itself.
+                // Leave the faulty claim out. It gets its error when it is retried alone.
                 return nil
             }
             return try hold(claim, &admission)
@@ -63,7 +64,7 @@ package struct Rules {
         return .held(reservation)
     }
 
-    /// What a claim comes to, unless that is a new hold. Reads only.
+    /// Returns the claim's outcome, or `nil` if that would be a new hold. It writes nothing.
     package func refusal(of claim: Claim, by rule: ClaimRule) throws -> ClaimOutcome? {
         var admission = Admission(rows, rule: rule)
         return try refusal(of: claim, &admission)
@@ -92,7 +93,7 @@ package struct Rules {
         }
     }
 
-    // MARK: Ends
+    // MARK: Resolutions
 
     package func resolve(_ resolution: Resolution) throws -> ResolutionOutcome {
         if let outcome = try repetition(of: resolution.request) { return outcome }
@@ -107,7 +108,8 @@ package struct Rules {
         case (.cancel, .held): state = .cancelled
         case (.return, .confirmed): state = .returned
         case (.confirm, .confirmed), (.cancel, .cancelled), (.return, .returned):
-            // After a change, the buyer still has units.
+            // A replaced reservation is a conflict, not a repetition, because the buyer still has the replacement's
+            // units.
             return found.replacedBy == nil ? resolution.answer(forEnded: found) : .conflict(found)
         case (.confirm, .expired):
             guard let id = resolution.replacement else { return .conflict(found) }
@@ -121,7 +123,8 @@ package struct Rules {
         return .done(ended)
     }
 
-    /// Ends the expired hold, unless that was done before, makes a new one and confirms it: all at once.
+    /// Performs a late confirmation: ends the expired hold if necessary, and creates a confirmed reservation in its
+    /// place.
     private func replace(_ old: Reservation, by id: ReservationID, _ resolution: Resolution) throws -> ResolutionOutcome
     {
         if let known = try rows.reservation(id, holder: old.holder) {
@@ -217,7 +220,7 @@ package struct Rules {
         case problem(KeyProblem)
     }
 
-    /// `nil` for a request that is new, or has had no effect.
+    /// Returns the stored result for a key, or `nil` if the request is new or has had no effect.
     func replay(of request: RequestKey?) throws -> Replay? {
         guard let request, let row = try rows.request(request.name) else { return nil }
         guard row.key.isSameRequest(as: request) else { return .problem(.reused) }
@@ -241,7 +244,7 @@ package struct Rules {
     private func remember(_ request: RequestKey?, _ answer: RequestRow.State) throws {
         guard let request else { return }
         var row = RequestRow(request, answer, since: rows.now)
-        // If it was in a line before, its ticket gets the answer, too.
+        // If the request was queued earlier, keep its place, so that its ticket also finds the result.
         row.place = try rows.request(request.name)?.place
         try rows.write(row)
     }

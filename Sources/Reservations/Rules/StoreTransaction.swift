@@ -4,19 +4,19 @@
     import Foundation
 #endif
 
-/// The rows of a store as one transaction sees them, which nobody else changes meanwhile. Reads and writes; ``Rules`` and
-/// ``LineRules`` decide.
+/// The rows of a store as one transaction sees them, isolated from other writers. It only reads and writes, while
+/// ``Rules`` and ``LineRules`` make the decisions.
 package protocol StoreTransaction: AnyObject {
-    /// One time for all that it does.
+    /// The transaction's time, which stays the same while it runs.
     var now: Date { get }
-    /// As exactly as the store keeps times.
+    /// Returns `now` plus a duration, at the precision with which the store keeps times.
     func time(after duration: Duration) -> Date
 
     func state(of bucket: Bucket) throws -> BucketState?
     func states(ofItem item: String, after last: Bucket?, limit: Int) throws -> [BucketState]
-    /// Changes the counters, all or none; makes a bucket that is not there.
+    /// Changes the counters for all moves or for none, and creates any bucket that does not exist.
     func apply(_ moves: [Move], fence: Int64) throws
-    /// Adds to the ledger.
+    /// Appends a ledger entry for each move.
     func enter(_ moves: [Move], of reservation: ReservationID?, actor: String, fence: Int64) throws
 
     func restrictions(of item: String) throws -> Restrictions
@@ -26,17 +26,17 @@ package protocol StoreTransaction: AnyObject {
     func write(locationsOf levels: [StockLevel]) throws
     func write(_ terms: ItemTerms) throws
     func write(isClosed: Bool, item: String) throws
-    /// Sold, or in live holds.
+    /// Returns how many units of an item the holder has bought or has in live holds.
     func units(of item: String, holder: String) throws -> Int
 
-    /// As it is written: a hold whose time is up may still be `held`.
+    /// Returns the reservation as it was written, so an expired hold may still have the state `held`.
     func stored(_ id: ReservationID) throws -> Reservation?
     func insert(_ reservation: Reservation) throws
-    /// Writes its new state and links, or, if it is still held, its new end.
+    /// Writes the reservation's new state and links or, if it is still held, its new expiry.
     func update(_ reservation: Reservation) throws
     func liveHolds(of holder: String) throws -> Int
     func holds(on bucket: BucketState, of holder: String) throws -> Holds
-    /// Holds whose time is up, the oldest first: on these buckets, or on all.
+    /// Returns the holds that are past their expiry, oldest first. If `buckets` is `nil`, all buckets are searched.
     func due(_ buckets: [Bucket]?, limit: Int) throws -> [ReservationID]
     /// Writes what ``OrderStore/erase(holder:pseudonym:)`` describes. Returns how many reservations the pseudonym has.
     func rename(holder: String, to pseudonym: String) throws -> Int
@@ -45,13 +45,14 @@ package protocol StoreTransaction: AnyObject {
     func write(_ request: RequestRow) throws
     func partition(_ number: Int) throws -> PartitionRow?
     func write(_ partition: PartitionRow, as number: Int) throws
-    /// How many wait at most. Need be exact only if the newcomers would exceed the limit.
+    /// Returns an upper bound on the number of waiting requests. It must be exact only if the newcomers would exceed
+    /// the limit.
     func waiting(in partition: Int, newcomers: Int, limit: Int) throws -> Int
     func waiting(of caller: String) throws -> Int
 }
 
 extension StoreTransaction {
-    /// As it counts now.
+    /// Returns the holder's reservation as of `now`, so a hold past its expiry has the state `expired`.
     package func reservation(_ id: ReservationID, holder: String?) throws -> Reservation? {
         guard let found = try stored(id), found.belongs(to: holder) else { return nil }
         return found.seen(at: now)
@@ -62,12 +63,13 @@ extension StoreTransaction {
         try ids.map { try stored($0)?.lines.map(\.bucket) ?? [] }
     }
 
+    /// Applies the moves to the counters and records them in the ledger, without a fencing token.
     func post(_ moves: [Move], of reservation: ReservationID?, actor: String) throws {
         try apply(moves, fence: 0)
         try enter(moves, of: reservation, actor: actor, fence: 0)
     }
 
-    /// One that another row names.
+    /// Returns a reservation to which another row refers, and throws if it is missing.
     package func existing(_ id: ReservationID) throws -> Reservation {
         guard let found = try stored(id) else { throw StoreError.danglingAnswer }
         return found
@@ -97,7 +99,7 @@ package struct Move {
 }
 
 extension Move {
-    /// For a line whose reservation comes to this state.
+    /// Creates the move for one line of a reservation that enters this state.
     init(_ line: Line, to state: Reservation.State) {
         let (bucket, quantity) = (line.bucket, line.quantity)
         switch state {
@@ -110,11 +112,11 @@ extension Move {
     }
 }
 
-/// The live holds on a bucket, as one holder is told.
+/// The units in a bucket's live holds, split between one holder and all others.
 package struct Holds {
     package var own = 0
     package var others = 0
-    /// When the first of the others' ends.
+    /// When the first hold of another holder expires.
     package var release: Date?
 
     package init(own: Int = 0, others: Int = 0, release: Date? = nil) {
@@ -122,24 +124,24 @@ package struct Holds {
     }
 }
 
-/// A request that had an effect, or was in a line.
+/// The record of a request that had an effect or was queued in a waiting line.
 package struct RequestRow: Sendable {
     package enum State: Sendable, Equatable {
         case reservation(ReservationID)
         case bucket(Bucket)
         case queued
-        /// These had no effect: the request may be made again.
+        /// In this state and the following ones, the request had no effect and may be sent again.
         case refused(ClaimOutcome)
         case withdrawn, skipped, failed
     }
 
     package let key: RequestKey
     package var state: State
-    /// Since when it has its state.
+    /// When the request entered its current state.
     package var since: Date
-    /// Where it was last in a line.
+    /// The request's most recent place in a waiting line.
     package var place: (partition: Int, number: Int64)?
-    /// While it is queued or refused.
+    /// The claim, which is kept while the request is queued or refused.
     package var claim: StoredClaim?
     /// See ``Claim/asker``.
     package var asker: Int64 = 0
@@ -149,7 +151,7 @@ package struct RequestRow: Sendable {
     }
 }
 
-/// How far a line has come.
+/// The fencing token and the progress of one partition.
 package struct PartitionRow: Sendable {
     package var token: Int64 = 0
     package var position = QueuePosition.start.description

@@ -4,13 +4,13 @@ import Synchronization
 /// Holds the best seats: it chooses a block, makes an ordinary claim of it, and chooses again if somebody else was faster.
 final class BestSeatReserver: Sendable {
     private static let maximumTries: Int = 24
-    /// Buyers may make up names. Beyond this, halls are forgotten, and read again when they are needed.
+    /// The cache is limited because buyers can send arbitrary names. An evicted hall is read again when it is needed.
     private static let maximumHalls: Int = 256
 
     private let caller: StoreCaller
     private let reserver: Reserver
     private let halls: Mutex<[Bucket: Hall]> = Mutex([:])
-    /// A caller never joins a read that is under way, so a refusal is true at a moment of its call.
+    /// A caller never joins a read that has already begun, so a refusal was true at some moment during its call.
     private let batcher: Batcher<Hall, BestSeats, Result<Hall.Choice, StoreError>>
 
     init(caller: StoreCaller, reserver: Reserver) {
@@ -23,7 +23,7 @@ final class BestSeatReserver: Sendable {
         }
     }
 
-    /// - Parameter probe: has the request's holder, times and key, and a seat that does not exist.
+    /// - Parameter probe: a claim with the request's holder, durations and key, for a seat that does not exist.
     func reserve(_ request: BestSeats, as probe: Claim, by strategy: Strategy) async throws(ReservationError)
         -> Reservation
     {
@@ -31,7 +31,7 @@ final class BestSeatReserver: Sendable {
         let hall = self.hall(of: request.item, in: try caller.store(as: (any SeatingStore).self))
         var attempts = 0
         for turn in 1...Self.maximumTries {
-            // So many lost races suggest that the hall has missed a change.
+            // Repeatedly losing the race suggests that the cached hall has missed a change.
             if turn.isMultiple(of: 6) { hall.invalidate() }
             switch try await choose(request, in: hall) {
             case .seats(let labels):
@@ -45,7 +45,7 @@ final class BestSeatReserver: Sendable {
                     throw ReservationError(.cancelledBeforeSending, attempts: attempts)
                 }
             case .refused(let error):
-                // The key comes last: this very request may have taken the last block.
+                // Check the key after the seats, because an earlier call with this key may have taken the last block.
                 let decision = try await reserver.decide(probe, by: .atomic)
                 if case .short = decision.outcome { throw error }
                 return try await reserver.answer(
@@ -94,7 +94,7 @@ final class BestSeatReserver: Sendable {
 }
 
 extension ClaimOutcome {
-    /// Whether other seats may succeed.
+    /// Whether another buyer was faster, so that a claim for other seats may succeed.
     fileprivate var isLostRace: Bool {
         switch self {
         case .short(let shortages): shortages.allSatisfy { $0.restriction == nil }

@@ -1,9 +1,9 @@
 import Synchronization
 
-/// What this process knows of one item's seats. Each batch of callers reads the store and chooses.
+/// This process's cache of one item's seats. Each batch of callers refreshes it from the store, and then chooses seats.
 final class Hall: Hashable, Sendable {
     enum Choice: Sendable {
-        /// They count as claimed until ``Hall/release(_:taken:isConflict:isOffSale:)``.
+        /// The chosen seats, which count as claimed until ``Hall/release(_:taken:isConflict:isOffSale:)``.
         case seats([String])
         /// The answer depends on claims of this process that are under way.
         case claimed
@@ -12,16 +12,20 @@ final class Hall: Hashable, Sendable {
 
     private struct State {
         var selector: SeatSelector = SeatSelector(SeatLayout([]))
-        /// Of the last read; `nil` before the first.
+        /// The cursor and layout version of the last read, or `nil` before the first read.
         var read: (cursor: Int64, layoutVersion: Int64)?
-        /// By their bytes. They outlast a change of the layout.
+        /// The labels of the claimed seats as UTF-8 bytes. They are kept here so that they survive a change of the
+        /// layout.
         var claimed: Set<[UInt8]> = []
-        /// Claims that have ended. They count from the next read on, since a read that is under way may be older.
+        /// The claims that have ended. They are applied when the next read begins, because a read in progress may
+        /// predate them.
         var ended: [(labels: [String], taken: [String])] = []
-        /// A read of the changes can miss those of a slow transaction, so complete reads recur. `nil` makes the next one complete.
+        /// When the next complete read is due, or `nil` for at once. Complete reads recur because an incremental read
+        /// can miss the changes of a slow transaction.
         var nextCompleteRead: ContinuousClock.Instant?
         var lastConflict: ContinuousClock.Instant?
-        /// Whether the last claim found the item not on sale. Nobody then needs a block of their own to be refused.
+        /// Whether the last claim found that the item is not on sale. Callers then need no distinct blocks, since all
+        /// will be refused.
         var isOffSale: Bool = false
 
         mutating func setClaimed(_ isClaimed: Bool, _ labels: [String]) {
@@ -76,7 +80,8 @@ final class Hall: Hashable, Sendable {
         }
     }
 
-    /// Other processes want the same seats. For this long after a conflict, each batch begins at a random one of the best rows.
+    /// For this long after a conflict, each batch starts at a random one of the best rows, to avoid the seats that
+    /// other processes want.
     private static let contention: Duration = .milliseconds(500)
     private static let detours: Range<Int> = 0..<8
 
@@ -108,7 +113,7 @@ final class Hall: Hashable, Sendable {
 
     func invalidate() { update { $0.nextCompleteRead = nil } }
 
-    /// The claim of these seats has ended. `taken` are those that are known not to be free any more.
+    /// Records that the claim for these seats has ended. `taken` lists the seats that are known to be no longer free.
     func release(_ labels: [String], taken: [String], isConflict: Bool, isOffSale: Bool) {
         state.withLock { state in
             state.ended.append((labels, taken))
@@ -119,7 +124,8 @@ final class Hall: Hashable, Sendable {
 
     // MARK: Reading
 
-    /// A read is applied in the same step as its choices, because a stalled one may end while another is being used.
+    /// Applies a read and chooses seats in one critical section, because a stalled read could otherwise finish in
+    /// between.
     private func readAndChoose(
         for members: [BatchMember<BestSeats>], _ choices: inout [Choice?], isComplete: Bool = false
     ) async throws(StoreError) {
@@ -131,7 +137,7 @@ final class Hall: Hashable, Sendable {
             return true
         }
         guard !isApplied else { return }
-        // The version is older than the seats, so that a change in between is noticed next time.
+        // Keep the layout version from before the seats were read, so that the next read notices a change in between.
         let selector = SeatSelector(SeatLayout(try await store.seats(ofItem: item)))
         let complete = try await store.availability(ofSeats: item, since: nil)
         update { state in
@@ -152,7 +158,7 @@ final class Hall: Hashable, Sendable {
     ) {
         let isContended = state.lastConflict.map { .now - $0 < contention } ?? false
         let detour = isContended ? Int.random(in: detours) : 0
-        // A wish that has found no seats finds none for later members either, so the hall is searched once for it.
+        // If a request finds no seats, identical requests later in the batch find none either, so search only once.
         var unmet: [BestSeats: Choice?] = [:]
         for (index, member) in members.enumerated() where choices[index] == nil {
             let request = member.request

@@ -1,10 +1,11 @@
-/// Finds the locations of a hall that has only labels, such as `A12` or `Balcony C-7`.
+/// Derives the locations of seats from their labels, such as `A12` or `Balcony C-7`.
 enum LabelReader {
-    /// More seats with one prefix are a serial numbering, and no row.
+    /// If more seats than this share a prefix, their numbers are taken as serial numbers rather than as a row.
     private static let longestRow: Int = 150
     private static let separators: Set<Character> = [" ", "-", "/", ":", ".", ",", "_", "#"]
 
-    /// Returns the seats with the locations that their labels tell beyond doubt. A row in which two labels mean one place gets none.
+    /// Returns the seats with the locations that their labels state unambiguously. If two labels in a row denote the
+    /// same position, no seat of that row gets a location.
     static func locate(_ seats: [Seat]) -> [Seat] {
         let read = seats.map { Seat($0.label, location: location(in: $0.label)) }
         let rows = Dictionary(grouping: read.compactMap(\.location)) { [$0.section, $0.row] }

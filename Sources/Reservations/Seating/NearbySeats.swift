@@ -6,7 +6,7 @@ final class NearbySeats: Sendable {
         /// `nil` for a hall without stored locations.
         var plan: SeatingPlan?
         var layoutVersion: Int64?
-        /// Until then, a hall without stored locations is not read again.
+        /// A hall without stored locations is not read again before this time.
         var nextRead: ContinuousClock.Instant = .now
     }
 
@@ -38,7 +38,7 @@ final class NearbySeats: Sendable {
         }
     }
 
-    /// `nil` if the hall had no stored locations a moment ago.
+    /// Returns the hall's cache entry, or `nil` if a recent read found no stored locations.
     @inline(never)
     private func beginRead(of item: String) -> Entry? {
         halls.withLock { halls in
@@ -60,7 +60,7 @@ final class NearbySeats: Sendable {
 
 /// The distances between the seats of a hall.
 private struct SeatingPlan: Sendable {
-    /// The search ends when it has both so many free seats and so many rows.
+    /// The search ends once it has found this many free seats and has covered this many rows.
     private static let enough: (seats: Int, rows: Int) = (100, 7)
 
     /// The rows of each section, in their order.
@@ -78,7 +78,8 @@ private struct SeatingPlan: Sendable {
         }
     }
 
-    /// `nil` if the seat has no location. The seats of its own section come first, and a row counts as two seats.
+    /// Returns free seats, nearest first, or `nil` if the seat has no location. Seats in the same section come first,
+    /// and a distance of one row counts as two seats.
     func seats(near label: String, among free: Set<String>) -> [String]? {
         guard let place = places[label] else { return nil }
         var found: [(sections: Int, distance: Int, label: String)] = []

@@ -51,7 +51,7 @@ public struct SeatLocation: Sendable, Hashable, Codable {
     package static let positions: ClosedRange<Int> = 0...100_000
     package static let ranks: ClosedRange<Int> = 0...1_000_000_000
 
-    /// Why it cannot be stored; `nil` if it can.
+    /// The reason why the location is invalid, or `nil` if it is valid.
     package var flaw: String? {
         for (name, text) in [("section", section), ("row", row), ("number", number)] {
             if text.utf8.count > Bucket.maximumLength {
@@ -66,7 +66,7 @@ public struct SeatLocation: Sendable, Hashable, Codable {
         return Self.ranks.contains(rank ?? 0) ? nil : "its rank must be from 0 to 1,000,000,000"
     }
 
-    /// No two seats of an item may have the same.
+    /// The location reduced to its section, row and position, which no two seats of an item may share.
     package var spot: SeatLocation { SeatLocation(section: section, row: row, position: position) }
 }
 

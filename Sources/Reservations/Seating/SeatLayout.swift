@@ -26,7 +26,7 @@ public struct SeatLayout: Sendable {
         public let label: String
         /// The seat's location, as it was stored or derived from the label.
         public let location: SeatLocation
-        /// Less is better.
+        /// How good the seat is. A lower score is better.
         let score: Int
     }
 
@@ -65,12 +65,13 @@ public struct SeatLayout: Sendable {
         return best.sorted { $0.score < $1.score }.map(\.section).filter { seen.insert($0).inserted }
     }
 
-    /// Worse than any rank, and than any seat of an earlier row.
+    /// The base score of a row's unranked seats, which is worse than any rank and than any seat of an earlier row.
     static func score(ofRow ordinal: Int) -> Int {
         SeatLocation.ranks.upperBound + 1 + ordinal * 2 * SeatLocation.positions.count
     }
 
-    /// Sections go by the alphabet and their numbers. Of rows the shorter name comes first: `9` before `10`, `Z` before `AA`.
+    /// Sorts sections alphabetically and then by their numbers. Among rows, shorter names come first: `9` before `10`,
+    /// `Z` before `AA`.
     private static func precedes(_ left: [String], _ right: [String]) -> Bool {
         let key = { (names: [String]) in
             let section = SeatPlace(names[0])

@@ -8,7 +8,7 @@ struct SeatSelector: Sendable {
 
     enum Choice: Equatable {
         case seats([Index])
-        /// Enough seats are free, but only with those that this process is claiming.
+        /// The request could be met only with seats that this process is currently claiming.
         case claimed
         case tooFew(largestBlock: Int, free: Int)
     }
@@ -16,7 +16,7 @@ struct SeatSelector: Sendable {
     private struct Row: Sendable {
         /// `nil` for a seat without a location, which is a row by itself.
         let section: String?
-        /// Its place in the layout.
+        /// The row's index in the layout.
         let ordinal: Int
         let labels: [String]
         let positions: [Int]
@@ -40,13 +40,14 @@ struct SeatSelector: Sendable {
         }
     }
 
-    /// Compares blocks: the sum of their scores, how many single seats they leave, their row, and their distance from its middle.
-    /// For a request that avoids single seats, their number also comes first, as `avoided`.
+    /// The sort key of a block, where lower is better: its total score, the single seats that it leaves, its row, and
+    /// its distance from the row's middle. If the request avoids single seats, `avoided` repeats their number, so that
+    /// it is compared first.
     private typealias Merit = (avoided: Int, score: Int, singles: Int, row: Int, offCentre: Int)
 
-    /// Sorted by their best seats.
+    /// The rows, sorted by their best seats.
     private var rows: [Row]
-    /// By bytes, as labels are compared.
+    /// The index of each seat by the UTF-8 bytes of its label, because labels are compared byte by byte.
     private var indices: [[UInt8]: Index] = [:]
 
     /// No seat is free at first.
@@ -97,11 +98,11 @@ struct SeatSelector: Sendable {
 
     // MARK: Choosing
 
-    /// Marks the chosen seats as claimed.
+    /// Chooses seats for a request, and marks them as claimed.
     ///
     /// - Parameters:
     ///   - request: how many seats, and where.
-    ///   - detour: how many suitable rows to pass over, if there are more.
+    ///   - detour: how many suitable rows to skip. It is ignored if no suitable row would remain.
     ///   - maySplit: whether the party may be split. Pass `true` only if all free seats are known.
     mutating func choose(_ request: BestSeats, detour: Int = 0, maySplit: Bool) -> Choice {
         let block =
@@ -117,7 +118,7 @@ struct SeatSelector: Sendable {
         return split(request).map(Choice.seats) ?? .claimed
     }
 
-    /// The largest blocks first, so that the party is split as little as possible.
+    /// Takes the largest blocks first, so that the party is split as little as possible.
     private mutating func split(_ request: BestSeats) -> [Index]? {
         let runs = runLengths(in: request.section, withClaimed: false).sorted(by: >)
         guard runs.reduce(0, +) >= request.count else { return nil }
@@ -143,7 +144,7 @@ struct SeatSelector: Sendable {
         var passed = 0
         for index in rows.indices where rows[index].freeCount >= count {
             let row = rows[index]
-            // No later row can do better, so the size of the hall does not matter.
+            // Stop once no later row can be better, so that the search time does not grow with the hall.
             if let merit = best?.merit,
                 (merit.avoided, merit.score, merit.singles, merit.row) < (0, row.bestScore * count, 0, row.ordinal)
             {

@@ -1,10 +1,10 @@
-/// What one try of a request came to.
+/// The result of one try of a request.
 protocol Attempt {
     associatedtype Outcome
     var outcome: Result<Outcome, StoreError> { get }
     /// How often the database was asked.
     var attempts: Int { get }
-    /// The batch that the request went in; `nil` if it went by itself.
+    /// The batch in which the request was sent, or `nil` if it was sent alone.
     var batch: BatchSummary? { get }
     init(_ outcome: Result<Outcome, StoreError>, attempts: Int)
 }

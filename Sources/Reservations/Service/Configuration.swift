@@ -126,9 +126,9 @@ extension ReservationService {
             }
         }
 
-        /// A cart has one strategy, that of its first item. So an item that waits in a line must not share a cart with one that
-        /// does not: the cart could pass the line. If the default strategy has lines, items that go by it may share a cart, which
-        /// waits in the line of its first item.
+        /// Refuses a cart that could bypass a waiting line. A cart uses the strategy of its first item, so an item with
+        /// a waiting line must not share a cart with other items. The exception is a cart whose items all use the
+        /// default strategy, which waits in the partition of its first item.
         func checkLines(of cart: Cart) throws(ReservationError) {
             guard let first = cart.buckets.first?.item, cart.buckets.contains(where: { $0.item != first }) else {
                 return

@@ -1,6 +1,6 @@
 import Synchronization
 
-/// Ends one call in time, whatever its strategy and its store wait for.
+/// Enforces the time limit of one call, whatever its strategy and its store are waiting for.
 final class Deadline<Value: Sendable>: Sendable {
     /// How long a call that was cancelled may take to learn whether it had an effect.
     static var grace: Duration { .seconds(4) }
@@ -12,7 +12,7 @@ final class Deadline<Value: Sendable>: Sendable {
         within limit: Duration, on timer: DeadlineTimer,
         _ body: @escaping @Sendable () async throws(ReservationError) -> Value
     ) async throws(ReservationError) -> Value {
-        // A new task might begin before it hears of that.
+        // A cancelled caller runs the body itself, because a new task might start before the cancellation reaches it.
         if Task.isCancelled { return try await body() }
         let deadline = Deadline()
         // Unstructured, so that the caller need not wait for a store that ignores cancellation.
@@ -52,7 +52,7 @@ final class DeadlineTimer: Sendable {
 
     private struct State {
         var actions: [ContinuousClock.Instant: [Int: @Sendable () -> Void]] = [:]
-        /// For each delay.
+        /// The most recently scheduled slot for each delay.
         var latestSlots: [Duration: ContinuousClock.Instant] = [:]
         var count = 0
     }

@@ -2,7 +2,7 @@
 struct Reaper: Sendable {
     private static let maximumTransactions = 20
 
-    /// The members of a batch find the same holds in their way, and share the work.
+    /// The members of a batch are blocked by the same expired holds, so they share the work of ending them.
     private let batcher: Batcher<[Bucket], Void, Void>
 
     init(store: any ReservationStore, telemetry: Telemetry, stallTime: Duration) {
@@ -18,7 +18,8 @@ struct Reaper: Sendable {
         }
     }
 
-    /// Stops at an error of the store: the request's next attempt finds out what is wrong.
+    /// Ends the expired holds on these buckets. It stops silently at a store error, which the request's next attempt
+    /// will report.
     func reap(_ buckets: [Bucket]) async {
         await batcher.submit((), key: buckets)
     }

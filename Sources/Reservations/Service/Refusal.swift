@@ -1,11 +1,11 @@
-/// An outcome that says that nothing was done. It may not be final: an earlier attempt may still take effect, and holds whose
-/// time is up may be all that is in the way.
+/// An outcome in which the store changed nothing. It may not be final, because an earlier attempt may still take
+/// effect, or expired holds may be the only obstacle.
 package struct Refusal: Sendable {
-    /// The buckets on which such holds may be counted.
+    /// The buckets whose `held` counts may include expired holds.
     var blockedBuckets: [Bucket] = []
-    /// Whether these holds are known to have enough units.
+    /// Whether releasing the expired holds may free enough units.
     var mayBeCovered = false
-    /// Whether a bucket has seen a greater fencing token. The claim goes again with a new lease.
+    /// Whether a bucket has seen a greater fencing token, in which case the claim is retried under a new lease.
     var isStaleFence: Bool = false
 }
 
@@ -22,12 +22,13 @@ extension ClaimOutcome {
         switch self {
         case .short(let shortages): Refusal(shortages)
         case .holdLimit, .versionConflict, .staleFence: Refusal()
-        // With a key of another request, no attempt of ours had an effect. A key in progress claims no final outcome.
+        // A reused key proves that none of our attempts had an effect, and a key in progress is not reported as final.
         case .held, .replayed, .key: nil
         }
     }
 
-    /// The refusal that a read proves. `nil` without shortages, and where holds whose time is up may be all that is in the way.
+    /// Creates the refusal that a read proves. Returns `nil` if there are no shortages, or if expired holds may be the
+    /// only obstacle.
     init?(final shortages: [Shortage]) {
         guard !shortages.isEmpty, !shortages.allSatisfy(\.mayBeCovered) else { return nil }
         self = .short(shortages)
@@ -69,12 +70,13 @@ extension StocktakeOutcome {
 }
 
 extension Shortage {
-    /// How many units were counted as held by holds whose time was up when the store looked.
+    /// The number of units that expired holds still occupied when the store read the bucket.
     private var overdue: Int { (state?.held ?? 0) - heldByHolder - heldByOthers }
 
     var countsOverdue: Bool { overdue > 0 }
 
-    /// Whether there will be enough when these holds are ended. Stores look at 1,000 of them at most, so there may be more.
+    /// Whether releasing the expired holds may free enough units. Stores examine at most 1,000 such holds, so there may
+    /// be more.
     var mayBeCovered: Bool {
         guard let state, countsOverdue else { return false }
         return state.available + overdue >= min(requested, 1_000)

@@ -1,4 +1,4 @@
-/// Checks what callers ask for, and makes the store's requests of it. It asks no store.
+/// Validates callers' arguments and builds the requests for the store, without accessing the store.
 struct RequestBuilder: Sendable {
     let configuration: ReservationService.Configuration
 
@@ -16,7 +16,7 @@ struct RequestBuilder: Sendable {
     ) throws(ReservationError) -> (claim: Claim, strategy: Strategy) {
         let cart = try Cart(merging: lines, limits: limits)
         try limits.check(holder: holder, key: key)
-        // The `ttl` as asked for, without the default: that may change before the request is repeated.
+        // The fingerprint uses the caller's `ttl`, because the default may change before the request is repeated.
         let fingerprint = Fingerprint.of("reserve", cart, [Fingerprint.text(of: ttl)])
         let claim = try claim(cart, for: holder, ttl: ttl, key: key, fingerprint: fingerprint)
         try configuration.checkLines(of: cart)
@@ -27,8 +27,8 @@ struct RequestBuilder: Sendable {
         return (claim, strategy)
     }
 
-    /// The claim can only find its key. Its fingerprint is that of the wish, and not of any seats, so that a repetition is
-    /// recognized whichever seats it would choose.
+    /// Builds a claim for a nonexistent seat, which can only replay an earlier result for its key. The fingerprint
+    /// covers the request rather than specific seats, so a repetition is recognized whichever seats it would choose.
     func probe(
         for best: BestSeats, holder: String, ttl: Duration?, key: String
     ) throws(ReservationError) -> (claim: Claim, strategy: Strategy) {
@@ -52,7 +52,7 @@ struct RequestBuilder: Sendable {
         }
         try limits.check(holder: holder, key: key)
         let wish = [best.item, "\(best.count)", best.section.map { "in \($0)" } ?? "", "\(best.allowsApart)"]
-        // Stores keep fingerprints, so a request without the option adds nothing.
+        // Add a field only if the option is set, so that fingerprints stored before the option existed still match.
         let options = best.avoidsSingles ? ["avoid singles"] : []
         let fingerprint = Fingerprint.of("reserve-best", wish + [Fingerprint.text(of: ttl)] + options)
         return (try claim(cart, for: holder, ttl: ttl, key: key, fingerprint: fingerprint), strategy)
@@ -105,7 +105,7 @@ struct RequestBuilder: Sendable {
 }
 
 extension Cart {
-    /// Has a seat that no item has, because labels have no braces.
+    /// Creates a cart with a seat that cannot exist, because valid labels contain no braces.
     init(probing item: String) {
         self.init(trusted: [Line(.seat(item, "{none}"))])
     }

@@ -1,4 +1,4 @@
-/// Makes holds: from a claim to the buyer's answer.
+/// Sends claims to the store through their strategies, and turns the outcomes into reservations or errors.
 final class Reserver: Sendable {
     typealias Decision = (outcome: ClaimOutcome, attempts: Int)
 
@@ -8,7 +8,7 @@ final class Reserver: Sendable {
     /// `nil` for a store that takes no batches.
     private let commit: (claims: GroupCommit<StrategyKey, Claim, StrategyResult>, store: any BatchingStore)?
 
-    /// Only the claims of one instance share a batch.
+    /// Compares strategies by identity, because only claims with the same strategy instance may share a batch.
     private struct StrategyKey: Hashable {
         let strategy: any BuiltInStrategy
 
@@ -36,7 +36,7 @@ final class Reserver: Sendable {
 
     var waitingCount: Int { commit?.claims.waitingCount ?? 0 }
 
-    /// For a strategy without a waiting line.
+    /// Holds a claim's cart with a strategy that has no waiting line.
     func reserve(_ claim: Claim, by strategy: Strategy) async throws(ReservationError) -> Reservation {
         let start = ContinuousClock.now
         let decision = try await decide(claim, by: strategy)
@@ -45,7 +45,7 @@ final class Reserver: Sendable {
 
     /// Asks the store until the claim's outcome is final.
     func decide(_ claim: Claim, by strategy: Strategy) async throws(ReservationError) -> Decision {
-        // A refusal that a read proves is final, and so is its error.
+        // If the read proves a refusal or reports an error, the claim is not sent.
         let readsFirst = strategy.readsFirst || soldOut.expectsShortage(of: claim.cart)
         if readsFirst, let result = await readRefusal(of: claim, by: strategy) {
             switch result.outcome {
@@ -54,7 +54,8 @@ final class Reserver: Sendable {
             }
         }
         let start = ContinuousClock.now
-        // A user's strategy repeats by itself what was busy. After a lost answer, the claim's id finds what was done.
+        // A custom strategy does its own retries when the store is busy. A retry after a lost response is safe, because
+        // the store recognizes the claim's id.
         var retry = caller.makeRetry(maximumTries: strategy.builtIn?.maximumTries ?? 1)
         let result = await retry.claim { grouping in
             let result = await send(claim, by: strategy, grouping)
@@ -66,7 +67,7 @@ final class Reserver: Sendable {
         caller.telemetry.claimed(claim, result, by: strategy, since: start)
         let outcome = try result.outcome.mapError(retry.explain).get()
         if retry.wasInDoubt, outcome.refusal != nil {
-            // An erasure of the holder forgets the key.
+            // An earlier attempt may have succeeded, and an erasure of the holder may then have deleted its key.
             let made: Reservation? = try await retry.call { () async throws(StoreError) in
                 try await caller.store.reservation(claim.id, holder: nil)
             }
@@ -78,7 +79,7 @@ final class Reserver: Sendable {
 
     /// Answers a request that the present settings refuse: it may have been accepted under earlier ones.
     ///
-    /// - Parameter probe: has the request's key, and a bucket that does not exist.
+    /// - Parameter probe: a claim with the request's key, for a bucket that does not exist.
     func replay(_ probe: Claim, orThrow refusal: ReservationError) async throws(ReservationError) -> Reservation {
         let start = ContinuousClock.now
         let outcome = try await caller.query("reserve", isTraced: false) {
@@ -109,7 +110,7 @@ final class Reserver: Sendable {
         return reservation
     }
 
-    /// `nil` when the claim has to be made.
+    /// Tries to refuse the claim with only a read. Returns `nil` if the claim must be sent.
     func readRefusal(of claim: Claim, by strategy: Strategy) async -> StrategyResult? {
         let start = ContinuousClock.now
         guard let result = await soldOut.refusal(of: claim) else { return nil }
@@ -117,9 +118,10 @@ final class Reserver: Sendable {
         return result
     }
 
-    /// What a claim's outcome is to its buyer, under every strategy.
+    /// Returns the reservation in a claim's outcome, or throws the error for the buyer. All strategies share this
+    /// mapping.
     ///
-    /// - Parameter seats: those of the request, which are no alternatives.
+    /// - Parameter seats: the requested seats, which are not offered as alternatives.
     func reservation(
         from outcome: ClaimOutcome, seats: [Bucket], strategy: String, attempts: Int
     ) async throws(ReservationError) -> Reservation {
@@ -146,7 +148,8 @@ final class Reserver: Sendable {
             return GroupedAttempt(answer: await builtIn.attemptAlone(claim, in: caller.store))
         }
         if grouping == .alone {
-            // Its holder may be why it was left out. It waits for that before it takes its key or a lease.
+            // The claim may have been left out because its holder is locked. Wait for that lock before taking the key
+            // or a lease.
             do throws(StoreError) {
                 try await commit.store.awaitHolder(claim.holder, timeout: builtIn.lockTimeout)
             } catch {
@@ -159,12 +162,13 @@ final class Reserver: Sendable {
             claim, as: StrategyKey(strategy: builtIn), grouping: grouping, mixesItems: builtIn.mixesItems)
     }
 
-    /// The request may wait in a line that the item had under another configuration. Perhaps nobody serves that line any more, and
-    /// the key would be in use for ever. So take the request out of it; if it had its turn just now, the next claim finds that.
+    /// Withdraws the request from a waiting line that its item had under another configuration. If no process serves
+    /// that line any more, the key would otherwise stay in use forever. If the request has just been decided, the next
+    /// claim finds its result.
     ///
-    /// - Returns: whether it was in a line.
+    /// - Returns: whether the request had been queued.
     private func leaveLine(_ claim: Claim) async -> Bool {
-        // After a failure the key is still in use, and the caller is told to come again.
+        // If the withdrawal fails, the key is still in use, and the caller is told to retry.
         (try? await (caller.store as? any QueueingReservationStore)?.withdraw(claim.name, asker: nil)) != nil
     }
 }

@@ -1,6 +1,6 @@
 import RedisLocks
 
-/// The one loop above the store. It repeats a request as ``RetryPolicy`` decides.
+/// The retry loop for all calls to the store. It repeats a request as ``RetryPolicy`` decides.
 struct Retry {
     let limits: RetryPolicy.Limits
     var reaper: Reaper?
@@ -21,7 +21,7 @@ struct Retry {
         return try result.mapError(explain).get()
     }
 
-    /// The same for a claim. The result has what all tries have counted.
+    /// Tries a claim until its outcome is final. The result's counters are summed over all tries.
     mutating func claim(_ attempt: (Grouping) async -> GroupedAttempt<StrategyResult>) async -> StrategyResult {
         var total: StrategyResult?
         let outcome: Result<ClaimOutcome, StoreError> = await run { (outcome: ClaimOutcome) in
@@ -32,7 +32,7 @@ struct Retry {
             }
         } _: { grouping in
             var result = await attempt(grouping)
-            // A batch that has not decided the claim does not count as the claim's fallback.
+            // A batch's fallback does not count for a claim that the batch did not decide.
             if let error = result.error, case .regroup = grouping.next(after: error, in: result.batch) {
                 result.answer.fellBack = false
             }
@@ -44,17 +44,18 @@ struct Retry {
         return result
     }
 
-    /// An error of ``run(refusal:_:)`` as callers get it.
+    /// Converts an error of ``run(refusal:_:)`` into the error that callers see.
     func explain(_ error: StoreError) -> ReservationError {
         ReservationError(error, attempts: attempts, doubt: remainingDoubt)
     }
 
-    /// Replaces a refusal that does not prove that an earlier attempt had no effect.
+    /// Returns the error to throw instead of a refusal if an earlier attempt may still have taken effect.
     func inconclusive(because reason: String) -> ReservationError {
         explain(StoreError(.unavailable, "An attempt got no response, and may have taken effect. \(reason)", effect: .unknown))
     }
 
-    /// Returns an answer that is final, or an error whose effect is that of all tries. `attempt` must be safe to repeat.
+    /// Returns a final answer, or an error whose effect is unknown if that of any try was. `attempt` must be safe to
+    /// repeat.
     mutating func run<Try: Attempt>(
         refusal: (Try.Outcome) -> Refusal?, _ attempt: (Grouping) async -> Try
     ) async -> Result<Try.Outcome, StoreError> {

@@ -7,7 +7,7 @@ struct RetryPolicy {
     struct Limits {
         /// How often a request is tried while the store is busy.
         var maximumTries: Int
-        /// How often it is tried once it is in doubt, including the try whose answer was lost.
+        /// How often a request is tried once it is in doubt, including the try whose answer was lost.
         var maximumRounds: Int
         /// See ``ReservationStore/settlingTime``.
         var settlingTime: Duration = .zero
@@ -44,7 +44,7 @@ struct RetryPolicy {
     private(set) var grouping: Grouping = .anyItem(skips: 0)
     private(set) var doubtEndsAt: ContinuousClock.Instant?
 
-    /// - Parameter doubtEndsAt: the doubt that an earlier request of the same call has left.
+    /// - Parameter doubtEndsAt: the time until which an earlier request of the same call may still take effect.
     init(_ limits: Limits, canExpireHolds: Bool, doubtEndsAt: ContinuousClock.Instant? = nil) {
         self.limits = limits
         self.canExpireHolds = canExpireHolds
@@ -101,7 +101,7 @@ struct RetryPolicy {
     }
 }
 
-/// How often a request is repeated because holds whose time is up are in its way.
+/// Limits how often a request is retried because expired holds are blocking it.
 package struct RetryBudget: Sendable {
     /// Enough for a transaction of the sweeper, which may take some tenths of a second when many holds end at once.
     private static let maximumRefusals = 9

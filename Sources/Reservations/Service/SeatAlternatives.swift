@@ -6,7 +6,8 @@ final class SeatAlternatives: Sendable {
     private static let maximum = 5
     /// How many neighbours of a seat are looked at, on either side.
     private static let reach = 100
-    /// From this size on an item is never read as a whole, and each caller reads for itself.
+    /// An item with at least this many buckets is never read as a whole, and only callers who want the same seat share
+    /// a read.
     private static let largeItem = 10_000
 
     private let batcher: Batcher<Bucket, Bucket, Result<[Bucket], StoreError>>
@@ -30,7 +31,8 @@ final class SeatAlternatives: Sendable {
         }
     }
 
-    /// Empty if the store fails: a refusal is complete without alternatives.
+    /// Returns free seats near the first taken one. If the store fails, it returns none, because a refusal is valid
+    /// without them.
     ///
     /// - Parameter asked: the buckets of the request, which are not offered again.
     func find(for shortages: [Shortage], asked: [Bucket]) async -> [Bucket] {
@@ -45,7 +47,8 @@ final class SeatAlternatives: Sendable {
         return Array(free.filter { !asked.contains($0) }.prefix(Self.maximum))
     }
 
-    /// Goes by the labels, the nearest first. Reads the whole item if it has no more buckets than the neighbourhoods of these seats have together.
+    /// Finds each seat's free neighbours by their labels, nearest first. It reads the whole item at once if that has
+    /// fewer buckets than the seats' neighbourhoods together.
     private static func freeNeighbours(of seats: [Bucket], in store: any ReservationStore, _ largeItems: LargeItems)
         async throws(StoreError) -> [Bucket: [Bucket]]
     {
@@ -83,7 +86,7 @@ struct SeatPlace {
         number = Int(label.suffix(digits))
     }
 
-    /// Seats of the same row by their number; other rows are farther than any of them.
+    /// Returns the difference between the seats' numbers, or `Int.max` unless both are numbered seats of the same row.
     func distance(to other: SeatPlace) -> Int {
         guard row == other.row, let number, let wanted = other.number else { return .max }
         return abs(number - wanted)

@@ -2,14 +2,15 @@ import Synchronization
 
 /// Tells buyers that a cart is sold out, with one read for all who ask at the same time.
 ///
-/// A caller never gets a read that is under way, only the next: so the refusal is true at a moment of its call, and whatever was
-/// done under its key before is found.
+/// A caller never joins a read that has already begun. So a refusal was true at some moment during its call, and the
+/// read sees everything that was done earlier with its key.
 final class SoldOutCheck: Sendable {
-    /// Buyers may make up names. Then it begins anew.
+    /// The cache is emptied when it exceeds this size, because buyers can send arbitrary names.
     private static let maximumRemembered = 100_000
 
     private let batcher: Batcher<Int, Claim, Result<[Shortage], StoreError>>
-    /// Buckets that were short when a claim last asked. An item that was not on sale is there as its counted bucket.
+    /// The buckets that had too few units for their last claim. An item that was not on sale is represented by its
+    /// counted bucket.
     private let short = Mutex<Set<Bucket>>([])
 
     init(store: any ReservationStore, stallTime: Duration) {
@@ -22,7 +23,7 @@ final class SoldOutCheck: Sendable {
 
     var waitingCount: Int { batcher.waitingCount }
 
-    /// Whether a read is likely to spare the claim.
+    /// Whether a read is likely to refuse the cart, which would save sending the claim.
     func expectsShortage(of cart: Cart) -> Bool {
         short.withLock { short in
             cart.lines.contains { short.contains($0.bucket) || short.contains(.counted($0.bucket.item)) }
@@ -41,13 +42,13 @@ final class SoldOutCheck: Sendable {
         }
     }
 
-    /// `nil` when the claim has to be made.
+    /// Tries to refuse the claim with only a read. Returns `nil` if the claim must be sent.
     func refusal(of claim: Claim) async -> StrategyResult? {
         guard let item = claim.cart.lines.first?.bucket.item else { return nil }
         switch await batcher.submit(claim, key: 0, buckets: [.counted(item)]) {
         case .success(let shortages)?:
             return ClaimOutcome(final: shortages).map { StrategyResult(.success($0), attempts: 1) }
-        // Any other error may be one member's, and each claim finds out by itself.
+        // Other errors may be caused by a single member of the batch, so each claim is then sent to get its own result.
         case .failure(let error)?:
             return [.unavailable, .closed, .cancelled].contains(error.code) ? StrategyResult(error) : nil
         case nil: return StrategyResult(.cancelledBeforeSending)

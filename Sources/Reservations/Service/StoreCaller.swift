@@ -1,4 +1,4 @@
-/// The way from a call of the public API to the store: it owns the call's deadline and its retries.
+/// Runs the calls of the public API against the store, with their deadlines and retries.
 final class StoreCaller: Sendable {
     let store: any ReservationStore
     let configuration: ReservationService.Configuration
@@ -13,10 +13,10 @@ final class StoreCaller: Sendable {
         reaper = Reaper(store: store, telemetry: telemetry, stallTime: configuration.stallTime)
     }
 
-    /// A call of the public API: it has one deadline and one span, and its error is logged and counted.
+    /// Runs a call of the public API under one deadline and one span, and logs and counts its error.
     ///
     /// - Parameters:
-    ///   - wait: how long it was told to wait for one thing; `nil` if that is not known.
+    ///   - wait: the strategy's longest configured wait for a row, a lock or a turn, or `nil` if that is unknown.
     ///   - isLimited: `false` for work that grows with the store.
     ///   - isTraced: `false` for polling, which would fill a tracer with spans.
     func withDeadline<Value: Sendable>(
@@ -38,7 +38,7 @@ final class StoreCaller: Sendable {
         }
     }
 
-    /// For a request that may be refused, or whose attempts are reported.
+    /// Creates a retry loop for a request that may be refused, or whose attempts are reported.
     func makeRetry(maximumTries: Int = 5) -> Retry {
         let limits = RetryPolicy.Limits(
             maximumTries: maximumTries, maximumRounds: 5, settlingTime: store.settlingTime,
@@ -57,7 +57,7 @@ final class StoreCaller: Sendable {
         return try await retry.call(body)
     }
 
-    /// A call of the public API that asks the store one thing.
+    /// Runs a call of the public API that consists of one request to the store, with a deadline and retries.
     func query<Answer: Sendable>(
         _ operation: String, isLimited: Bool = true, isTraced: Bool = true,
         _ body: @escaping @Sendable () async throws(StoreError) -> Answer
@@ -68,7 +68,7 @@ final class StoreCaller: Sendable {
         }
     }
 
-    /// The store, for what not every store can do.
+    /// Casts the store to the protocol of an optional feature, and throws if it does not conform.
     func store<Store>(as type: Store.Type) throws(ReservationError) -> Store {
         guard let store = store as? Store else {
             throw ReservationError(

@@ -1,6 +1,6 @@
 import ServiceLifecycle
 
-/// Ends holds whose time is up, and forgets old answers.
+/// Ends expired holds, and deletes old idempotency keys.
 struct Sweeper: Sendable {
     static let batchSize = 200
 
@@ -35,7 +35,8 @@ struct Sweeper: Sendable {
                         batch = limit
                         return try await caller.store.expire(nil, limit: batch)
                     } catch {
-                        // Large carts may take longer than a statement may. The oldest come first: the same would fail again.
+                        // A batch of large carts may exceed the statement timeout. Shrink it, because a retry would
+                        // select the same oldest holds and fail again.
                         if error.code == .busy { limit = max(limit / 2, 1) }
                         throw error
                     }
@@ -47,7 +48,7 @@ struct Sweeper: Sendable {
             total += ended.count
             caller.telemetry.expired(ended.count)
             if ended.count < batch || Task.isCancelled { return total }
-            // It may only have been a row that somebody had locked.
+            // Grow the batch again, because an earlier timeout may only have been caused by a locked row.
             limit = min(limit * 2, Self.batchSize)
         }
     }

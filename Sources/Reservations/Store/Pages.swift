@@ -1,6 +1,7 @@
 /// Follows a paged read to its end, or to `limit`.
 ///
-/// - Parameter page: reads at most so many behind the last that came.
+/// - Parameter page: reads up to the given number of elements after the given element, which is `nil` for the first
+///   page.
 func pages<Element>(
     upTo limit: Int = .max, _ page: (Element?, Int) async throws(StoreError) -> [Element]
 ) async throws(StoreError) -> [Element] {

@@ -23,7 +23,8 @@ public struct RequestKey: Hashable, Sendable {
         self.fingerprint = fingerprint
     }
 
-    /// For a request about an existing reservation or bucket. Its ``key`` joins operation, thing and the caller's key.
+    /// Creates the key of a request about an existing reservation or bucket. Its ``key`` joins `operation`, `thing` and
+    /// the caller's key.
     ///
     /// So callers may use one key for different operations and things: to reserve and to confirm, or for each item of a
     /// delivery. A control character separates the parts. Callers' texts cannot contain one, so different requests
@@ -38,7 +39,6 @@ public struct RequestKey: Hashable, Sendable {
             fingerprint: Fingerprint.of(operation, thing + details))
     }
 
-    /// Caller and key.
     package var name: RequestName { RequestName(caller: caller, key: key) }
 }
 
@@ -54,7 +54,7 @@ extension RequestKey {
         for text in [caller, key, operation, fingerprint] { hasher.combine(bytesOf: text) }
     }
 
-    /// Whether the same is asked, under whatever key.
+    /// Whether both requests have the same operation and parameters, regardless of their keys.
     package func isSameRequest(as other: RequestKey) -> Bool {
         operation.hasSameBytes(as: other.operation) && fingerprint.hasSameBytes(as: other.fingerprint)
     }

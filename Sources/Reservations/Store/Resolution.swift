@@ -55,7 +55,7 @@ public struct Resolution: Sendable, Hashable {
         return String(decoding: key, as: UTF8.self)
     }
 
-    /// Whether this is the confirmation that sold it.
+    /// Whether the reservation was sold by a confirmation with the same reference as this one.
     func hasPaid(for reservation: Reservation) -> Bool {
         reference.flatMap { reservation.reference?.hasSameBytes(as: $0) } ?? false
     }

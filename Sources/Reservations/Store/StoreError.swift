@@ -48,11 +48,12 @@ public struct StoreError: Error, Sendable, CustomStringConvertible {
     public let attempts: Int
     package private(set) var detail: Detail?
 
-    /// What the library's own code needs to know to decide what follows.
+    /// Internal details from which the library decides how to retry or report the error.
     package enum Detail: Equatable, Sendable {
         /// The batch has not decided this member.
         case leftOut
-        /// The same, for a reason that outlasts other batches, such as a blocked lock or an outage.
+        /// The batch has not decided this member, for a reason that outlasts other batches, such as a blocked lock or
+        /// an outage.
         case unfit
         /// One try has used up all the time, or all the repetitions, that the call has.
         case exhausted
@@ -79,7 +80,7 @@ public struct StoreError: Error, Sendable, CustomStringConvertible {
     /// Whether the store was busy, and the call has time left to try again.
     var isContention: Bool { code == .busy && detail != .exhausted }
 
-    /// The same after more attempts than the last.
+    /// Returns a copy with the given total number of attempts.
     package func after(attempts: Int) -> StoreError {
         StoreError(code, message, effect: effect, attempts: attempts).with(detail)
     }

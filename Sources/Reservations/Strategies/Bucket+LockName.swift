@@ -1,14 +1,16 @@
 extension Bucket {
-    /// The name of the bucket's lock: never with the holder in it, for then it would keep nobody apart.
+    /// The name of the bucket's lock. It must not include the holder, or different buyers would not exclude each other.
     ///
-    /// No two buckets have the same: each slash of the item is written twice, and the first that stands alone ends it.
+    /// Each bucket has a distinct name: slashes in the item's name are doubled, so the first single slash marks its
+    /// end.
     package var lockName: String {
         let slash = UInt8(ascii: "/")
         let item =
             item.utf8.contains(slash)
             ? String(decoding: item.utf8.flatMap { $0 == slash ? [slash, slash] : [$0] }, as: UTF8.self) : item
         switch kind {
-        // With prefixes as they are by default, these would be the key of fencing tokens and the name of a waiting line's lock.
+        // With the default prefixes, these names would collide with the key of the fencing tokens or with a partition's
+        // lock.
         case .counted: return item.hasSameBytes(as: "fence") || item.hasPrefix("line:") ? item + "/" : item
         case .seat: return "\(item)/seat/\(label)"
         case .night: return "\(item)/night/\(night)"

@@ -1,20 +1,21 @@
-/// A strategy of the library's own: it brings one claim or a batch to the store in the same way. ``Retry`` repeats what fails.
+/// One of the library's own strategies, which send single claims and batches in the same way. ``Retry`` handles their
+/// failures.
 protocol BuiltInStrategy: ReservationStrategy, AnyObject {
     /// How often a claim is tried if the store is busy, or refuses its fencing token.
     var maximumTries: Int { get }
     /// Whether a batch may have claims for different items.
     var mixesItems: Bool { get }
-    /// Where claims that go without a batch take turns; `nil` if they need not.
+    /// The queue in which unbatched claims take turns, or `nil` if they need not.
     var turns: ClaimQueue? { get }
     /// How many distinct buckets a batch may have.
     var maximumBatchBuckets: Int? { get }
-    /// How long it waits for a row; `nil` for the store's limit.
+    /// How long a claim waits for a locked row, or `nil` for the store's limit.
     var lockTimeout: Duration? { get }
 
-    /// Whether it helps if its batches take turns with those that want the same buckets.
+    /// Whether this strategy's batches benefit from taking turns with other batches that want the same buckets.
     func mayTakeTurns(in store: any BatchingStore) -> Bool
 
-    /// One try. Returns a result for each claim.
+    /// Tries the batch once, and returns a result for each claim.
     func attempt(_ batch: ClaimBatch) async -> [StrategyResult]
 }
 
@@ -27,7 +28,8 @@ extension BuiltInStrategy {
 
     func mayTakeTurns(in store: any BatchingStore) -> Bool { store.canTakeTurns }
 
-    /// For strategies that wrap this one. The service has its own loop, which also settles doubts and expires holds.
+    /// The entry point for custom strategies that wrap this one. The service uses its own retry loop instead, which
+    /// also resolves unknown outcomes and ends expired holds.
     func claim(_ claim: Claim, in store: any ReservationStore) async -> StrategyResult {
         var retry = Retry(limits: RetryPolicy.Limits(maximumTries: maximumTries, maximumRounds: 1))
         return await retry.claim { _ in GroupedAttempt(answer: await attemptAlone(claim, in: store)) }
@@ -50,10 +52,10 @@ struct ClaimBatch: Sendable {
     var mode: BatchMode = .wait
     /// After how long a write stops holding up other calls; `nil` for never.
     var stallTime: Duration?
-    /// Whether it is one claim that goes without the scheduler, and cannot be left out.
+    /// Whether this is a single claim that bypasses the scheduler, and so cannot be left out.
     var isAlone: Bool = false
 
-    /// Those of all carts, each once.
+    /// The distinct buckets of all carts, sorted.
     var buckets: [Bucket] { Set(members.lazy.flatMap(\.request.cart.buckets)).sorted() }
 
     /// The same batch with only some of its members.
@@ -63,7 +65,7 @@ struct ClaimBatch: Sendable {
         return part
     }
 
-    /// One transaction.
+    /// Sends the claims to the store in one transaction.
     func send(by rule: ClaimRule) async -> [StrategyResult] {
         let answers = await members.send(
             mode: mode,
@@ -87,7 +89,8 @@ struct ClaimBatch: Sendable {
         }
     }
 
-    /// For claims that did not get to the store, though they have waited for as long as they may.
+    /// Fails claims that never reached the store. Unless the error has another detail, they count as having used up
+    /// their wait.
     func fail(with error: StoreError) -> [StrategyResult] {
         members.map { _ in StrategyResult(.failure(error.with(error.detail ?? .exhausted)), attempts: 0) }
     }
@@ -98,7 +101,7 @@ extension StrategyResult: Attempt {
         self.init(.failure(error), attempts: error.attempts)
     }
 
-    /// This result, with what an earlier try has counted.
+    /// Returns this result with the counters of an earlier try added.
     func following(_ earlier: StrategyResult?) -> StrategyResult {
         guard let earlier else { return self }
         var result = self

@@ -1,7 +1,7 @@
 import Synchronization
 
-/// Tells all claims of a strategy that Redis is away. Otherwise each would find out only after its whole wait, and with
-/// many claims there would be more waiters than the client accepts.
+/// Tells all claims of a strategy that Redis is unreachable. Otherwise each claim would find out only after its whole
+/// wait, and many claims would exceed the client's limit on waiters.
 final class CircuitBreaker: Sendable {
     private struct State {
         var isOpen = false
@@ -10,7 +10,7 @@ final class CircuitBreaker: Sendable {
 
     private let state = Mutex(State())
 
-    /// Asks Redis; `nil` when it is away and another claim is probing it already.
+    /// Runs `body`, or returns `nil` if the breaker is open and another claim is already probing Redis.
     func run<Answer>(_ body: () async -> Answer) async -> Answer? {
         let (mayRun, isProbe) = state.withLock { state in
             guard state.isOpen else { return (true, false) }
@@ -26,6 +26,6 @@ final class CircuitBreaker: Sendable {
 
     func open() { state.withLock { $0.isOpen = true } }
 
-    /// Somebody got a lock.
+    /// Call this when a lock was acquired, which shows that Redis is reachable.
     func close() { state.withLock { $0.isOpen = false } }
 }

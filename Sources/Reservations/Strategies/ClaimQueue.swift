@@ -1,8 +1,10 @@
-/// Lets only so many single claims of a process try for a bucket at once, as batches of one. A user's own store gets only such claims.
+/// Limits how many unbatched claims of this process compete for a bucket at once, by scheduling them as batches of one.
+/// All claims for a custom store are unbatched.
 ///
 /// A claim need not wait for its turn to learn that its bucket is sold out, or that the store or the lock is unavailable.
 final class ClaimQueue: Sendable {
-    /// The batch only keeps the turn. The claim runs in its caller's task, whose task-local values a user's store may read.
+    /// The batch only holds the claim's turn. The claim itself runs in its caller's task, because a custom store may
+    /// read task-local values.
     private typealias Request = (turn: Promise<Bool>, done: Promise<Answer>, hasReadStock: Bool)
 
     private enum Answer {
@@ -20,7 +22,7 @@ final class ClaimQueue: Sendable {
             switch result.outcome {
             case .success(.short(let shortages)) where shortages.contains(where: \.isSoldOut):
                 return { $0.hasReadStock ? nil : .soldOut }
-            // Of a cart it is not known which lock was busy.
+            // `busy` is passed on only for a single bucket, because with several it is unknown which lock was busy.
             case .failure(let error)
             where error.code == .unavailable || error.code == .busy && result.attempts == 0 && buckets == 1:
                 let failure = StoreError(error.code, error.message).with(.exhausted)

@@ -1,20 +1,21 @@
 import Synchronization
 
-/// Buckets that were found in the store, which keeps them for ever.
+/// A cache of the buckets that exist in the store. It cannot become stale, because buckets are never deleted.
 ///
-/// Only they get a lock. In a Redis Cluster its fencing tokens stay for days, so buyers who make up names could fill the server.
+/// Only existing buckets get a lock. A Redis Cluster keeps each lock's fencing token for days, so buyers who send
+/// arbitrary names could otherwise fill the server.
 final class KnownBuckets: Sendable {
     private let buckets = Mutex<Set<Bucket>>([])
-    /// Then it begins anew.
-    private static let most = 100_000
+    /// The cache is emptied when it exceeds this size.
+    private static let maximumCount = 100_000
 
-    /// Whether the store has them all. It is asked only for new ones.
+    /// Whether all these buckets exist. The store is asked only about those that are not cached.
     func contains(_ wanted: [Bucket], in store: any ReservationStore) async -> Bool {
         let new = buckets.withLock { known in wanted.filter { !known.contains($0) } }
-        // If the store cannot tell now, the claim finds out what is wrong with it.
+        // If the read fails, let the claim proceed and report the store's error itself.
         guard !new.isEmpty, let found = try? await store.states(of: new) else { return true }
         buckets.withLock { known in
-            if known.count > Self.most { known = [] }
+            if known.count > Self.maximumCount { known = [] }
             known.formUnion(found.map(\.bucket))
         }
         return found.count == new.count

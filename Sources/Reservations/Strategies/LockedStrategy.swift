@@ -2,8 +2,9 @@ import RedisLocks
 
 /// Takes the distributed locks of all buckets first, and only then a database connection; the rows check the fencing token.
 ///
-/// A batch has one lease and one token. The lock gives efficiency and order. The row gives safety: a holder that was paused past
-/// its lease is refused by the fence, and if Redis forgets everything the constraint still counts.
+/// A batch has one lease and one token. The lock provides efficiency and order, while the row provides safety. Its
+/// fence refuses a holder that was paused past its lease, and its constraint prevents overselling even if Redis loses
+/// all data.
 final class LockedStrategy: BuiltInStrategy {
     let name = "locked"
     let locks: RedisLocks
@@ -11,7 +12,7 @@ final class LockedStrategy: BuiltInStrategy {
     private let batchLocks: BatchLocks
     private let breaker = CircuitBreaker()
     private let known = KnownBuckets()
-    /// Enough to keep the lock busy. The others hear that it is sold out without taking it.
+    /// This many claims keep the lock busy. Those behind them learn that a bucket is sold out without taking the lock.
     let turns: ClaimQueue? = ClaimQueue(width: 32)
 
     init(locks: RedisLocks, options: Strategy.LockOptions) {
@@ -25,7 +26,7 @@ final class LockedStrategy: BuiltInStrategy {
     var mixesItems: Bool { !locks.isCluster }
     var maximumBatchBuckets: Int? { mixesItems ? BatchLocks.maximumNames : maximumBuckets }
 
-    /// It has its own turn in Redis.
+    /// This strategy takes turns through a lock in Redis, so it needs no support from the store.
     func mayTakeTurns(in store: any BatchingStore) -> Bool { true }
 
     func attempt(_ batch: ClaimBatch) async -> [StrategyResult] {
@@ -45,7 +46,8 @@ final class LockedStrategy: BuiltInStrategy {
 
     private func attemptAll(_ batch: ClaimBatch) async -> [StrategyResult] {
         guard await known.contains(batch.buckets, in: batch.store) else {
-            // The store refuses a claim for an unknown bucket. If the bucket is made just now, its row still decides.
+            // No lock is needed to refuse an unknown bucket. If the bucket is being created, its row still prevents
+            // overselling.
             return batch.members.count == 1 ? await batch.send(by: .atomic) : batch.fail(with: .unfitForBatch)
         }
         // A cart that waited for a row under its lease would delay the buyers of its other items.
@@ -68,7 +70,8 @@ final class LockedStrategy: BuiltInStrategy {
         }
     }
 
-    /// A stale fence after our own early release costs no try. The repetition keeps its lease longer, so slow writes get through.
+    /// Resends the claims that met a stale fence because their stalled write released its lease early. This does not
+    /// count as a try. The new write keeps its lease longer, so that slow writes eventually succeed.
     private func repeatOvertaken(of batch: ClaimBatch, after write: Write) async -> [StrategyResult] {
         var results = write.results
         let stale = results.indices.filter { results[$0].staleFences > 0 }
@@ -82,7 +85,8 @@ final class LockedStrategy: BuiltInStrategy {
     private var mayFallBack: Bool { options.whenUnavailable == .fallback }
 
     private typealias Write = (results: [StrategyResult], didStall: Bool)
-    /// A failure means that there was no lock: `busy` when another holder has it, `unavailable` when Redis is away.
+    /// A failure means that the lock was not acquired: `busy` if another holder has it, `unavailable` if Redis is
+    /// unreachable.
     private typealias Try = Result<Write, StoreError>
 
     private func tryOnce(_ batch: ClaimBatch) async -> Try {
@@ -92,16 +96,16 @@ final class LockedStrategy: BuiltInStrategy {
             ?? .failure(StoreError(.unavailable, "The lock's Redis servers were unreachable on the last attempt."))
     }
 
-    /// Unless the write stalls, it is committed when `withLock` releases: the next holder reads what was written.
+    /// Unless the write stalls, it commits before `withLock` releases the lock, so the next holder sees it.
     private func tryWithLock(_ batch: ClaimBatch) async -> Try {
         let names = names(of: batch)
         var wait: Wait = batch.mode == .wait ? options.wait : .zero
         var turn: Lease?
         // During an outage, a batch that waited would hold up those behind it, which may fall back at once.
         if case .takeTurn(let limit) = batch.mode, !breaker.isOpen {
-            // Long enough for a stalled write to give up its lease.
+            // Wait long enough for a stalled write to give up its lease.
             wait = .upTo(min(options.wait.budget, limit * 3 / 2))
-            // No bucket's name begins with a single slash.
+            // This name cannot collide, because no bucket's lock name begins with a single slash.
             turn = await batchLocks.takeTurn(options.prefix + "/turn", wait: wait)
         }
         // The store's answers count even if the lease was lost meanwhile: the rows have checked the token.
@@ -121,7 +125,7 @@ final class LockedStrategy: BuiltInStrategy {
             guard let error = result.error, error.code == .cancelled, !Task.isCancelled, !member.isCancelled else {
                 return result
             }
-            // The lease was lost, and its loss cancelled the statement: not what the caller asked for.
+            // The loss of the lease cancelled the statement. The caller did not cancel, so report `busy`.
             let lost = StoreError(.busy, "The lock was lost before the store responded.", effect: error.effect)
             return StrategyResult(.failure(lost), attempts: result.attempts)
         }
@@ -152,10 +156,11 @@ final class LockedStrategy: BuiltInStrategy {
         guard let error = error as? LockError, error.code != .cancelled, !Task.isCancelled else {
             return StoreError(.cancelled, "The task was cancelled while it waited for the lock.")
         }
-        // One name may be to blame, and Redis may come back while each item waits for its own lock.
+        // Regroup the claims instead of failing them: a single name may be the cause, and Redis may recover while each
+        // item waits for its own lock.
         guard didWait else { return error.code == .waitTimedOut ? .leftOutOfBatch : .unfitForBatch }
         switch error.code {
-        // Too many wait only because Redis does not answer.
+        // The client has too many waiters only because Redis is not responding.
         case .overloaded where breaker.isOpen: return StoreError(.unavailable, error.message)
         case .overloaded: return StoreError(.busy, error.message, attempts: 0)
         case .waitTimedOut: return StoreError(.busy, error.message)

@@ -1,4 +1,4 @@
-/// A line for each item: requests are written down, wait for their turn, and are decided in batches by one owner.
+/// Records requests in a waiting line, where the owner of each partition decides them in batches.
 ///
 /// It gives arrival order, and a position and an estimate for everybody who waits. It costs a second write for each request, and
 /// a Redis (or another queue) beside the store.
@@ -9,7 +9,8 @@ struct QueuedStrategy: ReservationStrategy {
     var name: String { Self.name }
     var waitingLine: WaitingLine? { line }
 
-    /// For strategies that wrap this one. The service uses the line, whose answers say more.
+    /// The entry point for custom strategies that wrap this one. The service uses the waiting line directly, which
+    /// gives more detailed results.
     func claim(_ claim: Claim, in store: any ReservationStore) async -> StrategyResult {
         do throws(StoreError) {
             let (_, _, outcome, news) = try await line.enter(claim)
@@ -41,6 +42,7 @@ struct QueuedStrategy: ReservationStrategy {
 }
 
 extension Claim {
-    /// Under which it waits. Each request of the service has a key, and stores put none without one into a line.
+    /// The name under which the claim is queued. The service gives every claim a key, and stores refuse to queue one
+    /// without.
     var name: RequestName { RequestName(caller: holder, key: request?.key ?? "") }
 }

@@ -24,7 +24,7 @@ final class RowLockStrategy: BuiltInStrategy {
 final class OptimisticStrategy: BuiltInStrategy {
     let name = "optimistic"
     let maximumTries: Int
-    /// Of several claims that have read one version, only one can win.
+    /// Claims for a bucket run one at a time, because only one of those that read the same version could succeed.
     let turns: ClaimQueue? = ClaimQueue(width: 1)
 
     init(maximumTries: Int) {
@@ -34,12 +34,14 @@ final class OptimisticStrategy: BuiltInStrategy {
     /// The versions that a batch has read would be outdated by the time of its turn.
     func mayTakeTurns(in store: any BatchingStore) -> Bool { false }
 
-    /// Conflicts are repeated within the turn. A claim that queued again would follow a hold whose confirmation defeats it again.
+    /// Retries conflicts without giving up the turn. A claim that queued again would run after another new hold, whose
+    /// confirmation would cause the next conflict.
     func attempt(_ batch: ClaimBatch) async -> [StrategyResult] {
         var results = await compareAndWrite(batch)
         for round in 1..<maximumTries where batch.mode == .wait {
             let losers = results.indices.filter { results[$0].isConflict }
-            // A conflict or two may only be confirmations, and the others of this process are waiting.
+            // The first two retries have no delay: the conflicts may only come from confirmations, and other claims of
+            // this process are waiting.
             guard !losers.isEmpty, await round < 3 ? true : RetryDelay().wait(after: round - 2) else { break }
             for (index, result) in zip(losers, await compareAndWrite(batch.keeping(losers))) {
                 results[index] = result.following(results[index])

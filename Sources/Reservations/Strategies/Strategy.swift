@@ -15,9 +15,9 @@ import RedisLocks
 public struct Strategy: Sendable {
     /// The underlying strategy that sends claims to the store.
     public let implementation: any ReservationStrategy
-    /// How long it was told to wait for one thing; `nil` if that is not known.
+    /// The strategy's longest configured wait for a row, a lock or a turn, or `nil` if that is unknown.
     let longestWait: Duration?
-    /// Whether a claim costs so much that it pays to look for a shortage before each.
+    /// Whether claims are so expensive that it pays to check for a shortage with a read before each one.
     let readsFirst: Bool
     /// The implementation, if it takes batches.
     let builtIn: (any BuiltInStrategy)?

@@ -1,12 +1,12 @@
 import Synchronization
 
-/// Requests of this process for one line, on their way into the store and the queue.
+/// Writes this process's new requests for one partition to the store, and then to the queue.
 ///
-/// While one transaction is under way the next requests gather, and go together in the next: a lone request goes at once, and
-/// many share the cost of a commit. There is never a second transaction, because the order of arrival must be kept.
+/// Requests that arrive during a transaction are batched into the next one. So a single request is written at once, and
+/// many share the cost of a commit. Only one transaction runs at a time, to preserve the order of arrival.
 final class Intake: Sendable {
     typealias Answer = Result<(IntakeOutcome, AsyncStream<TicketNews>?), StoreError>
-    /// `limit` is until when its caller waits.
+    /// `limit` is the time at which the caller stops waiting.
     fileprivate typealias Entry = (claim: Claim, limits: IntakeLimits, limit: ContinuousClock.Instant?)
 
     private static let maximumGathered = 20_000
@@ -22,12 +22,13 @@ final class Intake: Sendable {
             BatchLimits(members: 250)
         } work: { _, members, _ in
             let entries = members.map { $0.markSent() ? $0.request : nil }
-            // Cancellation must not interrupt it: a caller must learn that its request was accepted, to withdraw it.
+            // Shield the write from cancellation: a caller can withdraw its request only if it learns that it was
+            // accepted.
             return await Task(priority: .high) { await writer.write(entries) }.value
         }
     }
 
-    /// How many wait for the transaction that is under way.
+    /// The number of requests that are waiting for the current transaction to end.
     var gathered: Int { batcher.waitingCount }
 
     func enter(
@@ -64,7 +65,8 @@ private struct IntakeWriter: Sendable {
     /// The numbers of requests that this process has put into the queue lately.
     private let appended: Appended = Appended()
 
-    /// A transaction has one request for each name. Repetitions share its outcome, and another request with that name comes later.
+    /// Writes a batch with at most one request for each name. Identical requests share one outcome, and a different
+    /// request with the same name is deferred to the next batch.
     ///
     /// - Parameter entries: `nil` for a caller who was cancelled.
     /// - Returns: `nil` for a request that must join the next batch.
@@ -101,7 +103,7 @@ private struct IntakeWriter: Sendable {
                     accepted.append((claim, number))
                 }
             }
-            // Observe them before they are in the queue, or a decision may be announced before anybody listens.
+            // Observe the requests before appending them, or a decision could be announced before anybody listens.
             let answers = zip(groups, outcomes).flatMap { group, outcome in group.map { answer($0, outcome, wasInDoubt: wasInDoubt) } }
             observer.accepted(accepted.map(\.claim))
             await append(accepted.map { WaitingRequest(name: $0.claim.name, number: $0.number) }, known)
@@ -117,7 +119,7 @@ private struct IntakeWriter: Sendable {
 
     private func answer(_ entry: Entry, _ outcome: IntakeOutcome, wasInDoubt: Bool) -> Answer {
         switch outcome {
-        // The earlier attempt may still find a place in the line.
+        // The refusal is not final, because an earlier attempt whose response was lost may still be accepted.
         case .full where wasInDoubt, .callerLimit where wasInDoubt:
             return .failure(StoreError(.unavailable, Retry.unsettled.message, effect: .unknown))
         default: break
@@ -129,7 +131,7 @@ private struct IntakeWriter: Sendable {
         return .success((outcome, news))
     }
 
-    /// Every try may be repeated: the store accepts a request once.
+    /// Records the requests in the store. Retries are safe, because the store accepts each request only once.
     private func enqueue(_ entries: [Entry]) async throws(StoreError) -> ([IntakeOutcome], wasInDoubt: Bool) {
         let claims = entries.map(\.claim)
         let limits = entries.map(\.limits).min { $0.waiting < $1.waiting } ?? IntakeLimits(waiting: 0, perCaller: 0)
@@ -146,10 +148,11 @@ private struct IntakeWriter: Sendable {
         return (outcomes, retry.wasInDoubt)
     }
 
-    /// An accepted request that does not get into the queue is put there by the line's owner later: it is late, not lost.
+    /// Appends accepted requests to the queue. A failure only delays them, because the partition's owner appends them
+    /// later.
     ///
-    /// - Parameter known: those that this process has put there before. Their callers show that they still wait; a second entry each time
-    ///   would make the queue long.
+    /// - Parameter known: the requests that this process has already appended. Only their presence is recorded, because
+    ///   a new entry for each repetition would bloat the queue.
     private func append(_ requests: [WaitingRequest], _ known: [RequestName]) async {
         do throws(QueueError) {
             if !requests.isEmpty {

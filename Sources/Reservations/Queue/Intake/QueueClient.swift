@@ -1,4 +1,4 @@
-/// Brings requests into waiting lines, waits for their turns, and takes them out again.
+/// Submits requests to waiting lines, waits for their decisions, and withdraws them.
 struct QueueClient: Sendable {
     let caller: StoreCaller
     let reserver: Reserver
@@ -53,7 +53,7 @@ struct QueueClient: Sendable {
         return try await result(of: found.state, seats: found.seats).get()
     }
 
-    /// Waits for its turn. A caller that stops waiting gives up its place.
+    /// Queues a claim and waits for its decision. A caller that stops waiting gives up its place.
     func reserve(_ claim: Claim, in line: WaitingLine, by strategy: Strategy) async throws(ReservationError)
         -> Reservation
     {
@@ -74,8 +74,8 @@ struct QueueClient: Sendable {
             guard let news else { return try await ticket.reservation() }
             if let reservation = try await ticket.decision(on: news) { return reservation }
         } catch {
-            // Keep the place if the line has closed in this process, for another process can still answer, and if
-            // another task waits for the same request.
+            // The request keeps its place if the waiting line has closed in this process, because another process can
+            // still answer. It also keeps its place if another task is waiting for it.
             guard error.code == .cancelled, ticket.line.board.observers(of: ticket.name) == 0 else {
                 throw error.keepingPlace
             }
@@ -151,7 +151,8 @@ struct QueueClient: Sendable {
         let seats = claim.cart.seats
         let entered: (partition: Int, asker: Int64, outcome: IntakeOutcome, news: AsyncStream<TicketNews>?)
         do throws(StoreError) {
-            // The limit on holds counts at the buyer's turn. Here it would hide that the sale is not open, or sold out.
+            // The limit on holds is checked at the buyer's turn. Checking it here would hide that the item is sold out
+            // or not on sale.
             let unlimited = Claim(
                 id: claim.id, holder: claim.holder, cart: claim.cart, ttl: claim.ttl, totalHold: claim.totalHold,
                 maximumLiveHolds: nil, request: claim.request)
@@ -194,10 +195,11 @@ struct QueueClient: Sendable {
         ([caller.configuration.strategy] + caller.configuration.strategies.values).compactMap(\.line)
     }
 
-    /// Also without a line here: the request may be in one that the item had under another configuration.
+    /// The store is asked even if this service has no waiting line, because a request may have been queued under
+    /// another configuration.
     private var queueingStore: (any QueueingReservationStore)? { caller.store as? any QueueingReservationStore }
 
-    /// What became of a request in a line.
+    /// Converts the state of a queued request into the caller's result.
     func result(of state: QueuedRequest.State, seats: [Bucket]) async -> Result<Reservation, ReservationError> {
         do throws(ReservationError) {
             switch state {
@@ -224,7 +226,8 @@ extension ReservationError {
         return error
     }
 
-    /// The buyer has also asked in another process, or may have, and the answer is for that one. Nobody knows whether it still waits.
+    /// The request was not withdrawn, because the buyer may also have sent it through another process, which may still
+    /// be waiting for the result.
     fileprivate static var waitsElsewhere: ReservationError {
         ReservationError(
             .outcomeUnknown,

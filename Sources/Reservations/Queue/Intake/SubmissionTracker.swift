@@ -1,13 +1,14 @@
 import Synchronization
 
-/// Counts the calls of this process that are entering or leaving a line. To the store, calls of one process under the
-/// same name look alike: a call that leaves must not withdraw the request of one that has just entered.
+/// Tracks the calls of this process that are submitting or withdrawing a queued request. The store cannot distinguish
+/// calls of one process with the same request name, so one call could otherwise withdraw the request that another has
+/// just submitted.
 final class SubmissionTracker: Sendable {
     private struct Count {
-        var coming = 0
-        var leaving = 0
-        /// The asker of a call that could not withdraw, since another one was entering.
-        var owed: Int64?
+        var submitting = 0
+        var withdrawing = 0
+        /// The ``Claim/asker`` of a withdrawal that was deferred because another call was submitting the request.
+        var deferredAsker: Int64?
     }
 
     private let counts = Mutex<[RequestName: Count]>([:])
@@ -17,42 +18,47 @@ final class SubmissionTracker: Sendable {
             let before = counts[name] ?? Count()
             var after = before
             change(&after)
-            counts[name] = after.coming + after.leaving > 0 ? after : nil
+            counts[name] = after.submitting + after.withdrawing > 0 ? after : nil
             return before
         }
     }
 
-    /// - Returns: whether another call of this name is leaving.
-    func comes(_ name: RequestName) -> Bool { count(name) { $0.coming += 1 }.leaving > 0 }
+    /// Records the start of a submission, and returns whether another call is withdrawing the same request.
+    func comes(_ name: RequestName) -> Bool { count(name) { $0.submitting += 1 }.withdrawing > 0 }
 
-    /// - Parameter isIn: whether the call waits now.
-    /// - Returns: the asker whose request nobody wants any more: a call has left, and relied on this one. Then call ``hasLeft(_:)``
-    ///   when the request is withdrawn.
+    /// Records the end of a submission.
+    ///
+    /// - Parameter isIn: whether the call is now waiting in the queue.
+    /// - Returns: the asker of a deferred withdrawal that is now due, because no submission was queued. The caller must
+    ///   withdraw the request and then call ``hasLeft(_:)``.
     func hasCome(_ name: RequestName, isIn: Bool) -> Int64? {
-        var owed: Int64?
+        var deferredAsker: Int64?
         _ = count(name) {
-            $0.coming -= 1
-            guard isIn || $0.coming == 0 else { return }
-            owed = isIn ? nil : $0.owed
-            $0.owed = nil
-            if owed != nil { $0.leaving += 1 }
+            $0.submitting -= 1
+            guard isIn || $0.submitting == 0 else { return }
+            deferredAsker = isIn ? nil : $0.deferredAsker
+            $0.deferredAsker = nil
+            if deferredAsker != nil { $0.withdrawing += 1 }
         }
-        return owed
+        return deferredAsker
     }
 
-    /// - Parameter isAwaited: whether other calls wait under this name.
-    /// - Returns: `false` when another call waits or is entering: the request must stay.
+    /// Records the start of a withdrawal, unless another call needs the request. Call ``hasLeft(_:)`` when it has
+    /// ended.
+    ///
+    /// - Parameter isAwaited: returns whether other calls are waiting for the request.
+    /// - Returns: `false` if the request must stay, because another call is waiting for it or submitting it.
     func leaves(_ name: RequestName, asker: Int64, _ isAwaited: () -> Bool) -> Bool {
         counts.withLock { counts in
             guard !isAwaited() else { return false }
-            guard (counts[name]?.coming ?? 0) == 0 else {
-                counts[name]?.owed = asker
+            guard (counts[name]?.submitting ?? 0) == 0 else {
+                counts[name]?.deferredAsker = asker
                 return false
             }
-            counts[name, default: Count()].leaving += 1
+            counts[name, default: Count()].withdrawing += 1
             return true
         }
     }
 
-    func hasLeft(_ name: RequestName) { _ = count(name) { $0.leaving -= 1 } }
+    func hasLeft(_ name: RequestName) { _ = count(name) { $0.withdrawing -= 1 } }
 }

@@ -10,7 +10,7 @@ import Synchronization
 ///
 /// If you write your own queue, read this one first: it is the simplest implementation of ``ReservationQueue``.
 public final class InMemoryReservationQueue: ReservationQueue, Service {
-    /// Names a method, for faults.
+    /// The methods into which a test can inject a fault.
     package enum Method: String, Sendable, Hashable, CaseIterable {
         case append, read, trim, announce, touch
     }

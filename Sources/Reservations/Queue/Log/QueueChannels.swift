@@ -2,7 +2,7 @@ import Hiredis
 import Logging
 import Synchronization
 
-/// The subscriptions to what the owners of lines announce.
+/// The Pub/Sub subscriptions to the progress that the owners of partitions announce.
 final class QueueChannels: Sendable {
     private let router: RedisRouter
     private let logger: Logger

@@ -3,7 +3,8 @@ import Logging
 import Synchronization
 
 extension RedisPreamble {
-    /// Wants a master, and warns once of one that may evict. That is no reason to refuse it: the store has every request.
+    /// Requires a master, and warns once if the server may evict keys. Such a server is still accepted, because the
+    /// store has every request.
     static func queue(warning logger: Logger) -> RedisPreamble {
         let hasWarned = Atomic(false)
         return RedisPreamble(commands: masterOnly.commands + [RedisCommand("INFO", "memory")]) { replies in

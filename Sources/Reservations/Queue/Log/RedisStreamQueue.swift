@@ -50,7 +50,7 @@ public final class RedisStreamQueue: ReservationQueue, Service {
     private let reactor: Reactor
     private let router: RedisRouter
     private let channels: QueueChannels
-    /// By partition: in a Cluster each may have another server.
+    /// The server's clock for each partition. In a Cluster, partitions may be on different servers.
     private let clocks = Mutex<[Int: ServerClock]>([:])
 
     /// Creates a queue for the Redis server at a URL.
@@ -120,9 +120,9 @@ public final class RedisStreamQueue: ReservationQueue, Service {
         }
         guard let now = try await pipeline(entries + [RedisCommand("TIME")], of: partition).last.flatMap(Self.time)
         else {
-            throw .nonsense
+            throw .badReply
         }
-        // A request that is appended again has an earlier entry, which says only when its caller was here first.
+        // Record presence too, because a request that is appended again has an earlier entry with an outdated time.
         try await note(requests.map(\.name), in: partition, at: now)
     }
 
@@ -142,7 +142,7 @@ public final class RedisStreamQueue: ReservationQueue, Service {
         }
     }
 
-    /// Our entries, and the position of the last entry that was read, ours or not.
+    /// Returns this library's entries, and the position of the last entry that was read, whichever program wrote it.
     private func readOnce(
         _ partition: Int, after position: QueuePosition, limit: Int, wait: Duration
     ) async throws(QueueError) -> (last: QueuePosition?, [QueueEntry]) {
@@ -155,12 +155,12 @@ public final class RedisStreamQueue: ReservationQueue, Service {
         if let error = reply.serverError { throw QueueError(error) }
         guard let streams = reply.array, streams.count == 1, let stream = streams[0].array, stream.count == 2,
             let entries = stream[1].array
-        else { throw .nonsense }
-        guard let last = entries.last?.array?.first?.string.flatMap(QueuePosition.init) else { throw .nonsense }
+        else { throw .badReply }
+        guard let last = entries.last?.array?.first?.string.flatMap(QueuePosition.init) else { throw .badReply }
         return (last, entries.compactMap(Self.entry))
     }
 
-    /// More than that would not fit into the limits of a reply.
+    /// More entries than this would exceed the size limits of a reply.
     private static let maximumRead = 500
 
     private static func entry(_ value: RedisValue) -> QueueEntry? {
@@ -172,7 +172,8 @@ public final class RedisStreamQueue: ReservationQueue, Service {
         return QueueEntry(position: position, request: RequestName(caller: caller, key: key), number: number)
     }
 
-    /// The reply may be an error. A command that blocks has a connection of its partition's.
+    /// Sends a command and returns its reply, which may be an error. A blocking command uses the partition's own
+    /// connection.
     private func read(_ command: RedisCommand, of partition: Int, blocksFor wait: Duration? = nil)
         async throws(QueueError) -> RedisValue
     {
@@ -191,7 +192,7 @@ public final class RedisStreamQueue: ReservationQueue, Service {
         }
         guard let fields = reply.array, let name = fields.firstIndex(where: { $0.string == "last-generated-id" }),
             fields.indices.contains(name + 1), let position = fields[name + 1].string.flatMap(QueuePosition.init)
-        else { throw .nonsense }
+        else { throw .badReply }
         return position
     }
 
@@ -200,7 +201,7 @@ public final class RedisStreamQueue: ReservationQueue, Service {
     public func trim(
         _ partition: Int, through position: QueuePosition, decided: [RequestName]
     ) async throws(QueueError) {
-        // `MINID` keeps its own position: use the next one.
+        // `MINID` keeps the entry at the given position, so pass the next position.
         let limit = QueuePosition(position.major, position.minor == .max ? .max : position.minor + 1)
         var commands = [RedisCommand("XTRIM", key(partition), "MINID", "\(limit)")]
         if !decided.isEmpty {
@@ -249,7 +250,8 @@ public final class RedisStreamQueue: ReservationQueue, Service {
         guard !requests.isEmpty else { return }
         let now = try await time(of: partition)
         let connection = await router.connectionNumber(for: key(partition))
-        // When this process comes to own the line, it must see that the clock has jumped before.
+        // Track the server's clock now, so that this process can detect earlier jumps if it becomes the partition's
+        // owner.
         withClock(of: partition) { clock in
             clock.begin(now, at: .now)
             clock.note(connection: connection, at: .now)
@@ -265,7 +267,8 @@ public final class RedisStreamQueue: ReservationQueue, Service {
             command.append(now)
             command.append(Self.member(request))
         }
-        // Requests that left, or were decided while they were touched, would stay forever. `silence` is at most a day.
+        // Remove old records, or those of requests that were withdrawn, or decided during a touch, would stay forever.
+        // This is safe because `silence` is at most a day.
         let forgotten = RedisCommand(
             "ZREMRANGEBYSCORE", presenceKey(partition), "-inf", "(\(now - Self.presenceKept)")
         _ = try await pipeline(
@@ -284,7 +287,7 @@ public final class RedisStreamQueue: ReservationQueue, Service {
     ) async throws(QueueError) -> Set<RequestName> {
         let positions = entries.map(\.position.major)
         guard let oldest = positions.min(), let newest = positions.max() else { return [] }
-        // The usual case: all entries are too new for silence, so the server need not be asked.
+        // Usually all entries are too recent for their callers to count as absent, so the server need not be asked.
         if let now = withClock(of: partition, { $0.estimate(at: .now, within: silence / 4) }),
             oldest > UInt64(clamping: now - Int64(silence / .milliseconds(2))),
             newest <= UInt64(clamping: now + Int64(silence / .milliseconds(4)))
@@ -297,14 +300,14 @@ public final class RedisStreamQueue: ReservationQueue, Service {
         let replies = try await pipeline([RedisCommand("TIME"), command], of: partition)
         guard replies.count == 2, let now = Self.time(replies[0]), let scores = replies[1].array,
             scores.count == entries.count
-        else { throw .nonsense }
+        else { throw .badReply }
         let connection = await router.connectionNumber(for: key(partition))
         let isSteady = withClock(of: partition) { clock in
             clock.note(connection: connection, at: .now)
             clock.note(now, at: .now, tolerance: silence / 2)
             return clock.isSteady(for: silence, at: .now)
         }
-        // After the server's clock has jumped forward, or its data back, all requests would seem silent.
+        // If the server's clock has jumped forward, or it has reverted to older data, all callers would seem absent.
         guard isSteady else { return [] }
         let limit = Double(now - Int64(silence / .milliseconds(1)))
         var silent: Set<RequestName> = []
@@ -312,7 +315,8 @@ public final class RedisStreamQueue: ReservationQueue, Service {
         for (entry, score) in zip(entries, scores) {
             let touched = score.string.flatMap { Double($0) }
             let appended = Double(entry.position.major)
-            // Ids never fall: if the server's clock was ahead once, they do not tell the time until it is there again.
+            // Stream ids never decrease. After the server's clock was set back, they are not valid timestamps until it
+            // has caught up.
             let isTimed = entry.position != .start && appended <= Double(now)
             let latest = isTimed ? max(touched ?? 0, appended) : touched ?? .infinity
             if latest < limit {
@@ -327,7 +331,7 @@ public final class RedisStreamQueue: ReservationQueue, Service {
     /// The server's clock, by which its entries are numbered, in milliseconds.
     private func time(of partition: Int) async throws(QueueError) -> Int64 {
         guard let now = try await pipeline([RedisCommand("TIME")], of: partition).first.flatMap(Self.time) else {
-            throw .nonsense
+            throw .badReply
         }
         return now
     }
@@ -340,12 +344,12 @@ public final class RedisStreamQueue: ReservationQueue, Service {
         return seconds * 1_000 + microseconds / 1_000
     }
 
-    // MARK: Within
+    // MARK: Helpers
 
-    /// Unambiguous: neither has a line break.
+    /// The request's member in the presence set. It is unambiguous, because callers and keys contain no line breaks.
     private static func member(_ request: RequestName) -> String { "\(request.caller)\n\(request.key)" }
 
-    /// In braces, so that all of a partition is in one slot of a cluster.
+    /// The stream's key is a hash tag, so that all keys of a partition are in the same Cluster slot.
     private func key(_ partition: Int) -> String { "{\(configuration.prefix)\(partition)}" }
 
     private func presenceKey(_ partition: Int) -> String { "\(key(partition)):seen" }
@@ -380,7 +384,7 @@ public final class RedisStreamQueue: ReservationQueue, Service {
 }
 
 extension QueueError {
-    /// - Parameter stream: what was read.
+    /// - Parameter stream: the key of the stream that was being read.
     fileprivate init(_ error: RedisError, reading stream: String) {
         guard error.code == .replyTooLarge else {
             self.init(error)
@@ -410,7 +414,7 @@ extension QueueError {
             "The queue's server refused a command: \(error.message).\(advice)")
     }
 
-    fileprivate static let nonsense = QueueError(
+    fileprivate static let badReply = QueueError(
         .misconfigured,
         "The queue's server sent an unexpected reply: check that it is Redis 6.2 or newer, and that no other program uses the queue's keys."
     )

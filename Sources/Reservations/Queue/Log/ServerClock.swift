@@ -1,18 +1,19 @@
-/// Compares a server's clock with a steady one, to see it jump.
+/// Detects jumps of a server's clock by comparing it with the local monotonic clock.
 package struct ServerClock {
     private var connection: UInt64?
     private var anchor: (milliseconds: Int64, at: ContinuousClock.Instant)?
-    /// When it was seen to have jumped; `nil` for never.
+    /// When the last jump was detected, or `nil` if there was none.
     package private(set) var jumpedAt: ContinuousClock.Instant?
 
     package init() {}
 
-    /// Something to compare with later, if there is nothing yet.
+    /// Records a reading as the baseline for later comparisons, unless there already is one.
     package mutating func begin(_ milliseconds: Int64, at now: ContinuousClock.Instant) {
         anchor = anchor ?? (milliseconds, now)
     }
 
-    /// - Parameter tolerance: a smaller difference is no jump, but a slow answer or a gradual correction.
+    /// - Parameter tolerance: the largest difference that is attributed to a slow reply or a gradual correction, and
+    ///   not to a jump.
     package mutating func note(_ milliseconds: Int64, at now: ContinuousClock.Instant, tolerance: Duration) {
         if let estimate = estimate(at: now) {
             let difference = Duration.milliseconds(milliseconds - estimate)
@@ -21,30 +22,30 @@ package struct ServerClock {
         anchor = (milliseconds, now)
     }
 
-    /// A new connection counts as a jump: the server may have restarted with older data, in which times lie further back.
+    /// A new connection counts as a jump, because the server may have restarted with older presence records.
     ///
-    /// - Parameter number: another one for each connection.
+    /// - Parameter number: a number that is different for each connection.
     package mutating func note(connection number: UInt64, at now: ContinuousClock.Instant) {
         if let connection, connection != number { jumpedAt = now }
         connection = number
     }
 
-    /// What it should show now; `nil` when it was not read within `age`.
+    /// Estimates the server's time in milliseconds, or returns `nil` if its clock was not read within `age`.
     package func estimate(at now: ContinuousClock.Instant, within age: Duration? = nil) -> Int64? {
         guard let anchor, age.map({ now - anchor.at <= $0 }) ?? true else { return nil }
         return anchor.milliseconds + Int64((now - anchor.at) / .milliseconds(1))
     }
 
-    /// Whether it has not jumped for so long.
+    /// Whether no jump was detected within the last `duration`.
     package func isSteady(for duration: Duration, at now: ContinuousClock.Instant) -> Bool {
         jumpedAt.map { now - $0 > duration } ?? true
     }
 }
 
-/// Since when this process has run without a pause. During a pause, callers cannot show that they are present.
+/// Tracks how long this process has run without a pause. During a pause, callers cannot show that they are present.
 struct Attendance {
     private var seenAt: ContinuousClock.Instant
-    /// Since when it has been there without a gap.
+    /// The start of the current uninterrupted period.
     private(set) var since: ContinuousClock.Instant
 
     init(at now: ContinuousClock.Instant) {
@@ -59,7 +60,7 @@ struct Attendance {
         seenAt = max(seenAt, now)
     }
 
-    /// Callers could not show their presence until now.
+    /// Records that callers could not show their presence until now.
     mutating func interrupt(at now: ContinuousClock.Instant) {
         since = max(since, now)
     }

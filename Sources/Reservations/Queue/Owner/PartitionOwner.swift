@@ -1,7 +1,7 @@
 import RedisLocks
 import Synchronization
 
-/// Decides on the requests of one line, for as long as this process holds the line's lock.
+/// Decides the requests of one partition while this process holds the partition's lock.
 struct PartitionOwner {
     private let partition: Int
     private let line: WaitingLine
@@ -13,7 +13,7 @@ struct PartitionOwner {
         self.line = line
     }
 
-    /// Until the task is cancelled.
+    /// Competes for the partition's lock and serves the partition, until the task is cancelled.
     func run() async {
         var failures = 0
         while !Task.isCancelled {
@@ -30,7 +30,7 @@ struct PartitionOwner {
             } catch {
                 guard !Task.isCancelled else { return }
                 let code = (error as? LockError)?.code
-                if code?.tellsOfOutage == true { line.interruptPresence() }
+                if code?.indicatesOutage == true { line.interruptPresence() }
                 failures = code == .waitTimedOut ? 0 : failures + 1
                 line.observer.ownershipEnded(partition, error, wasOwner: isOwner.load(ordering: .relaxed))
                 _ = await RetryDelay(shortest: .milliseconds(50), longest: .seconds(2)).wait(after: failures)
@@ -38,13 +38,14 @@ struct PartitionOwner {
         }
     }
 
-    /// Decides until the lease is lost, which cancels the task, or until another process owns the line: then it
-    /// returns.
+    /// Decides requests until the ownership's time is up, another process takes over, or the loss of the lease cancels
+    /// the task.
     private func own(_ lease: Lease) async throws {
         let size = BatchSize(maximum: line.configuration.maximumBatch, time: line.configuration.batchTime)
-        // Give the lease up in good order, before the lock client ends it after `maximumHold`.
+        // Release the lease cleanly before the lock client ends it at `maximumHold`.
         let end = line.locks.maximumHold.map { ContinuousClock.now + $0 / 2 }
-        // Buyers show their presence to the queue, whichever process owns the line: ownerships may be shorter than `silence`.
+        // Presence is recorded in the queue whichever process owns the partition, so the time before this ownership
+        // counts too. That matters because an ownership may be shorter than `silence`.
         var ownership = Ownership(lease, size: size, listeningSince: line.presentSince(), until: end)
         let result: Result<Void, any Error>
         do {
@@ -64,7 +65,7 @@ struct PartitionOwner {
                 while !ownership.isOver, try await serve(&ownership) {}
                 return
             } catch let error as QueueError {
-                // If only this line has a problem, buyers in the other lines can still show their presence.
+                // Other errors affect only this partition, so buyers in the others can still show their presence.
                 if error.code == .unavailable { line.interruptPresence() }
                 try await recover(from: error, "The queue cannot be read", &ownership)
             } catch let error as StoreError {
@@ -75,26 +76,27 @@ struct PartitionOwner {
         }
     }
 
-    /// The state of an owner.
+    /// The state of one period in which this process owns the partition under one lease.
     struct Ownership {
         let lease: Lease
         var token: Int64 { lease.fencingToken }
-        /// When to give up the lock, for another process or for this one again.
+        /// When to release the lock. Any process, including this one, may then acquire it.
         private let end: ContinuousClock.Instant?
         var isOver: Bool { end.map { $0 <= .now } ?? false }
         var position = QueuePosition.start
         var served: Int64 = 0
         /// How many requests to take at once.
         var size: BatchSize
-        /// Since when waiting callers could show their presence.
+        /// The time since which waiting callers have been able to show their presence.
         var listeningSince: ContinuousClock.Instant
         var sweptAt = ContinuousClock.now
         /// Requests that this owner put into the queue again and has not read yet, even if later numbers were served.
         var requeued: Set<RequestName> = []
-        /// The position of the last of them: once it was read, none of them is in the queue.
+        /// The position of the last requeued entry. Once it has been read, no request in `requeued` is still in the
+        /// queue.
         var requeuedThrough = QueuePosition.start
         var failures = 0
-        /// Of the last batch, while it is sent.
+        /// The task that announces the most recent batch.
         var announcement: Task<Void, Never>?
 
         init(
@@ -109,7 +111,7 @@ struct PartitionOwner {
     }
 
     private func recover(from error: any Error, _ sentence: String, _ ownership: inout Ownership) async throws {
-        // Cancellation is no failure.
+        // Cancellation does not count as a failure.
         try Task.checkCancellation()
         ownership.failures += 1
         // Callers may have been unable to show their presence.
@@ -120,7 +122,7 @@ struct PartitionOwner {
         }
     }
 
-    /// Finds the position to go on from. `false` when another owner has a greater token.
+    /// Registers this owner in the store and loads its position. Returns `false` if the store has seen a greater token.
     private func takeOver(_ ownership: inout Ownership) async throws -> Bool {
         switch try await store.takePartition(partition, token: ownership.token) {
         case .staleFence(let seen):
@@ -142,9 +144,9 @@ struct PartitionOwner {
         try await queue.lastPosition(of: partition) ?? .start < ownership.position
     }
 
-    /// Puts all waiting requests into the queue again, and restarts there. `false` when another process owns the line.
+    /// Requeues all waiting requests and resets the position. Returns `false` if another process owns the partition.
     private func rewind(_ ownership: inout Ownership) async throws -> Bool {
-        // It would trim the new entries.
+        // Let the pending announcement finish first, or it would trim the new entries.
         await ownership.announcement?.value
         guard try await store.rewind(partition, token: ownership.token) else { return false }
         ownership.position = .start
@@ -156,13 +158,13 @@ struct PartitionOwner {
 
     // MARK: One batch
 
-    /// `false` when somebody else owns the line.
+    /// Reads and decides one batch. Returns `false` if another process owns the partition.
     private func serve(_ ownership: inout Ownership) async throws -> Bool {
         let entries = try await queue.read(
             partition, after: ownership.position, limit: ownership.size.limit, wait: .seconds(1))
         guard !entries.isEmpty else {
             ownership.failures = 0
-            // Check this before requests are put there again: new entries beyond our position would hide the loss.
+            // Check this before requeueing, because new entries beyond our position would hide the loss.
             if try await hasLostEntries(ownership) { return try await rewind(&ownership) }
             // The queue is empty: requests that still wait in the store are missing from it.
             ownership.requeued = []
@@ -189,23 +191,23 @@ struct PartitionOwner {
         ownership.failures = 0
         ownership.requeued.subtract(next.map(\.entry.request))
         if ownership.position >= ownership.requeuedThrough { ownership.requeued = [] }
-        // Count those who left the line, too: buyers' positions are differences of numbers, and include them.
+        // Count withdrawn requests too, because a buyer's position is a difference of numbers that includes them.
         let progress = QueueProgress(
             served: ownership.served, decided: max(decided.count, Int(clamping: ownership.served - before)), took: .now - start)
         ownership.size.note(next.count, took: progress.took)
         await note(progress, decided, &ownership)
         if .now - ownership.sweptAt > line.configuration.intakeGrace {
-            // The line has passed their numbers: they are missing from the queue.
+            // Requests that still wait although their numbers have been served are missing from the queue.
             try await requeue(through: ownership.served, longerThan: line.configuration.intakeGrace, &ownership)
         }
         return true
     }
 
-    /// An entry, and the position that is reached with it.
+    /// An entry, and the partition's position after it has been decided.
     private typealias Place = (position: QueuePosition, entry: QueueEntry)
 
-    /// What was read, and before each entry the requests with smaller numbers that are missing from the queue: or newcomers would take what
-    /// others have waited for. As many as one transaction takes; the rest is read again.
+    /// Merges the entries with the requests that are missing from the queue, by number, so that newcomers cannot
+    /// overtake those requests. The result is cut to one batch, and the remaining entries are read again later.
     private func next(_ entries: [QueueEntry], _ ownership: Ownership) async throws -> [Place] {
         var missed = try await missed(among: entries, ownership)[...]
         var next: [Place] = []
@@ -220,11 +222,11 @@ struct PartitionOwner {
         return Array(next.prefix(ownership.size.limit))
     }
 
-    /// Requests that wait with smaller numbers than one that was read, and are not in the queue: it has lost them, or gets them a moment
-    /// later.
+    /// Returns the waiting requests that were not read although an entry with a greater number was. The queue has
+    /// either lost them or not received them yet.
     private func missed(among entries: [QueueEntry], _ ownership: Ownership) async throws -> [WaitingRequest] {
         let numbers = Set(entries.map(\.number).filter { $0 > ownership.served })
-        // Mostly they are the next ones.
+        // Usually the numbers have no gaps, so the store need not be asked.
         guard let last = numbers.max(), last - ownership.served > numbers.count else { return [] }
         let read = Set(entries.map(\.request))
         return try await store.waiting(
@@ -238,7 +240,7 @@ struct PartitionOwner {
     ) async throws -> [(QueuePosition, QueueBatch.Turn)] {
         var silent: Set<RequestName> = []
         if let silence = line.configuration.silence {
-            // Always ask, even if the answer is not used: the queue sees its clock jump only if it reads it regularly.
+            // Ask even if the result is not used: the queue detects clock jumps only by reading its clock regularly.
             let found = try await queue.silent(among: places.map(\.entry), of: partition, for: silence)
             if line.now() - max(ownership.listeningSince, line.presentSince()) > silence { silent = found }
         }
@@ -248,7 +250,7 @@ struct PartitionOwner {
         }
     }
 
-    /// Entries with what to do about them.
+    /// The requests of one transaction, each with its position and treatment.
     private struct Batch {
         var turns: [(position: QueuePosition, turn: QueueBatch.Turn)]
         var failures = 0
@@ -276,10 +278,12 @@ struct PartitionOwner {
                 case .superseded: return .superseded
                 case .overdue(let buckets):
                     looks += 1
-                    // The whole line waits, but whoever is ending them may have to wait for a row as long as this.
+                    // This delays the whole partition, but the transaction that is ending the expired holds may have to
+                    // wait this long for a row.
                     let last = end ?? line.now() + Self.patience
                     (end, isFinal) = (last, line.now() >= last)
-                    // The sweeper is ending the others: their units are free when it has committed.
+                    // If no hold could be expired here, the sweeper is ending them, and their units are free once it
+                    // commits.
                     if try await !expire(buckets), !isFinal { _ = await RetryDelay().wait(after: looks) }
                 }
             } catch {
@@ -294,8 +298,8 @@ struct PartitionOwner {
         }
     }
 
-    /// Ends all expired holds there: no buyer is refused for units that are in fact free. `false` when there was none that
-    /// somebody else was not ending already.
+    /// Ends all expired holds on these buckets, so that no buyer is refused units that are in fact free. Returns
+    /// `false` if it ended none, for example because another transaction is already ending them.
     private func expire(_ buckets: [Bucket]) async throws(StoreError) -> Bool {
         var total = 0
         var count: Int
@@ -307,13 +311,14 @@ struct PartitionOwner {
         return total > 0
     }
 
-    /// How long to wait for others who are ending the holds in the way of a batch, as ``RetryBudget`` does for a claim.
+    /// How long to wait for other transactions to end the expired holds that block a batch. ``RetryBudget`` has the
+    /// same limit for a claim.
     private static let patience: Duration = .seconds(5)
     private static let sweepBatch = 1_000
     private static let maximumFailures = 3
 
-    /// If a batch fails for a reason that will not pass, tries it again, then halves it until the faulty request is
-    /// alone.
+    /// Returns the batches to try after an error that is not transient. The batch is first retried, and then bisected
+    /// until the faulty request is isolated.
     private static func afterFailure(_ batch: Batch, _ error: StoreError, _ observer: QueueObserver) throws -> [Batch] {
         guard error.effect == .none, error.code == .failed || error.code == .refusedByConstraint else { throw error }
         observer.trouble("A batch cannot be decided", error)
@@ -332,7 +337,8 @@ struct PartitionOwner {
         return [Batch(turns: Array(batch.turns[..<middle])), Batch(turns: Array(batch.turns[middle...]))]
     }
 
-    /// For operators. If it fails, the line goes on: the store has recorded the failure.
+    /// Records failed requests as dead letters for operators. An error is only logged, because the store has already
+    /// recorded the failure.
     private func bury(_ verdicts: [BatchOutcome.Verdict]) async {
         for verdict in verdicts where verdict.kind == .failed {
             do throws(QueueError) {
@@ -345,14 +351,14 @@ struct PartitionOwner {
 
     private func note(_ progress: QueueProgress, _ decided: [RequestName], _ ownership: inout Ownership) async {
         line.board.note(progress, of: partition)
-        // Announce while the next batch is decided, one at a time. Unstructured, since a committed batch must be
-        // announced even if the lease is lost meanwhile; `own` waits for it.
+        // The announcement runs while the next batch is decided, and only one runs at a time. Its task is unstructured,
+        // because a committed batch must be announced even if the lease is lost. `own` awaits it.
         await ownership.announcement?.value
         let position = ownership.position
         ownership.announcement = Task { await announce(progress, through: position, decided) }
     }
 
-    /// Tells other processes, and trims the queue. A failure of either is only logged.
+    /// Announces the progress to other processes, and trims the queue. A failure of either step is only logged.
     private func announce(_ progress: QueueProgress, through position: QueuePosition, _ decided: [RequestName]) async {
         do throws(QueueError) {
             try await queue.announce(progress, of: partition)
@@ -366,10 +372,10 @@ struct PartitionOwner {
         }
     }
 
-    // MARK: What the queue lost
+    // MARK: Recovering lost entries
 
-    /// Puts waiting requests that are missing from the queue there again, the oldest first. Some may be in it after
-    /// all: a second entry does nothing.
+    /// Appends the waiting requests that seem to be missing from the queue, oldest first. If one is in the queue after
+    /// all, the duplicate entry is harmless.
     private func requeue(through last: Int64, longerThan age: Duration, _ ownership: inout Ownership) async throws {
         ownership.sweptAt = .now
         var number: Int64 = 0
@@ -392,9 +398,10 @@ struct PartitionOwner {
 }
 
 extension LockError.Code {
-    /// Whether the lock servers may have been away. If the queue uses the same servers, buyers could not show their
-    /// presence then. Other errors concern one lock only: they must not keep absent buyers in all other lines.
-    fileprivate var tellsOfOutage: Bool {
+    /// Whether the lock servers may have been unreachable. If the queue uses the same servers, buyers could not show
+    /// their presence then. Other errors concern only one lock, and must not stop the other partitions from skipping
+    /// absent buyers.
+    fileprivate var indicatesOutage: Bool {
         self == .quorumUnreachable || self == .fencingUnavailable || leaseLossReason != nil
     }
 }

@@ -1,33 +1,35 @@
-/// Finds lines in which requests wait and none is decided.
+/// Detects stalled partitions, in which requests are waiting but none is decided.
 package struct StallDetector {
-    /// How long a line may stand still unreported.
+    /// How long a partition may make no progress before it is reported.
     private let patience: Duration
-    /// Up to which number a line was served, and since when it was no further.
+    /// For each partition, the last number that was served, and the time since which it has not changed.
     private var seen: [Int: (served: Int64, since: ContinuousClock.Instant)] = [:]
 
     package init(patience: Duration) {
         self.patience = patience
     }
 
-    /// Whether the first request of any line has waited for `patience`. If not, forgets what was noted before.
+    /// Returns whether a stall is possible, because some request has waited for `patience`. If not, resets the
+    /// detector.
     package mutating func isPossible(_ lags: [LineLag]) -> Bool {
         let isPossible = lags.contains { ($0.oldest ?? .zero) >= patience }
         if !isPossible { seen = [:] }
         return isPossible
     }
 
-    /// - Returns: the lines that have not moved for so long; the same again when that time has passed once more.
+    /// Returns the partitions that have made no progress for `patience`. A lasting stall is reported again at that
+    /// interval.
     package mutating func note(served: [Int64], _ lags: [LineLag], at now: ContinuousClock.Instant) -> [Int] {
-        var still: [Int] = []
+        var stalled: [Int] = []
         for (index, (number, lag)) in zip(served, lags).enumerated() {
             guard let known = seen[index], known.served == number, lag.waiting > 0 else {
                 seen[index] = (number, now)
                 continue
             }
             guard now - known.since >= patience else { continue }
-            still.append(index)
+            stalled.append(index)
             seen[index] = (number, now)
         }
-        return still
+        return stalled
     }
 }

@@ -220,7 +220,7 @@ public struct QueuedRequest: Sendable, Hashable {
     public let number: Int64
     /// The current state of the request.
     public let state: State
-    /// Those that it asks for, while it waits or is refused: they are no alternatives for each other.
+    /// The seats that a waiting or refused request asks for. They must not be offered as alternatives to each other.
     package var seats: [Bucket] = []
 
     /// Creates a record for a store to return.

@@ -4,8 +4,8 @@
     import Foundation
 #endif
 
-/// A claim as a store may keep it while it waits: its fields, each after its length in bytes. Simple, since every
-/// request is written and read once in this form.
+/// The stored form of a queued claim: its fields, each prefixed with its length in bytes. The format is kept simple,
+/// because every queued request is encoded and decoded once.
 package struct StoredClaim: Sendable {
     package let text: String
 
@@ -80,7 +80,7 @@ package struct StoredClaim: Sendable {
     }
 }
 
-/// A refusal as a store may write it down, for those who ask what became of their request.
+/// The stored form of a refusal, from which callers can later learn the result of their request.
 package struct StoredRefusal: Codable, Sendable {
     private struct Short: Codable {
         let bucket: Bucket
@@ -97,7 +97,7 @@ package struct StoredRefusal: Codable, Sendable {
     private var short: [Short]?
     private var holdLimit: Int?
 
-    /// `nil` for what is no refusal of a claim under ``ClaimRule/atomic``.
+    /// Returns `nil` unless the outcome is a refusal that can occur under ``ClaimRule/atomic``.
     package init?(_ outcome: ClaimOutcome) {
         switch outcome {
         case .short(let shortages):
@@ -125,7 +125,6 @@ package struct StoredRefusal: Codable, Sendable {
 }
 
 extension StoreError {
-    /// Reads what a store has written down.
     package static func decode<Form: Decodable>(_ form: Form.Type, _ text: String) throws(StoreError) -> Form {
         do {
             return try JSONDecoder().decode(form, from: Data(text.utf8))

@@ -1,26 +1,27 @@
-/// How fast a partition is served, from what its owner announces.
+/// Estimates how fast a partition is served, from its owner's announcements.
 package struct ServiceRate: Sendable {
-    /// Moving averages of the time that one request takes, and of how far that is off.
+    /// Moving averages of the seconds per request, and of their absolute deviation.
     private var mean = 0.0
     private var deviation = 0.0
     private var samples = 0
-    /// How many requests the samples decided, up to ``manyRequests``.
+    /// The total number of requests in the samples, capped at ``manyRequests``.
     private var requests = 0
-    /// The same average, only for batches under load. A lone request pays for a whole transaction, which says nothing
-    /// about a rush.
+    /// Like `mean`, but only for batches under load. A single request bears the cost of a whole transaction, so it says
+    /// nothing about the rate in a rush.
     private var loaded = 0.0
     private var loadedSamples = 0
 
-    /// The weight of one batch: about the last twenty count.
+    /// The weight of a new sample, with which the averages cover roughly the last twenty batches.
     private static let weight = 0.1
-    /// Samples for an estimate.
-    private static let enough = 20
-    /// In a rush a batch decides hundreds of requests, so fewer samples must do: these, if they decided so many.
-    private static let enoughOfMany = 3
+    /// The number of samples that an estimate needs.
+    private static let minimumSamples = 20
+    /// The number of samples that suffices if they cover ``manyRequests``. In a rush, one batch decides hundreds of
+    /// requests.
+    private static let minimumSamplesInRush = 3
     private static let manyRequests = 100
-    /// The longest time, in seconds: sums of longer ones could exceed a `Duration`.
+    /// The cap on an estimate, in seconds. Sums of longer times could overflow a `Duration`.
     private static let longest = 1e9
-    /// No batch takes longer: the machine has slept meanwhile, or somebody has made it up.
+    /// Longer samples are ignored, because either the machine was suspended or the announcement is forged.
     private static let longestBatch: Duration = .seconds(3_600)
 
     package init() {}
@@ -36,7 +37,7 @@ package struct ServiceRate: Sendable {
             mean = seconds
             deviation = seconds / 2
         } else {
-            // The first samples count alike: otherwise an estimate from a few would be that of the first, which is a slow one.
+            // Weight the first samples equally, or the very first batch, which is slow, would dominate early estimates.
             let weight = max(Self.weight, 1 / Double(samples + 1))
             let error = seconds - mean
             mean += weight * error
@@ -46,16 +47,16 @@ package struct ServiceRate: Sendable {
         requests = min(requests + min(decided, Self.manyRequests), Self.manyRequests)
     }
 
-    /// How long one request takes when many wait; `nil` until enough is known.
+    /// The time per request under load, or `nil` until there are enough samples.
     package var serviceTime: Duration? {
-        loadedSamples < Self.enough ? nil : .seconds(loaded)
+        loadedSamples < Self.minimumSamples ? nil : .seconds(loaded)
     }
 
-    /// When the one at this position has its answer: likely, and almost certainly if nothing changes. `nil` until enough is
-    /// known.
+    /// Estimates the wait at a position, from the mean to the 90th percentile at the current rate. Returns `nil` until
+    /// there are enough samples.
     package func estimate(position: Int64) -> ClosedRange<Duration>? {
-        let isRush = samples >= Self.enoughOfMany && requests >= Self.manyRequests
-        guard isRush || samples >= Self.enough else { return nil }
+        let isRush = samples >= Self.minimumSamplesInRush && requests >= Self.manyRequests
+        guard isRush || samples >= Self.minimumSamples else { return nil }
         let likely = min(mean * Double(position), Self.longest)
         // The 90th percentile of a normal distribution, whose standard deviation is 1.25 times its mean deviation.
         let late = (mean + 1.28 * 1.25 * deviation) * Double(position)

@@ -28,11 +28,11 @@ public struct Ticket: Sendable {
 
     let partition: Int
     let number: Int64
-    /// Those that it asks for.
+    /// The seats that the request asks for.
     let seats: [Bucket]
     /// The ``Claim/asker``; 0 if the place is kept although nobody waits.
     var asker: Int64 = 0
-    /// What is asked for, if this process has sent it.
+    /// The claim's id and lines, if this process submitted it.
     var wanted: TicketBoard.Wanted?
     let line: WaitingLine
     let client: QueueClient
@@ -86,7 +86,7 @@ public struct Ticket: Sendable {
         throw .busy(attempts: 1, strategy: QueuedStrategy.name)
     }
 
-    /// - Returns: `nil` when the time to wait was up before.
+    /// - Returns: `nil` if the caller's time limit passed before the decision.
     func decision(on news: AsyncStream<TicketNews>) async throws(ReservationError) -> Reservation? {
         for await item in news {
             switch item {
@@ -167,7 +167,7 @@ public enum TicketStatus: Sendable {
     case decided(Result<Reservation, ReservationError>)
 }
 
-/// What there is to tell about a request in a line.
+/// An update that the ``TicketBoard`` sends to a caller who waits for a queued request.
 package enum TicketNews: Sendable {
     case standing(QueueStanding)
     case decided(QueuedRequest.State)
@@ -176,7 +176,7 @@ package enum TicketNews: Sendable {
 }
 
 extension TicketBoard {
-    /// What a request asks for: the store's answer does not repeat it.
+    /// The parts of a claim that are needed to build its reservation from a verdict, which omits the lines.
     struct Wanted: Sendable {
         let id: ReservationID
         let lines: [Line]

@@ -1,11 +1,11 @@
 import HeapModule
 
-/// What the board keeps of one line, under its lock.
+/// The board's state for one partition, which the board's lock protects.
 extension TicketBoard {
-    /// Somebody who waits.
+    /// A caller that is waiting for a request's decision.
     struct Waiter {
         let observer: Observer
-        /// Until when.
+        /// The time at which the caller stops waiting, or `nil` for no limit.
         let limit: ContinuousClock.Instant?
     }
 
@@ -15,7 +15,7 @@ extension TicketBoard {
         var wanted: Wanted?
     }
 
-    /// A number in a line. It may stand there although nobody waits for it any more.
+    /// A request's number in its partition. It may remain in the heap after its last waiter has left.
     struct Turn: Comparable {
         let number: Int64
         let name: RequestName
@@ -27,16 +27,16 @@ extension TicketBoard {
     struct LineState {
         var slots: [RequestName: Slot] = [:]
         var turns = Heap<Turn>()
-        /// To be looked up: their number has come, or it is not known whether it has.
+        /// The requests to look up in the store, because their turn has come or may have come.
         var late: Set<RequestName> = []
         var lookedAt: ContinuousClock.Instant?
         var served: Int64 = 0
-        /// The greatest number that anybody has waited for here.
+        /// The greatest number of any request that a caller in this process has waited for.
         var greatest: Int64 = 0
         var rate = ServiceRate()
         var noted: (served: Int64, decided: Int) = (0, 0)
         var heardAt: ContinuousClock.Instant?
-        /// When a caller last asked for a position without listening.
+        /// When a caller last polled for a position.
         var askedAt: ContinuousClock.Instant?
         var toldAt: ContinuousClock.Instant?
         var told: Int64 = -1
@@ -65,12 +65,13 @@ extension TicketBoard.LineState {
         guard slots[name]?.waiters.removeValue(forKey: id) != nil, slots[name]?.waiters.isEmpty == true else { return }
         slots[name] = nil
         late.remove(name)
-        // While a line stands still, buyers may come and go without end.
+        // Drop abandoned turns, or the heap would grow without bound while buyers join and leave a stalled partition.
         guard turns.count > slots.count * 2 + Self.few else { return }
         turns = Heap(turns.unordered.filter { slots[$0.name]?.number == $0.number })
     }
 
-    /// Returns the streams to finish without the lock.
+    /// Sends a request's waiters their last update and removes them. Finish the returned streams after releasing the
+    /// lock.
     mutating func takeOut(_ name: RequestName, telling news: TicketNews) -> [TicketBoard.Observer] {
         late.remove(name)
         let observers = slots.removeValue(forKey: name)?.waiters.values.map(\.observer) ?? []
@@ -97,8 +98,9 @@ extension TicketBoard.LineState {
         return dismissed
     }
 
-    /// The requests to look up now: all, if they are few. There are many only after the queue lost its entries: then
-    /// all of them once a second, or each batch would cost a look-up of everybody who waits.
+    /// Returns the requests to look up now: those whose turn has just come, and those in `late`. If `late` is large,
+    /// which happens only after the queue has lost its entries, it is included only once a second. Otherwise each batch
+    /// would cause a look-up of every waiting request.
     mutating func due() -> [RequestName] {
         let now = ContinuousClock.now
         let all = late.count <= Self.few || lookedAt.map { now - $0 >= .seconds(1) } ?? true
@@ -129,14 +131,14 @@ extension TicketBoard.LineState {
 }
 
 extension TicketBoard.Slot {
-    /// The state that a verdict tells those who wait; `nil` when the store must be asked.
+    /// Returns the request's state according to a verdict, or `nil` if the state must be read from the store.
     func told(_ verdict: BatchOutcome.Verdict) -> QueuedRequest.State? {
         switch (verdict.kind, verdict.answer) {
         case (.skipped, _): return .skipped
         case (.failed, _): return .failed
         case (.refused, .refused(let outcome)?): return .decided(outcome)
         case (.held, .held(let hold)?):
-            // With another id, another call with the same key has made the claim.
+            // A different id means that another call with the same key made the claim.
             guard let wanted, wanted.id == hold.id else { return nil }
             return .decided(
                 .held(

@@ -1,10 +1,10 @@
 import HeapModule
 import Synchronization
 
-/// The callers that wait in this process, by request. Tells them how their line moves, and what was decided.
+/// Tracks the callers that wait in this process, and sends them their positions and decisions.
 ///
-/// They do not poll the store: the owner of a line announces how far it is served, and the requests whose numbers have
-/// come are looked up together.
+/// The callers do not poll the store. A partition's owner announces its progress, and the requests whose turn has come
+/// are then looked up together.
 package final class TicketBoard: Sendable {
     typealias Observer = AsyncStream<TicketNews>.Continuation
 
@@ -16,16 +16,16 @@ package final class TicketBoard: Sendable {
         var lines: [LineState]
         var lastObserver: UInt64 = 0
         var phase = Phase.new
-        /// One for each line: there are requests to look up.
+        /// One stream for each partition, which signals that there are requests to look up.
         var signallers: [AsyncStream<Void>.Continuation] = []
     }
 
     private typealias Leaver = (name: RequestName, partition: Int, id: UInt64)
 
-    /// Only by ``withState(_:)``.
+    /// Access the state only through ``withState(_:)``, which first removes the `leavers`.
     private let state: Mutex<State>
-    /// Those who stopped waiting. `onTermination` adds them. It may run while a thread that holds the state's lock
-    /// wakes the same task, so it must never wait for that lock.
+    /// The callers that have stopped waiting, which `onTermination` adds. That handler may run while a thread that
+    /// holds the state's lock wakes the same task, so it must never wait for that lock.
     private let leavers = Mutex<[Leaver]>([])
 
     init(partitions: Int) {
@@ -45,13 +45,13 @@ package final class TicketBoard: Sendable {
 
     // MARK: Waiting
 
-    /// Whether ``WaitingLine/run()`` serves those who wait.
+    /// Whether ``WaitingLine/run()`` is serving waiting callers.
     package var isOpen: Bool { withState { $0.phase == .open } }
 
-    /// Whether it did once, and has ended.
+    /// Whether ``WaitingLine/run()`` has run and ended.
     var isClosed: Bool { withState { $0.phase == .closed } }
 
-    /// - Returns: for each line, a signal that there are requests to look up; `nil` when it is open already.
+    /// - Returns: for each partition, a stream that signals requests to look up, or `nil` if the board is already open.
     func open() -> [AsyncStream<Void>]? {
         withState { state in
             guard state.phase != .open else { return nil }
@@ -78,12 +78,12 @@ package final class TicketBoard: Sendable {
         for observer in observers { observer.finish() }
     }
 
-    /// What there is to tell about a request from now on. Ends with its decision, or without one when the board is closed.
+    /// Returns a stream of a request's updates. It ends with the decision, or without one when the board is closed.
     ///
     /// - Parameters:
-    ///   - wanted: what it asks for, where that is known.
-    ///   - isNew: whether it was written down this moment, and is hardly decided yet.
-    ///   - limit: when it ends with ``TicketNews/tooLate``.
+    ///   - wanted: the claim's id and lines, if they are known.
+    ///   - isNew: whether the store has just accepted the request, so that it is unlikely to be decided yet.
+    ///   - limit: the time at which the stream ends with ``TicketNews/tooLate``.
     func observe(
         _ name: RequestName, partition: Int, number: Int64, wanted: Wanted?, isNew: Bool,
         until limit: ContinuousClock.Instant? = nil
@@ -95,7 +95,7 @@ package final class TicketBoard: Sendable {
             state.lines[partition].add(
                 Waiter(observer: observer, limit: limit), state.lastObserver, to: name, number: number, wanted)
             observer.yield(.standing(state.lines[partition].standing(of: number)))
-            // It may have been decided, and announced, before anybody waited.
+            // The request may have been decided and announced before this caller began to wait.
             let isLate = !isNew || number <= state.lines[partition].served
             if isLate { state.lines[partition].late.insert(name) }
             return (state.lastObserver, isLate)
@@ -111,20 +111,20 @@ package final class TicketBoard: Sendable {
         return stream
     }
 
-    /// How many wait for it.
+    /// Returns the number of callers that are waiting for a request.
     package func observers(of name: RequestName) -> Int {
         withState { $0.lines.reduce(0) { $0 + ($1.slots[name]?.waiters.count ?? 0) } }
     }
 
-    /// How many numbers it keeps, those of requests that have left among them.
+    /// Returns the number of turns in a partition's heap, including those of requests that have left.
     func turns(in partition: Int) -> Int { withState { $0.lines[partition].turns.count } }
 
-    /// Somebody waits for these.
+    /// Returns the requests for which a caller in this process is waiting.
     package func present(in partition: Int) -> [RequestName] {
         withState { Array($0.lines[partition].slots.keys) }
     }
 
-    // MARK: How lines move
+    // MARK: Progress
 
     func standing(of number: Int64, in partition: Int) -> QueueStanding {
         withState { state in
@@ -137,18 +137,19 @@ package final class TicketBoard: Sendable {
         withState { $0.lines[partition].rate.serviceTime }
     }
 
-    /// From this many requests on, a line is under load.
+    /// A partition counts as under load if a batch or its backlog has at least this many requests.
     private static let load = 8
-    /// Of so many who wait, so many are in the next batch or behind it: fewer would never tell how fast a line moves.
+    /// The number of requests that the estimated wait never refuses. With this many, either the next batch or its
+    /// backlog reaches `load`. With fewer, the rate under load might never be measured.
     static let fewestWaiting = 2 * load
 
     func note(_ progress: QueueProgress, of partition: Int) {
         withState { state in
             state.lines[partition].served = max(state.lines[partition].served, progress.served)
-            // The owner's process gets this twice: directly, and from the queue.
+            // The owner's process receives each announcement twice: directly, and from the queue.
             if (progress.served, progress.decided) != state.lines[partition].noted {
                 state.lines[partition].noted = (progress.served, progress.decided)
-                // No overflow: neither is negative, whatever was announced.
+                // The subtraction cannot overflow, because neither number is negative, whatever was announced.
                 let behind = state.lines[partition].greatest - state.lines[partition].served
                 state.lines[partition].rate.note(
                     decided: progress.decided, took: progress.took,
@@ -159,7 +160,7 @@ package final class TicketBoard: Sendable {
         signal(partition)
     }
 
-    /// Notes the store's numbers, in case announcements got lost.
+    /// Records the progress that was read from the store, in case announcements were lost.
     func note(served: [Int64]) {
         withState { state in
             for (index, number) in served.enumerated() where state.lines.indices.contains(index) {
@@ -180,7 +181,7 @@ package final class TicketBoard: Sendable {
         signaller?.yield()
     }
 
-    /// The lines in which somebody waits and of which nothing was heard for so long.
+    /// Returns the partitions that have waiting or polling callers, and have had no announcement for `silence`.
     func silentLines(for silence: Duration) -> [Int] {
         let limit = ContinuousClock.now - silence
         return withState { state in
@@ -194,12 +195,12 @@ package final class TicketBoard: Sendable {
 
     // MARK: Deciding
 
-    /// Takes out those whose number has come: to be looked up.
+    /// Returns the requests to look up in the store, because their turn has come.
     func due(in partition: Int) -> [RequestName] {
         withState { $0.lines[partition].due() }
     }
 
-    /// The request still waits, with this number: when that is served, it is looked up again.
+    /// Records that a request is still waiting, so that it is looked up again when this number has been served.
     func stillWaits(_ name: RequestName, in partition: Int, number: Int64) {
         withState { $0.lines[partition].stillWaits(name, number: number) }
     }
@@ -207,10 +208,10 @@ package final class TicketBoard: Sendable {
     // Everything is yielded under the lock, so that news arrives in order. A stream keeps only its newest item: a
     // standing that came after the decision would replace it.
 
-    /// Tells those who wait for it.
+    /// Sends a request's waiters their last update, and finishes their streams.
     ///
-    /// - Parameter number: the request's number in the line. Callers with a greater one have entered it again, and wait
-    ///   for another decision. `nil` when the store has forgotten the request.
+    /// - Parameter number: the request's number, or `nil` if the store has forgotten the request. Callers with a
+    ///   greater number have rejoined the queue, and are waiting for another decision.
     func settle(_ name: RequestName, in partition: Int, number: Int64?, _ news: TicketNews) {
         let observers = withState { state -> [Observer] in
             if let number, let slot = state.lines[partition].slots[name], slot.number > number { return [] }
@@ -219,7 +220,7 @@ package final class TicketBoard: Sendable {
         for observer in observers { observer.finish() }
     }
 
-    /// Tells those who wait for requests that this process has decided, as far as the verdicts say it all.
+    /// Delivers this process's own verdicts to their waiters, except those that need a look-up in the store.
     ///
     /// - Parameter served: the greatest number that has had its turn. Requests with a greater one have entered again.
     func settle(_ verdicts: [BatchOutcome.Verdict], in partition: Int, served: Int64) {
@@ -234,13 +235,13 @@ package final class TicketBoard: Sendable {
         for observer in observers { observer.finish() }
     }
 
-    /// Ends the streams of those whose time to wait is over.
+    /// Finishes the streams of the callers whose time limit has passed.
     func dismissLate(at now: ContinuousClock.Instant) {
         let observers = withState { state in state.lines.indices.flatMap { state.lines[$0].dismissLate(at: now) } }
         for observer in observers { observer.finish() }
     }
 
-    /// Tells all who wait in a line where they stand: if it has moved, and at most once within `interval`.
+    /// Sends a partition's waiters their standings if the partition has advanced, at most once per `interval`.
     func tellStandings(in partition: Int, interval: Duration) {
         withState { state in
             let line = state.lines[partition]

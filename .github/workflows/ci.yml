@@ -87,5 +87,5 @@ jobs:
           cd my-shop
           sed -i 's|"../.."|"../swift-redis-locks"|' Package.swift
           docker build --build-context library=../swift-redis-locks --tag my-shop .
-      - name: Check that the program finds its libraries, and asks for its settings
+      - name: Check that the program finds its libraries
         run: docker run --rm my-shop 2>&1 | grep 'The server has failed'

@@ -9,6 +9,8 @@ extension Fence {
     var isUnused: Bool { seen == 0 }
 }
 
+func text(of error: LockFailure) -> String? { error.errorDescription }
+
 func write() async throws -> String? {
     var fence: Reservations.Fence = Fence(seen: 1)
     do {

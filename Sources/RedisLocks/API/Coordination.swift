@@ -302,7 +302,8 @@ extension RedisLocks {
     /// ```
     ///
     /// The loop needs both conditions, because ``LockError/isRetryable`` is `false` for a lost lease. Any other error
-    /// ends it, including the cancellation of its task and the shutdown of the client.
+    /// ends it, including the cancellation of its task and the shutdown of the client. If your body throws
+    /// ``StaleFence``, catch that as well, because the next leader may write before this one has noticed its loss.
     ///
     /// This method is `withLock` in the mode ``LockMode/leader(metadata:)``. The lease's fencing token identifies the
     /// leader's term, and ``Configuration/maximumHold`` does not limit how long the term lasts.

@@ -124,7 +124,7 @@ enum Answers {
 
     /// - Parameter counts: capacity, held, sold, version, fence.
     static func state(_ bucket: Bucket, _ counts: [Int64]) throws(StoreError) -> BucketState {
-        guard counts.count == 5 else { throw .nonsense }
+        guard counts.count == 5 else { throw .unexpectedResult }
         return BucketState(
             bucket: bucket, capacity: Int(counts[0]), held: Int(counts[1]), sold: Int(counts[2]), version: counts[3],
             fence: counts[4])
@@ -135,7 +135,7 @@ enum Answers {
         let row = Array(row)
         guard row.count >= 4, let kind = row[0].flatMap(Bucket.Kind.init), let item = row[1], let label = row[2],
             let night = row[3]
-        else { throw .nonsense }
+        else { throw .unexpectedResult }
         return BucketName(kind: kind, item: item, label: label, night: night).bucket
     }
 
@@ -145,7 +145,7 @@ enum Answers {
     }
 
     static func number(_ text: String?) throws(StoreError) -> Int64 {
-        guard let number = text.flatMap({ Int64($0) }) else { throw .nonsense }
+        guard let number = text.flatMap({ Int64($0) }) else { throw .unexpectedResult }
         return number
     }
 
@@ -155,7 +155,7 @@ enum Answers {
     }
 
     static func date(_ micros: String?) throws(StoreError) -> Date {
-        guard let number = micros.flatMap({ Int64($0) }) else { throw .nonsense }
+        guard let number = micros.flatMap({ Int64($0) }) else { throw .unexpectedResult }
         return date(number)
     }
 
@@ -173,7 +173,7 @@ enum Answers {
     static func limit(_ count: Int) -> String { "\(max(count, 0))" }
 
     static func decode<Answer: Decodable>(_ type: Answer.Type, _ json: String?) throws(StoreError) -> Answer {
-        guard let json, let answer = try? JSONDecoder().decode(type, from: Data(json.utf8)) else { throw .nonsense }
+        guard let json, let answer = try? JSONDecoder().decode(type, from: Data(json.utf8)) else { throw .unexpectedResult }
         return answer
     }
 }

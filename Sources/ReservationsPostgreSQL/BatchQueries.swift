@@ -48,7 +48,7 @@ final class BatchQueries: Sendable {
             """, batch.parameters + times + [options.versions, options.token],
             mode, lockTimeout: rule.lockTimeout)
         guard let rows else { return claims.map { _ in nil } }
-        guard rows.count == claims.count else { throw .nonsense }
+        guard rows.count == claims.count else { throw .unexpectedResult }
         var refusals = ShortageDecoder()
         return try claims.indices.map { (row) throws(StoreError) in
             switch rows[row, 0] {
@@ -88,7 +88,7 @@ final class BatchQueries: Sendable {
         var outcomes: [ResolutionOutcome?] = resolutions.map { _ in nil }
         for row in 0..<(rows?.count ?? 0) {
             let index = Int(clamping: try Answers.number(rows?[row, 0]) - 1)
-            guard outcomes.indices.contains(index) else { throw .nonsense }
+            guard outcomes.indices.contains(index) else { throw .unexpectedResult }
             outcomes[index] = .done(try Answers.reservation(rows?[row, 1]))
         }
         return outcomes
@@ -240,7 +240,7 @@ private struct ShortageDecoder {
     private var latest: (json: String, shortages: [Shortage])?
 
     mutating func decode(_ json: String?) throws(StoreError) -> [Shortage] {
-        guard let json else { throw .nonsense }
+        guard let json else { throw .unexpectedResult }
         if let latest, latest.json.hasSameBytes(as: json) { return latest.shortages }
         let shortages = try Answers.shortages(json)
         latest = (json, shortages)

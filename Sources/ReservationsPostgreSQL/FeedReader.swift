@@ -70,7 +70,7 @@ struct FeedReader {
             ORDER BY e.sequence LIMIT $3
             """, ["\(cursor)", "\(end)", Answers.limit(limit)])
         return try rows.map { (row) throws(StoreError) -> EventPage.Step in
-            guard let kind = row[1].flatMap(LedgerEntry.Kind.init), let actor = row[3] else { throw .nonsense }
+            guard let kind = row[1].flatMap(LedgerEntry.Kind.init), let actor = row[3] else { throw .unexpectedResult }
             return try (Answers.number(row[0]), kind, Answers.reservation(row[2]), actor, Answers.date(row[4]))
         }
     }

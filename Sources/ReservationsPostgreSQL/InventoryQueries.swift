@@ -29,7 +29,7 @@ struct InventoryQueries {
             """, counts.map { StockLevel($0.bucket, capacity: $0.onHand) } + stocktake.levels, terms: stocktake.terms,
             actor: stocktake.actor, dryRun: stocktake.isDryRun,
             more: ["\(counts.count)"] + PostgreSQLReservationStore.requestParameters(stocktake.request))
-        guard rows.count >= counts.count else { throw .nonsense }
+        guard rows.count >= counts.count else { throw .unexpectedResult }
         if rows[0, 4] == "reused" { return .key(.reused) }
         let numbers = rows.map { $0.map { $0.flatMap { Int($0) } } }
         let counted = zip(counts, numbers).map { StockLevel($0.bucket, capacity: $1[3] ?? 0) }
@@ -68,7 +68,7 @@ struct InventoryQueries {
         }
         let further = hasSeating && !dryRun ? [Self.writing(windowsOf: terms), locations].compactMap(\.self) : []
         let isConditional = terms.contains { $0.condition != nil }
-        let results = try await store.asking { () async throws(DatabaseError) -> Result<[Rows], StoreError> in
+        let results = try await store.mappingErrors { () async throws(DatabaseError) -> Result<[Rows], StoreError> in
             guard !further.isEmpty || isConditional else {
                 return .success(
                     try await store.client.run(statements, mayCommit: !dryRun, timeout: timeout + .seconds(5)))
@@ -89,7 +89,7 @@ struct InventoryQueries {
                 return .success(results)
             }
         }.get()
-        guard let rows = results.last else { throw .nonsense }
+        guard let rows = results.last else { throw .unexpectedResult }
         return rows
     }
 
@@ -151,7 +151,7 @@ struct InventoryQueries {
     private static func outcome(of levels: [StockLevel], _ rows: [[Int?]]) throws(StoreError) -> StockLevelOutcome {
         var tooLow: [Line] = []
         let changes = try rows.map { (numbers) throws(StoreError) in
-            guard let place = numbers[0], levels.indices.contains(place - 1) else { throw .nonsense }
+            guard let place = numbers[0], levels.indices.contains(place - 1) else { throw .unexpectedResult }
             let level = levels[place - 1]
             if let committed = numbers[2], committed > level.capacity {
                 tooLow.append(Line(level.bucket, quantity: committed))
@@ -184,7 +184,7 @@ struct InventoryQueries {
     }
 
     private static func itemState(_ row: [String?]) throws(StoreError) -> ItemState {
-        guard let item = row[0] else { throw .nonsense }
+        guard let item = row[0] else { throw .unexpectedResult }
         let attributes = try Answers.decode([String: String].self, row[2])
         let window = window(opens: row[4], closes: row[5])
         return ItemState(

@@ -26,12 +26,12 @@ struct OrderQueries {
             Statement("SELECT set_config('statement_timeout', $1, true)", [ClientConfiguration.milliseconds(timeout)]),
             Statement("SELECT erased, holds, waiting FROM erase_holder($1, $2)", [holder, pseudonym]),
         ]
-        let results = try await store.asking { () async throws(DatabaseError) in
+        let results = try await store.mappingErrors { () async throws(DatabaseError) in
             try await store.client.run(statements, mayCommit: true, timeout: timeout + .seconds(5))
         }
         let number = { (column: Int) in results.last?[0, column].flatMap { Int($0) } }
         if let reservations = number(0) { return .erased(reservations: reservations) }
-        guard let holds = number(1), let waiting = number(2) else { throw .nonsense }
+        guard let holds = number(1), let waiting = number(2) else { throw .unexpectedResult }
         return .active(holds: holds, waiting: waiting)
     }
 
@@ -49,7 +49,7 @@ struct OrderQueries {
     static func findings(_ rows: Rows) throws(StoreError) -> [OrderFinding] {
         try rows.map { (row) throws(StoreError) in
             guard let rule = row[0].flatMap(OrderFinding.Rule.init), let id = row[1].flatMap(ReservationID.init) else {
-                throw .nonsense
+                throw .unexpectedResult
             }
             return OrderFinding(rule, id)
         }

@@ -212,7 +212,7 @@ public final class PostgreSQLReservationStore: ReservationStore, Service {
     /// An explicit migration adopts a schema without rows, and fails if this user cannot upgrade. It is for the example service.
     @_spi(ReservationService)
     public func migrate(isExplicit: Bool) async throws(StoreError) {
-        try await asking { () async throws(DatabaseError) in
+        try await mappingErrors { () async throws(DatabaseError) in
             try await Migration.run(by: client, configuration, isExplicit: isExplicit)
         }
         batches.didMigrate()
@@ -228,7 +228,7 @@ public final class PostgreSQLReservationStore: ReservationStore, Service {
     ///   if a sequence is behind its table, or if row-level security hides a table.
     ///   The message says what to do. `StoreError.Code.unavailable` if the server is unreachable.
     public func verifySchema() async throws(StoreError) {
-        try await asking { () async throws(DatabaseError) in
+        try await mappingErrors { () async throws(DatabaseError) in
             try await client.withTransaction { [configuration] (transaction) async throws(DatabaseError) in
                 try await InstalledSchema(transaction: transaction, configuration: configuration).verify()
             }
@@ -249,7 +249,7 @@ public final class PostgreSQLReservationStore: ReservationStore, Service {
     func checkTables<Answer: Sendable>(_ check: @Sendable (TableChecks) async throws(DatabaseError) -> Answer)
         async throws(StoreError) -> Answer
     {
-        try await asking { () async throws(DatabaseError) in
+        try await mappingErrors { () async throws(DatabaseError) in
             try await client.withTransaction { [configuration] (transaction) async throws(DatabaseError) in
                 try await check(TableChecks(transaction: transaction, configuration: configuration))
             }
@@ -281,7 +281,7 @@ public final class PostgreSQLReservationStore: ReservationStore, Service {
 
     // MARK: Running statements
 
-    func asking<Answer: Sendable>(
+    func mappingErrors<Answer: Sendable>(
         _ body: () async throws(DatabaseError) -> Answer
     ) async throws(StoreError) -> Answer {
         do throws(DatabaseError) {
@@ -295,14 +295,14 @@ public final class PostgreSQLReservationStore: ReservationStore, Service {
     ///
     /// - Parameter isUrgent: whether the call has priority for a connection. Use it when a hold could expire meanwhile.
     func write(_ sql: String, _ parameters: [String?], isUrgent: Bool = false) async throws(StoreError) -> Rows {
-        try await asking { () async throws(DatabaseError) in
+        try await mappingErrors { () async throws(DatabaseError) in
             try await RowWaiter(client: client).write(sql, parameters, isUrgent: isUrgent)
         }
     }
 
     /// Runs one statement that only reads.
     func read(_ sql: String, _ parameters: [String?]) async throws(StoreError) -> Rows {
-        try await asking { () async throws(DatabaseError) in
+        try await mappingErrors { () async throws(DatabaseError) in
             try await client.query(sql, parameters, mayCommit: false)
         }
     }
@@ -316,10 +316,10 @@ public final class PostgreSQLReservationStore: ReservationStore, Service {
             Statement("SELECT set_config('enable_sort', 'off', true)"),
             Statement(sql, parameters, isPrepared: isPrepared),
         ]
-        let results = try await asking { () async throws(DatabaseError) in
+        let results = try await mappingErrors { () async throws(DatabaseError) in
             try await client.run(statements, mayCommit: false)
         }
-        guard let rows = results.last else { throw .nonsense }
+        guard let rows = results.last else { throw .unexpectedResult }
         return rows
     }
 }

@@ -21,7 +21,7 @@ struct SeatQueries {
 
     static func seats(in rows: Rows) throws(StoreError) -> [Seat] {
         try rows.map { (row) throws(StoreError) in
-            guard let label = row[0] else { throw .nonsense }
+            guard let label = row[0] else { throw .unexpectedResult }
             guard let section = row[1], let name = row[2] else { return Seat(label) }
             let location = SeatLocation(
                 section: section, row: name, position: Int(try Answers.number(row[4])), number: row[3],

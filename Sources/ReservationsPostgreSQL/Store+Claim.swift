@@ -26,7 +26,7 @@ extension PostgreSQLReservationStore {
                 locksFirst = true
                 continue
             }
-            guard rows.count == 1, let outcome = rows[0, 0] else { throw .nonsense }
+            guard rows.count == 1, let outcome = rows[0, 0] else { throw .unexpectedResult }
             if outcome == "again" { continue }
             return ClaimAnswer(try Answers.outcome(of: claim, outcome, rows[0, 1], created: rows[0, 2]), attempts: look)
         }
@@ -68,7 +68,7 @@ extension PostgreSQLReservationStore {
         switch outcome {
         case "reused": return .reused
         case "inProgress": return .inProgress
-        default: throw .nonsense
+        default: throw .unexpectedResult
         }
     }
 

@@ -54,7 +54,7 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
                 Statement.array(bodies), Statement.array(claims.map { Optional($0.asker) }), "\(limits.waiting)",
                 "\(limits.perCaller)",
             ])
-        guard rows.count == claims.count else { throw .nonsense }
+        guard rows.count == claims.count else { throw .unexpectedResult }
         var outcomes: [IntakeOutcome] = []
         for row in 0..<rows.count { outcomes.append(try Self.intake(rows[row])) }
         return (outcomes, claims.indices.filter { rows[$0, 0] == "elsewhere" })
@@ -77,7 +77,7 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
         case "full": return .full(waiting: Int(clamping: try Answers.number(row[1])))
         case "callerLimit": return .callerLimit(current: Int(clamping: try Answers.number(row[1])))
         case let problem?: return .key(try keyProblem(problem))
-        case nil: throw .nonsense
+        case nil: throw .unexpectedResult
         }
     }
 
@@ -86,10 +86,10 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
     public func takePartition(_ partition: Int, token: Int64) async throws(StoreError) -> TakeoverOutcome {
         let rows = try await write(
             "SELECT outcome, v_token, v_position, v_served FROM take_partition($1, $2)", ["\(partition)", "\(token)"])
-        guard rows.count == 1 else { throw .nonsense }
+        guard rows.count == 1 else { throw .unexpectedResult }
         switch rows[0, 0] {
         case "taken":
-            guard let position = rows[0, 2].flatMap(QueuePosition.init) else { throw .nonsense }
+            guard let position = rows[0, 2].flatMap(QueuePosition.init) else { throw .unexpectedResult }
             return .taken(position: position, served: try Answers.number(rows[0, 3]))
         case "staleFence": return .staleFence(seen: try Answers.number(rows[0, 1]))
         default: throw .unknownPartition(partition)
@@ -124,7 +124,7 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
         case "decided": return .decided(served: try Answers.number(rows[0, 1]), try Self.verdicts(rows, of: requests))
         case "overdue": return .overdue(try Answers.buckets(rows[0, 2]))
         case "superseded": return .superseded
-        default: throw .nonsense
+        default: throw .unexpectedResult
         }
     }
 
@@ -147,7 +147,7 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
         for row in 1..<max(rows.count, 1) {
             let place = Int(clamping: try Answers.number(rows[row, 3]))
             guard requests.indices.contains(place), let kind = rows[row, 0].flatMap(BatchOutcome.Verdict.Kind.init)
-            else { throw .nonsense }
+            else { throw .unexpectedResult }
             verdicts.append(.init(requests[place], kind, try answer(kind, rows[row], &refusals)))
         }
         return verdicts
@@ -160,13 +160,13 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
         switch kind {
         case .skipped, .failed: return nil
         case .held:
-            guard let id = row[4].flatMap(ReservationID.init) else { throw .nonsense }
+            guard let id = row[4].flatMap(ReservationID.init) else { throw .unexpectedResult }
             return .held(
                 .init(
                     id: id, createdAt: try Answers.date(row[5]), expiresAt: try Answers.date(row[6]),
                     hardDeadline: try Answers.date(row[7])))
         case .refused:
-            guard let text = row[2] else { throw .nonsense }
+            guard let text = row[2] else { throw .unexpectedResult }
             if let known = refusals[text] { return .refused(known) }
             let outcome = try decided(text, nil)
             refusals[text] = outcome
@@ -189,7 +189,7 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
             """, ["\(partition)", "\(number)", "\(last)", Answers.micros(age), Answers.limit(limit)])
         var waiting: [WaitingRequest] = []
         for row in 0..<rows.count {
-            guard let caller = rows[row, 0], let key = rows[row, 1] else { throw .nonsense }
+            guard let caller = rows[row, 0], let key = rows[row, 1] else { throw .unexpectedResult }
             let name = RequestName(caller: caller, key: key)
             waiting.append(WaitingRequest(name: name, number: try Answers.number(rows[row, 2])))
         }
@@ -227,7 +227,7 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
         var requests: [QueuedRequest?] = Array(repeating: nil, count: names.count)
         for row in 0..<rows.count {
             let place = Int(clamping: try Answers.number(rows[row, 0]) - 1)
-            guard requests.indices.contains(place) else { throw .nonsense }
+            guard requests.indices.contains(place) else { throw .unexpectedResult }
             requests[place] = try Self.request(Array(rows[row]))
         }
         return requests
@@ -241,7 +241,7 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
         case "withdrawn": state = .withdrawn
         case "skipped": state = .skipped
         case "failed": state = .failed
-        default: throw .nonsense
+        default: throw .unexpectedResult
         }
         var request = QueuedRequest(
             partition: Int(clamping: try Answers.number(row[2])), number: try Answers.number(row[3]), state: state)
@@ -257,7 +257,7 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
         switch refusal.outcome {
         case "short": return .short(try Answers.shortages(refusal.answer))
         case "holdLimit": return .holdLimit(current: Int(clamping: try Answers.number(refusal.answer)))
-        default: throw .nonsense
+        default: throw .unexpectedResult
         }
     }
 

@@ -119,7 +119,7 @@ extension PostgreSQLReservationStore {
         let row = Array(row)
         let numbers = [4, 7, 8, 9, 10].compactMap { row[$0].flatMap { Int64($0) } }
         guard numbers.count == 5, let kind = row[6].flatMap(LedgerEntry.Kind.init), let actor = row[11] else {
-            throw .nonsense
+            throw .unexpectedResult
         }
         return LedgerEntry(
             sequence: numbers[0], bucket: bucket, reservation: row[5].flatMap { ReservationID($0) }, kind: kind,
@@ -155,7 +155,7 @@ extension PostgreSQLReservationStore {
                 try await tables.requireVisibleRows()
                 return try await tables.sequenceProblem()
             }
-            results = try await asking { () async throws(DatabaseError) in
+            results = try await mappingErrors { () async throws(DatabaseError) in
                 try await client.run(statements, mayCommit: false, timeout: timeout + .seconds(1))
             }
         } catch {
@@ -164,11 +164,11 @@ extension PostgreSQLReservationStore {
         }
         guard results.count == statements.count, let buckets = results[3][0, 0].flatMap({ Int($0) }),
             let reservations = results[3][0, 1].flatMap({ Int($0) })
-        else { throw .nonsense }
+        else { throw .unexpectedResult }
         var findings: [AuditReport.Finding] = sequenceProblem.map { [AuditReport.Finding(.ledger, $0)] } ?? []
         for row in 0..<results[2].count {
             guard let rule = results[2][row, 0].flatMap(AuditReport.Finding.Rule.init), let detail = results[2][row, 1]
-            else { throw .nonsense }
+            else { throw .unexpectedResult }
             findings.append(AuditReport.Finding(rule, detail))
         }
         return AuditReport(

@@ -23,7 +23,7 @@ extension PostgreSQLReservationStore {
     }
 
     static func outcome(_ rows: Rows) throws(StoreError) -> ResolutionOutcome {
-        guard rows.count == 1, let outcome = rows[0, 0] else { throw .nonsense }
+        guard rows.count == 1, let outcome = rows[0, 0] else { throw .unexpectedResult }
         let answer = rows[0, 1]
         switch outcome {
         case "done": return .done(try Answers.reservation(answer))
@@ -58,14 +58,14 @@ extension PostgreSQLReservationStore {
                 bucket.kind.rawValue, bucket.item, bucket.label, bucket.night, "\(change.delta)",
                 "\(bucket.maximumCapacity)", change.actor,
             ] + Self.requestParameters(change.request))
-        guard rows.count == 1, let outcome = rows[0, 0] else { throw .nonsense }
+        guard rows.count == 1, let outcome = rows[0, 0] else { throw .unexpectedResult }
         let counts = (2...6).compactMap { rows[0, $0].flatMap { Int64($0) } }
         switch outcome {
         case "done": return .done(try Answers.state(bucket, counts))
         case "replayed": return .replayed(try Answers.state(bucket, counts))
         case "aboveMaximum": return .aboveMaximum
         case "belowCommitments":
-            guard let committed = rows[0, 1].flatMap({ Int($0) }) else { throw .nonsense }
+            guard let committed = rows[0, 1].flatMap({ Int($0) }) else { throw .unexpectedResult }
             return .belowCommitments(committed: committed)
         default: return .key(try Self.keyProblem(outcome))
         }

@@ -35,6 +35,6 @@ extension StoreError {
     }
 
     /// A function of the schema returned a result that this library cannot decode.
-    static let nonsense = StoreError(
+    static let unexpectedResult = StoreError(
         .misconfigured, "The schema's functions do not match this version of the library: migrate once as their owner.")
 }

@@ -27,7 +27,7 @@ struct TotalsQueries {
             """
         return try await store.readInIndexOrder(sql, parameters).map { (row) throws(StoreError) in
             let numbers = row[1...3].compactMap { $0.flatMap { Int($0) } }
-            guard let item = row[0], numbers.count == 3 else { throw .nonsense }
+            guard let item = row[0], numbers.count == 3 else { throw .unexpectedResult }
             return ItemTotals(
                 item: item, capacity: numbers[0], held: numbers[1], sold: numbers[2],
                 window: InventoryQueries.window(opens: row[5], closes: row[6]), isClosed: row[4] == "t")

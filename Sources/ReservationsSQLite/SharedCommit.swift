@@ -31,7 +31,7 @@ final class Change<Value: Sendable>: PendingWrite {
         return isKept(value, db.totalChangesCount != before)
     }
 
-    func isLost(_ error: StoreError) { answer.withLock { $0 = .failure(error) } }
+    func fail(with error: StoreError) { answer.withLock { $0 = .failure(error) } }
 
     /// Whether the commit has begun: from there on a failure may have had an effect.
     var isCommitting: Bool {
@@ -73,12 +73,12 @@ struct SharedCommit {
         var followers = Followers()
         do {
             try commit(change) { if takesOthers { try admit(&followers) } }
-            for follower in followers.succeeded { follower.isOver() }
+            for follower in followers.succeeded { follower.resume() }
             line.putBack(followers.failed, isAlone: true)
         } catch {
             let failure = StoreError(error, isCommitting: change.isCommitting)
             guard failure.effect == .none else {
-                for follower in followers.succeeded { follower.isLost(failure) }
+                for follower in followers.succeeded { follower.fail(with: failure) }
                 line.putBack(followers.failed, isAlone: true)
                 throw error
             }
@@ -106,7 +106,7 @@ struct SharedCommit {
     /// the first error.
     private func admit(_ followers: inout Followers) throws {
         let end = ContinuousClock.now + Self.joinWindow
-        while .now < end, let follower = line.takePendingWrite() {
+        while .now < end, let follower = line.takeFollower() {
             followers.all.append(follower)
             try db.execute(sql: "SAVEPOINT follower")
             var isKept = false

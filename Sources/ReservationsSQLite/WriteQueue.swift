@@ -7,7 +7,7 @@ protocol PendingWrite: Sendable {
     /// Writes inside that transaction. Returns whether to keep the changes.
     func write(_ db: Database) throws -> Bool
     /// Records that the shared transaction failed with an unknown effect.
-    func isLost(_ error: StoreError)
+    func fail(with error: StoreError)
 }
 
 /// A bounded FIFO queue of this process's calls that want to write. Each call has a deadline, and occupies no thread
@@ -31,12 +31,12 @@ final class WriteQueue: Sendable {
         fileprivate let waiter: Waiter
 
         /// Resumes the call after the shared transaction has ended.
-        func isOver() { waiter.continuation.resume(returning: .finished) }
+        func resume() { waiter.continuation.resume(returning: .finished) }
 
         /// Fails the call when it is unknown whether its changes were committed.
-        func isLost(_ error: StoreError) {
-            pendingWrite.isLost(error.after(attempts: waiter.call.attempts))
-            isOver()
+        func fail(with error: StoreError) {
+            pendingWrite.fail(with: error.after(attempts: waiter.call.attempts))
+            resume()
         }
     }
 
@@ -105,7 +105,7 @@ final class WriteQueue: Sendable {
     }
 
     /// Dequeues the next call if it may join the current transaction.
-    func takePendingWrite() -> Follower? {
+    func takeFollower() -> Follower? {
         state.withLock { state in
             guard let next = state.waiting.first, let pendingWrite = next.pendingWrite, !next.call.isCancelled else {
                 return nil

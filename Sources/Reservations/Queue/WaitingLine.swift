@@ -333,10 +333,10 @@ public final class WaitingLine: Service, Sendable {
     /// Gives up the place of a request for which no task of this process waits any more, unless another process does.
     func leave(_ ticket: Ticket) async throws(StoreError) -> QueuedRequest? {
         let name = ticket.name
-        guard submissions.leaves(name, asker: ticket.asker, { board.observers(of: name) > 0 }) else {
+        guard submissions.beginWithdrawal(name, asker: ticket.asker, { board.observers(of: name) > 0 }) else {
             return try await store.requests([name]).first.flatMap { $0 }
         }
-        defer { submissions.hasLeft(name) }
+        defer { submissions.endWithdrawal(name) }
         return try await store.withdraw(name, asker: ticket.asker)
     }
 
@@ -354,13 +354,13 @@ public final class WaitingLine: Service, Sendable {
         }
         var claim = claim
         let name = claim.name
-        let isBeingWithdrawn = submissions.comes(name)
+        let isBeingWithdrawn = submissions.beginSubmission(name)
         // A ticket uses the asker 0, which keeps its place. While an earlier call is withdrawing the same request, a
         // fresh asker protects this submission from that withdrawal.
         claim.asker = limit == nil ? 0 : isBeingWithdrawn ? .random(in: 1...Int64.max) : asker
         let partition = partition(of: claim.cart)
         var isIn = false
-        defer { if let owed = submissions.hasCome(name, isIn: isIn) { giveUp(name, asker: owed) } }
+        defer { if let owed = submissions.endSubmission(name, isIn: isIn) { giveUp(name, asker: owed) } }
         let (outcome, news) = try await intakes[partition].enter(claim, limits: limits(for: partition), until: limit)
         if case .waiting = outcome { isIn = true }
         return (partition, claim.asker, outcome, news)
@@ -370,7 +370,7 @@ public final class WaitingLine: Service, Sendable {
     /// own task, because both calls may be cancelled.
     private func giveUp(_ name: RequestName, asker: Int64) {
         Task {
-            defer { submissions.hasLeft(name) }
+            defer { submissions.endWithdrawal(name) }
             guard board.observers(of: name) == 0 else { return }
             do throws(StoreError) {
                 _ = try await store.withdraw(name, asker: asker)

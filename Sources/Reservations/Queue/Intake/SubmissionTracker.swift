@@ -24,14 +24,14 @@ final class SubmissionTracker: Sendable {
     }
 
     /// Records the start of a submission, and returns whether another call is withdrawing the same request.
-    func comes(_ name: RequestName) -> Bool { count(name) { $0.submitting += 1 }.withdrawing > 0 }
+    func beginSubmission(_ name: RequestName) -> Bool { count(name) { $0.submitting += 1 }.withdrawing > 0 }
 
     /// Records the end of a submission.
     ///
     /// - Parameter isIn: whether the call is now waiting in the queue.
     /// - Returns: the asker of a deferred withdrawal that is now due, because no submission was queued. The caller must
-    ///   withdraw the request and then call ``hasLeft(_:)``.
-    func hasCome(_ name: RequestName, isIn: Bool) -> Int64? {
+    ///   withdraw the request and then call ``endWithdrawal(_:)``.
+    func endSubmission(_ name: RequestName, isIn: Bool) -> Int64? {
         var deferredAsker: Int64?
         _ = count(name) {
             $0.submitting -= 1
@@ -43,12 +43,12 @@ final class SubmissionTracker: Sendable {
         return deferredAsker
     }
 
-    /// Records the start of a withdrawal, unless another call needs the request. Call ``hasLeft(_:)`` when it has
+    /// Records the start of a withdrawal, unless another call needs the request. Call ``endWithdrawal(_:)`` when it has
     /// ended.
     ///
     /// - Parameter isAwaited: returns whether other calls are waiting for the request.
     /// - Returns: `false` if the request must stay, because another call is waiting for it or submitting it.
-    func leaves(_ name: RequestName, asker: Int64, _ isAwaited: () -> Bool) -> Bool {
+    func beginWithdrawal(_ name: RequestName, asker: Int64, _ isAwaited: () -> Bool) -> Bool {
         counts.withLock { counts in
             guard !isAwaited() else { return false }
             guard (counts[name]?.submitting ?? 0) == 0 else {
@@ -60,5 +60,5 @@ final class SubmissionTracker: Sendable {
         }
     }
 
-    func hasLeft(_ name: RequestName) { _ = count(name) { $0.withdrawing -= 1 } }
+    func endWithdrawal(_ name: RequestName) { _ = count(name) { $0.withdrawing -= 1 } }
 }

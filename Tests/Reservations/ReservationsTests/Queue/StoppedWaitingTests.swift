@@ -170,13 +170,13 @@ struct StoppedWaitingTests {
     @Test("is not taken out of the line, having come back, by what an earlier call owed")
     func owedWithdrawal() {
         let (name, submissions) = (RequestName(caller: "ann", key: "k"), SubmissionTracker())
-        #expect(!submissions.comes(name))
-        #expect(!submissions.leaves(name, asker: 7) { false }, "another call is entering")
-        #expect(submissions.hasCome(name, isIn: false) == 7)
-        #expect(submissions.comes(name), "a new call gets an asker of its own")
-        submissions.hasLeft(name)
-        #expect(submissions.hasCome(name, isIn: true) == nil)
-        #expect(!submissions.comes(name))
+        #expect(!submissions.beginSubmission(name))
+        #expect(!submissions.beginWithdrawal(name, asker: 7) { false }, "another call is entering")
+        #expect(submissions.endSubmission(name, isIn: false) == 7)
+        #expect(submissions.beginSubmission(name), "a new call gets an asker of its own")
+        submissions.endWithdrawal(name)
+        #expect(submissions.endSubmission(name, isIn: true) == nil)
+        #expect(!submissions.beginSubmission(name))
     }
 
     @Test("while another call of the same buyer comes, which then fails, leaves nothing in the line")

@@ -98,15 +98,17 @@ public final class InMemoryReservationQueue: ReservationQueue, Service {
             state.lastID += 1
             return state.lastID
         }
+        // The timer may fire before the reader is registered, so the reader checks the deadline itself.
+        let deadline: ContinuousClock.Instant = .now + wait
         let timer = Task {
-            try? await Task.sleep(for: wait)
+            try? await Task.sleep(until: deadline)
             self.wake(id, partition)
         }
         await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
                 let isThere = state.withLock { state in
                     if state.partitions[partition]?.entries.contains(where: { $0.position > position }) == true
-                        || Task.isCancelled
+                        || Task.isCancelled || .now >= deadline
                     {
                         return true
                     }

@@ -173,7 +173,9 @@ enum Answers {
     static func limit(_ count: Int) -> String { "\(max(count, 0))" }
 
     static func decode<Answer: Decodable>(_ type: Answer.Type, _ json: String?) throws(StoreError) -> Answer {
-        guard let json, let answer = try? JSONDecoder().decode(type, from: Data(json.utf8)) else { throw .unexpectedResult }
+        guard let json, let answer = try? JSONDecoder().decode(type, from: Data(json.utf8)) else {
+            throw .unexpectedResult
+        }
         return answer
     }
 }

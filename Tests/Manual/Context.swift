@@ -1,4 +1,5 @@
 // swift-format-ignore-file: AllPublicDeclarationsHaveDocumentation
+
 // What the manual's fragments take for granted. A block that imports something is a whole program, and gets none of it.
 @_exported import Foundation
 @_exported import Logging

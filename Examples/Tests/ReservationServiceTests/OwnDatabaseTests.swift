@@ -82,8 +82,10 @@ struct OwnDatabaseTests {
                 try() { printf 'item,capacity\\ncap,1' | '\(Program.path)' "$@"; echo "[$1 $?]"; }
 
                 """
-            return try await Subprocess.run(.name("sh"), arguments: ["-c", preamble + script], output: .string(limit: 1 << 16))
-                .standardOutput
+            return try await Subprocess.run(
+                .name("sh"), arguments: ["-c", preamble + script], output: .string(limit: 1 << 16)
+            )
+            .standardOutput
         }
     }
 

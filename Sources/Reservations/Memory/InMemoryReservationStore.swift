@@ -1,10 +1,11 @@
+import ServiceLifecycle
+import Synchronization
+
 #if canImport(FoundationEssentials)
     import FoundationEssentials
 #else
     import Foundation
 #endif
-import ServiceLifecycle
-import Synchronization
 
 /// A store that keeps all its data in memory, for tests.
 ///
@@ -105,7 +106,8 @@ public final class InMemoryReservationStore: ReservationStore, Service {
     }
 
     /// Gives direct access to the tables, to change them without any rule.
-    package func withTables<Result>(_ body: (inout MemoryTables, Date) throws(StoreError) -> sending Result) throws(StoreError)
+    package func withTables<Result>(_ body: (inout MemoryTables, Date) throws(StoreError) -> sending Result)
+        throws(StoreError)
         -> sending Result
     {
         try state.withLock { (state) throws(StoreError) -> sending Result in try body(&state.tables, now()) }

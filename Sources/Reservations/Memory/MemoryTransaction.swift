@@ -97,7 +97,11 @@ final class MemoryTransaction: StoreTransaction {
 
     func update(_ reservation: Reservation) {
         tables.reservations[reservation.id] = reservation
-        if reservation.state == .held { tables.holds.insert(reservation.id) } else { tables.holds.remove(reservation.id) }
+        if reservation.state == .held {
+            tables.holds.insert(reservation.id)
+        } else {
+            tables.holds.remove(reservation.id)
+        }
     }
 
     private var held: some Sequence<Reservation> { tables.holds.lazy.compactMap { self.tables.reservations[$0] } }

@@ -33,7 +33,10 @@ final class Resolver: Sendable {
         _ kind: Resolution.Kind, _ id: ReservationID, holder: String, key: String?, actor: String
     ) async throws(ReservationError) -> Reservation {
         let builder = RequestBuilder(configuration: caller.configuration)
-        return try await decide(kind.rawValue, on: id, seats: [], hasKey: key != nil, payment: kind == .confirm ? key : nil, onlyRepeating: nil) { id, grouping in
+        return try await decide(
+            kind.rawValue, on: id, seats: [], hasKey: key != nil, payment: kind == .confirm ? key : nil,
+            onlyRepeating: nil
+        ) { id, grouping in
             let resolution = builder.resolution(kind, of: id, holder: holder, key: key, actor: actor)
             // A batch overwrites this with its own size.
             CallSpan.current?.record(batchSize: 1)
@@ -47,7 +50,8 @@ final class Resolver: Sendable {
     ///   - request: if given, a reservation that another request has ended in the same way is a conflict, not a repetition.
     ///     Otherwise two partial returns of the last units would both be refunded.
     func run(
-        _ operation: String, on id: ReservationID, seats: [Bucket] = [], hasKey: Bool = true, onlyRepeating request: RequestName? = nil,
+        _ operation: String, on id: ReservationID, seats: [Bucket] = [], hasKey: Bool = true,
+        onlyRepeating request: RequestName? = nil,
         _ body: (ReservationID) async throws(StoreError) -> ResolutionOutcome
     ) async throws(ReservationError) -> Reservation {
         try await decide(operation, on: id, seats: seats, hasKey: hasKey, onlyRepeating: request) { id, _ in
@@ -56,7 +60,8 @@ final class Resolver: Sendable {
     }
 
     private func decide(
-        _ operation: String, on id: ReservationID, seats: [Bucket], hasKey: Bool, payment: String? = nil, onlyRepeating request: RequestName?,
+        _ operation: String, on id: ReservationID, seats: [Bucket], hasKey: Bool, payment: String? = nil,
+        onlyRepeating request: RequestName?,
         _ attempt: (ReservationID, Grouping) async -> GroupedAttempt<ResolutionBatcher.Answer>
     ) async throws(ReservationError) -> Reservation {
         let start = ContinuousClock.now
@@ -69,10 +74,14 @@ final class Resolver: Sendable {
         // A copy of `retry` reads, so that a failure keeps the doubt about earlier attempts.
         func read(_ id: ReservationID, holder: String?) async throws(ReservationError) -> Reservation? {
             var reader: Retry = retry
-            return try await reader.call { () async throws(StoreError) in try await caller.store.reservation(id, holder: holder) }
+            return try await reader.call { () async throws(StoreError) in
+                try await caller.store.reservation(id, holder: holder)
+            }
         }
         // The hold may have been replaced by a late confirmation whose answer got lost: go on with the new one.
-        if case .conflict(let found) = outcome, found.state == .expired, let successor = try await read(found.id.replacement, holder: found.holder) {
+        if case .conflict(let found) = outcome, found.state == .expired,
+            let successor = try await read(found.id.replacement, holder: found.holder)
+        {
             outcome = try await send(successor.id)
         }
         if case .repeated(let found) = outcome, let request {
@@ -85,7 +94,8 @@ final class Resolver: Sendable {
             // An erasure forgets the holder's keys, and hides the reservation from that holder.
             if let found = try await read(id, holder: nil), found.holder.hasPrefix(HolderEraser.pseudonymPrefix) {
                 guard let payment, found.reference == payment else {
-                    throw retry.inconclusive(because: "The holder is erased, so an operator must look the reservation up.")
+                    throw retry.inconclusive(
+                        because: "The holder is erased, so an operator must look the reservation up.")
                 }
                 outcome = .repeated(found)
             }

@@ -51,7 +51,9 @@ struct Retry {
 
     /// Returns the error to throw instead of a refusal if an earlier attempt may still have taken effect.
     func inconclusive(because reason: String) -> ReservationError {
-        explain(StoreError(.unavailable, "An attempt got no response, and may have taken effect. \(reason)", effect: .unknown))
+        explain(
+            StoreError(
+                .unavailable, "An attempt got no response, and may have taken effect. \(reason)", effect: .unknown))
     }
 
     /// Returns a final answer, or an error whose effect is unknown if that of any try was. `attempt` must be safe to

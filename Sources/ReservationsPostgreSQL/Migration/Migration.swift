@@ -19,7 +19,9 @@ struct Migration {
     private var installed: InstalledSchema { InstalledSchema(transaction: transaction, configuration: configuration) }
 
     /// Migrates the schema. While other transactions use a table that it needs, it releases its locks and retries.
-    static func run(by client: PostgreSQLClient, _ configuration: PostgreSQLReservationStore.Configuration, isExplicit: Bool)
+    static func run(
+        by client: PostgreSQLClient, _ configuration: PostgreSQLReservationStore.Configuration, isExplicit: Bool
+    )
         async throws(DatabaseError)
     {
         let deadline = ContinuousClock.now + configuration.migrationTimeout
@@ -30,7 +32,8 @@ struct Migration {
                     timeout: configuration.migrationStatementTimeout + .seconds(5)
                 ) {
                     (transaction) async throws(DatabaseError) in
-                    try await Migration(transaction: transaction, configuration: configuration, isExplicit: isExplicit).run()
+                    try await Migration(transaction: transaction, configuration: configuration, isExplicit: isExplicit)
+                        .run()
                 }
                 guard !found.isEmpty else { return }
                 blockers.report(found)
@@ -138,7 +141,8 @@ struct Migration {
         if try await installed.ofFunction("resolve", isOwner) != "f" { return true }
         guard !isExplicit else {
             throw DatabaseError(
-                .refused, "The schema was not upgraded, because this user may not replace its functions: migrate as their owner.")
+                .refused,
+                "The schema was not upgraded, because this user may not replace its functions: migrate as their owner.")
         }
         // Programs migrate at every start, even as users who may only sell. They may continue with the functions of an
         // older release, but not with pre-release ones.

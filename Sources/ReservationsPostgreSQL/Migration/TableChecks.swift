@@ -76,7 +76,8 @@ struct TableChecks {
             remedies += behind.map { "SELECT setval(\($0[0]), max(\(column))) FROM \(table);" }
         }
         guard !remedies.isEmpty else { return nil }
-        return "A sequence is behind its table, as after logical replication, so sales would fail and the feed would skip "
+        return
+            "A sequence is behind its table, as after logical replication, so sales would fail and the feed would skip "
             + "events. Stop all processes, and run this as the owner: \(remedies.joined(separator: " "))"
     }
 

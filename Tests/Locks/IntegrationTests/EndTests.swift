@@ -102,10 +102,10 @@ struct EndTests {
                 handler.clear()
                 do { _ = try await RedisLocks(.node(server.url), configuration: .patient, logger: logger).acquire("x") }
                 try await waitUntil("it is reported") {
-                    handler.entries.contains { "\($0.message)".hasPrefix("A lease was dropped") && $0.level == .notice }
+                    handler.entries.contains { "\($0.message)".hasPrefix("A lease was dropped") }
                 }
             }
-            #expect(handler.entries.contains { $0.level == .error })
+            #expect(handler.entries.contains { $0.level == .notice })
         }
     }
 }

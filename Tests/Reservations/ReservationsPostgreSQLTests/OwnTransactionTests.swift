@@ -188,7 +188,8 @@ struct OwnTransactionTests {
             try await own.order(first)
             var last = first
             for seat in seats.dropFirst() {
-                last = try await own.shop.service.orders.exchange(last.id, to: [Line(seat)], for: "ann", key: seat.label)
+                last = try await own.shop.service.orders.exchange(
+                    last.id, to: [Line(seat)], for: "ann", key: seat.label)
             }
             try await own.order(own.shop.hold(Line(seats[0]), by: "bob"))
             let sold = { try await own.run(recipe: "FROM orders o")?.map { "\($0[1] ?? "") \($0[3] ?? "")" }.sorted() }

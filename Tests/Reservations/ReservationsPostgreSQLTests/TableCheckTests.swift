@@ -13,7 +13,8 @@ struct TableCheckTests {
     ) {
         let schema = try #require(try await store.client.query("SELECT current_schema()")[0, 0])
         let role = freshSchema()
-        let setUp = "CREATE ROLE clerk LOGIN; GRANT USAGE ON SCHEMA \(schema) TO clerk; "
+        let setUp =
+            "CREATE ROLE clerk LOGIN; GRANT USAGE ON SCHEMA \(schema) TO clerk; "
             + "GRANT SELECT ON ALL TABLES IN SCHEMA \(schema) TO clerk; "
             + "GRANT SELECT ON ALL SEQUENCES IN SCHEMA \(schema) TO clerk; "
         for statement in (setUp + script).replacing("clerk", with: role).split(separator: ";") {
@@ -28,12 +29,16 @@ struct TableCheckTests {
         var errors: [String] = []
         do { try await clerk.migrate() } catch { errors.append(error.message) }
         do { try await clerk.verifySchema() } catch { errors.append(error.message) }
-        do { errors += try await clerk.audit(grace: .zero).findings.map(\.detail) } catch { errors.append(error.message) }
+        do { errors += try await clerk.audit(grace: .zero).findings.map(\.detail) } catch {
+            errors.append(error.message)
+        }
         await clerk.close()
         return (errors, log.entries.map(\.message.description))
     }
 
-    @Test("A sequence that is behind is refused with the statement that mends it", arguments: ["bucket_id", "ledger_sequence"])
+    @Test(
+        "A sequence that is behind is refused with the statement that mends it",
+        arguments: ["bucket_id", "ledger_sequence"])
     func sequence(name: String) async throws {
         try await withStore { store in
             try await stock(store, 1)
@@ -62,12 +67,16 @@ struct TableCheckTests {
         }
     }
 
-    @Test("A policy for reading is enough only for a role that does not write", arguments: [("SELECT", 0), ("UPDATE", 3), ("DELETE", 3)])
+    @Test(
+        "A policy for reading is enough only for a role that does not write",
+        arguments: [("SELECT", 0), ("UPDATE", 3), ("DELETE", 3)])
     func readingPolicy(privilege: String, errors: Int) async throws {
         try await withStore { store in
-            let script = "GRANT \(privilege) ON request TO clerk; ALTER TABLE request ENABLE ROW LEVEL SECURITY; "
+            let script =
+                "GRANT \(privilege) ON request TO clerk; ALTER TABLE request ENABLE ROW LEVEL SECURITY; "
                 + "CREATE POLICY p ON request FOR SELECT USING (true)"
-            #expect(try await complaints(about: store, after: script).errors.count == errors)
+            let found = try await complaints(about: store, after: script)
+            #expect(found.errors.count == errors)
         }
     }
 }

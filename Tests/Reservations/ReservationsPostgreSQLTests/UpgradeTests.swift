@@ -22,7 +22,7 @@ struct UpgradeTests {
                 ],
                 "Add a step, and its digest.")
             #expect(
-                (SchemaSource.revision, digests.last) == (10, "208280aa53d2a8bd9a7449efdef3c8cf"),
+                (SchemaSource.revision, digests.last) == (11, "8676026e8afc5f884c6698350317383d"),
                 "Raise the revision, and write both here.")
         }
     }

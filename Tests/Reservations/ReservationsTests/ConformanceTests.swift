@@ -36,10 +36,12 @@ struct ConformanceTests {
             case .ignoredLimit:
                 try await ShopChecker(Rig(harness)).limit("a", to: 2)
                 try harness.memory.withTables { tables, _ in tables.items[.counted("a")]?.limitedAt = .distantPast }
-            case .falseExchange: try harness.memory.withTables { tables, _ in tables.reservations[new]?.isExchange = true }
+            case .falseExchange:
+                try harness.memory.withTables { tables, _ in tables.reservations[new]?.isExchange = true }
             case .ignoredWindow:
                 try await ShopChecker(Rig(harness)).schedule("hall", closes: -1)
-                try harness.memory.withTables { tables, _ in tables.items[.counted("hall")]?.scheduledAt = .distantPast }
+                try harness.memory.withTables { tables, _ in tables.items[.counted("hall")]?.scheduledAt = .distantPast
+                }
             case .doubledSeat:
                 try harness.memory.withTables { tables, _ in tables.locations[.seat("hall", "2")]?.position = 1 }
             }

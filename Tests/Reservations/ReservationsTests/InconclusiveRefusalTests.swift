@@ -52,7 +52,9 @@ struct InconclusiveRefusalTests {
         try await direct.restock(.counted("shirt"), by: 1, actor: "test", key: "k")
         let id = try await direct.reserve([Line(.counted("shirt"))], for: "ann", key: "k").id
         let store = OvertakenStore(inner: memory) { try await Self.perform(other, on: id, by: direct) }
-        let refusal = try await refusalCode { try await Self.perform(call, on: id, by: ReservationService(store: store)) }
+        let refusal = try await refusalCode {
+            try await Self.perform(call, on: id, by: ReservationService(store: store))
+        }
         #expect(refusal?.name == code)
     }
 }

@@ -133,7 +133,8 @@ struct RecordsRefusals: StoreWrapper {
     func claim(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimOutcome {
         let outcome = try await inner.claim(claim, by: rule)
         if case .short = outcome, let request = claim.request {
-            try memory.withTables { tables, now in tables.write(RequestRow(request, .bucket(.counted("refused")), since: now))
+            try memory.withTables { tables, now in
+                tables.write(RequestRow(request, .bucket(.counted("refused")), since: now))
             }
         }
         return outcome

@@ -101,7 +101,10 @@ struct MigrationScriptTests {
             ("DELETE FROM schema_version; INSERT INTO queue_intake VALUES (0)", "dump without data"),
             ("DELETE FROM schema_version; DROP INDEX seat_taken_once", "complete schema"),
             ("DELETE FROM schema_version; DROP TRIGGER line_stays ON reservation_line", "complete schema"),
-            ("DELETE FROM schema_version; CREATE OR REPLACE FUNCTION function_revision() RETURNS int RETURN 999", "account for"),
+            (
+                "DELETE FROM schema_version; CREATE OR REPLACE FUNCTION function_revision() RETURNS int RETURN 999",
+                "account for"
+            ),
             ("ALTER TABLE schema_version DROP usable_from", "your own"),
             ("INSERT INTO schema_version VALUES (1000, 999)", "newer version"),
             ("UPDATE schema_version SET version = version - 5", "DROP SCHEMA"),
@@ -120,13 +123,16 @@ struct MigrationScriptTests {
         }
     }
 
-    @Test("It adopts a schema without rows, which migrate() refuses", arguments: origins.filter { $0?.description != "postgresql-6" })
+    @Test(
+        "It adopts a schema without rows, which migrate() refuses",
+        arguments: origins.filter { $0?.description != "postgresql-6" })
     func adoption(_ fixture: Fixture?) async throws {
         try await withDatabase(fixture) { database in
             if fixture == nil { try await database.migrate() }
             let tables = try await database.select("SELECT tablename FROM pg_tables WHERE schemaname = 'reservations'")
             _ = try await database.select(
-                "DO $$ BEGIN SET LOCAL session_replication_role = replica; TRUNCATE \(tables.joined(separator: ", ")); END $$")
+                "DO $$ BEGIN SET LOCAL session_replication_role = replica; TRUNCATE \(tables.joined(separator: ", ")); END $$"
+            )
             await #expect(throws: StoreError.self) { try await database.migrate() }
             _ = try await database.select(PostgreSQLReservationStore.migrationScript())
             #expect(try await refusal(of: database) == nil)

@@ -19,7 +19,9 @@ struct ComparisonWorkload: Sendable {
     ]
 
     func run(_ context: Context) async throws -> Outcome {
-        if context.options.isComparison { return try await ShopWorkload(name: Self.name, context: context).compareVersions() }
+        if context.options.isComparison {
+            return try await ShopWorkload(name: Self.name, context: context).compareVersions()
+        }
         return try await ReservationStage.with(context) { stage in
             try await stage.stockBench()
             var outcome = Outcome()

@@ -9,5 +9,7 @@ enum ReservationWorkloads {
                     : "Strategies over more and more items",
                 nodes: 1, isDefault: false, isComparable: comparison.name == ComparisonWorkload.name
             ) { try await comparison.run($0) }
-        } + SituationWorkload.all.map(\.workload) + [WaitingRoomWorkload.workload, BestSeatsWorkload.workload, ShopWorkload.workload]
+        } + SituationWorkload.all.map(\.workload) + [
+            WaitingRoomWorkload.workload, BestSeatsWorkload.workload, ShopWorkload.workload,
+        ]
 }

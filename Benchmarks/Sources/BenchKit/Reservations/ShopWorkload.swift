@@ -43,14 +43,16 @@ struct ShopWorkload {
         return try await ShopWorkload(name: "shop", context: context).run(ordinary)
     }
 
-    private static let ordinary: [Situation] = [1, 2, 4, 8, 16].map { count in
-        var situation: Situation = carts(count == 1 ? "1 process" : "\(count) processes", processes: count, options: ["confirm"])
-        situation.isCharted = true
-        return situation
-    } + [
-        carts("4 processes", processes: 4, options: ["confirm"], strategies: ["pessimistic", "optimistic"]),
-        carts("SQLite, 1 process", processes: 1, options: ["confirm"], store: .sqlite),
-    ]
+    private static let ordinary: [Situation] =
+        [1, 2, 4, 8, 16].map { count in
+            var situation: Situation = carts(
+                count == 1 ? "1 process" : "\(count) processes", processes: count, options: ["confirm"])
+            situation.isCharted = true
+            return situation
+        } + [
+            carts("4 processes", processes: 4, options: ["confirm"], strategies: ["pessimistic", "optimistic"]),
+            carts("SQLite, 1 process", processes: 1, options: ["confirm"], store: .sqlite),
+        ]
 
     private static let compared: [Situation] = [
         Situation(
@@ -186,8 +188,12 @@ struct ShopWorkload {
             row.p99 = Spread(rounds[index].map(\.p99))?.median
             row.extra["failed_percent"] = rounds[index].reduce(0) { $0 + $1.failedPercent } / Double(options.rounds)
             row.extra["peak_mib"] = Spread(rounds[index].map(\.mebibytes))?.median
-            if situation.isCharted { row.point = .init(curve: strategy, axis: "processes", x: Double(situation.processes)) }
-            if index == 0, options.isComparison { row.set("ratio_to_against", to: Spread.ratio(of: speeds[0], to: speeds[1])) }
+            if situation.isCharted {
+                row.point = .init(curve: strategy, axis: "processes", x: Double(situation.processes))
+            }
+            if index == 0, options.isComparison {
+                row.set("ratio_to_against", to: Spread.ratio(of: speeds[0], to: speeds[1]))
+            }
             return row
         }
     }

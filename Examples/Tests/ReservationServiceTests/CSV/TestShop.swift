@@ -20,7 +20,8 @@ struct TestShop {
         item: String? = nil, asWritten: Bool = false, dryRun: Bool = false
     ) async throws -> [String] {
         try await StockImport(
-            StockFile(Array(text.utf8), timeZone: timeZone, columns: columns, item: item, asWritten: asWritten), into: store, options: options
+            StockFile(Array(text.utf8), timeZone: timeZone, columns: columns, item: item, asWritten: asWritten),
+            into: store, options: options
         ).run(
             dryRun: dryRun)
     }

@@ -63,7 +63,7 @@ struct WindowImportTests {
         let shop = try await TestShop("item,capacity,closes\na,1,2020-01-01 00:00Z")
         try await shop.load("item,capacity,limit\na,2,1")
         await #expect(throws: ReservationError.self) { try await shop.buy(1, of: "a") }
-        #expect(try await shop.causes("item,capacity,opens_at\na,2,")[0].contains("--column opens=opens_at"))
+        #expect(try await shop.causes("item,capacity,opens_at\na,2,2031-03-04")[0].contains("--column opens=opens_at"))
         try await shop.load("item,capacity,closes\na,2,")
         try await shop.buy(1, of: "a")
     }

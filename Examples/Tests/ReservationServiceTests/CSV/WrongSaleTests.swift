@@ -13,7 +13,8 @@ struct WrongSaleTests {
             ("clsoes", .closes),
             ("saleEnd", .closes), ("On sale until", .closes), ("limitPerBuyer", .limit), ("postion", .position),
             ("Seat position", .position), ("rnak", .rank), ("Section no.", .section), ("Row order", .rowOrder),
-("salestart", .opens), ("Sale start (KST)", .opens), ("max_sale_qty", .limit), ("Start of sale", .opens), ("SALEENDDATE", .closes), ("maxTickets", .limit), ("maxtickets", .limit), ("Max. per household", .limit),
+            ("salestart", .opens), ("Sale start (KST)", .opens), ("max_sale_qty", .limit), ("Start of sale", .opens),
+            ("SALEENDDATE", .closes), ("maxTickets", .limit), ("maxtickets", .limit), ("Max. per household", .limit),
         ])
     func nearMiss(title: String, column: StockColumn) async throws {
         let shop = try await TestShop()
@@ -30,7 +31,9 @@ struct WrongSaleTests {
             ("open", "yes"), ("closed", "0"), ("Opening", "19:30"), ("Start", "2031-03-04 19:30"), ("On sale", "TRUE"),
             ("Doors open", "2031-03-04 19:00"), ("releaseDate", "2031-03-04"), ("maxWeight", "2"), ("postion", "2"),
             ("Date sale price starts", "2031-03-04"), ("opnes", ""),
-("Opening Stock", "120.00"), ("Closing Balance", "45000"), ("Open PO", "4500012345"), ("Ovens", "2"), ("Open Sales", "45000.00"), ("maxPercent", "20"), ("SetCode", "M21"), ("Opening", "45000"), ("Age limit", "18"), ("Max", "n/a"), ("Day", "Monday"), ("productName", "Cap"),
+            ("Opening Stock", "120.00"), ("Closing Balance", "45000"), ("Open PO", "4500012345"), ("Ovens", "2"),
+            ("Open Sales", "45000.00"), ("maxPercent", "20"), ("SetCode", "M21"), ("Opening", "45000"),
+            ("Age limit", "18"), ("Max", "n/a"), ("Day", "Monday"), ("productName", "Cap"),
         ])
     func otherMeaning(title: String, cell: String) async throws {
         #expect(try await TestShop().load("item,capacity,\(title)\ncap,1,\(cell)").last?.hasPrefix("Imported") == true)
@@ -47,7 +50,7 @@ struct WrongSaleTests {
         "Odd and even numbers that are kept apart need positions",
         arguments: [
             [[11, 9, 7, 5, 3, 1, 2, 4, 6]], [[5, 3, 1, 2, 4, 6]], [[1, 3, 2, 4]], [[5, 3, 1, 101, 102, 103, 2, 4, 6]],
-[[7, 5, 3, 1, 2, 4, 6], [1, 2, 4, 5, 3]],
+            [[7, 5, 3, 1, 2, 4, 6], [1, 2, 4, 5, 3]],
         ])
     func oddAndEven(rows: [[Int]]) async throws {
         let shop = try await TestShop()
@@ -161,7 +164,11 @@ struct WrongSaleTests {
         #expect(try await !TestShop(hall([[1, 2, 3, 5, 7]])).load(hall([[4, 6, 8]])).joined().contains("warning"))
     }
 
-    @Test("A row of totals is no seat", arguments: ["Total,,3", "Total Stalls,,3", "Total,1,3", "Stalls total,,3", "Stalls,Subtotal:,3", ",,Total seats"])
+    @Test(
+        "A row of totals is no seat",
+        arguments: [
+            "Total,,3", "Total Stalls,,3", "Total,1,3", "Stalls total,,3", "Stalls,Subtotal:,3", ",,Total seats",
+        ])
     func totals(last: String) async throws {
         let file = "section,row,seat\nStalls,A,1\nStalls,A,2\nStalls,A,3\n\(last)"
         #expect(try await TestShop().causes(file, item: "g").map { $0.contains("row of totals") } == [true])
@@ -171,7 +178,8 @@ struct WrongSaleTests {
     @Test(
         "A list of seats is refused only if it shows a seat that is not free",
         arguments: [
-            ("status", "Available", "Sold"), ("available", "1", "0"), ("isAvailable", "TRUE", "FALSE"), ("qty", "1", "0"),
+            ("status", "Available", "Sold"), ("available", "1", "0"), ("isAvailable", "TRUE", "FALSE"),
+            ("qty", "1", "0"),
             ("Sold?", "", "x"), ("In stock", "1.00", "0.00"), ("status", "F", "sold"), ("Seat status", "A", "booked"),
         ])
     func soldSeats(title: String, free: String, taken: String) async throws {

@@ -104,7 +104,9 @@ private struct IntakeWriter: Sendable {
                 }
             }
             // Observe the requests before appending them, or a decision could be announced before anybody listens.
-            let answers = zip(groups, outcomes).flatMap { group, outcome in group.map { answer($0, outcome, wasInDoubt: wasInDoubt) } }
+            let answers = zip(groups, outcomes).flatMap { group, outcome in
+                group.map { answer($0, outcome, wasInDoubt: wasInDoubt) }
+            }
             observer.accepted(accepted.map(\.claim))
             await append(accepted.map { WaitingRequest(name: $0.claim.name, number: $0.number) }, known)
             return answers

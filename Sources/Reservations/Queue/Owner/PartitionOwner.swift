@@ -193,7 +193,8 @@ struct PartitionOwner {
         if ownership.position >= ownership.requeuedThrough { ownership.requeued = [] }
         // Count withdrawn requests too, because a buyer's position is a difference of numbers that includes them.
         let progress = QueueProgress(
-            served: ownership.served, decided: max(decided.count, Int(clamping: ownership.served - before)), took: .now - start)
+            served: ownership.served, decided: max(decided.count, Int(clamping: ownership.served - before)),
+            took: .now - start)
         ownership.size.note(next.count, took: progress.took)
         await note(progress, decided, &ownership)
         if .now - ownership.sweptAt > line.configuration.intakeGrace {

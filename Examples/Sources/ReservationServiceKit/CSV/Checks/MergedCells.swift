@@ -39,7 +39,8 @@ struct MergedCells {
     private func firstMerged(at level: Int) -> StockRow? {
         let unnamed: Set<[Words]> = Set(entries.lazy.map(\.identity).filter { $0[level].isEmpty })
         guard !unnamed.isEmpty, !entries[0].identity[level].isEmpty else { return nil }
-        let sizes: [ArraySlice<Words>: Int] = Dictionary(entries.map { ($0.identity.prefix(2), 1) }, uniquingKeysWith: +)
+        let sizes: [ArraySlice<Words>: Int] = Dictionary(
+            entries.map { ($0.identity.prefix(2), 1) }, uniquingKeysWith: +)
         let isNamedInStore: [String: Bool] = stored.reduce(into: [:]) { names, seat in
             names[seat.label] = (level == 0 ? seat.location?.section : seat.location?.row)?.isEmpty == false
         }
@@ -58,7 +59,9 @@ struct MergedCells {
             let isStoredApart: Bool =
                 isNamedInStore[above.row.bucket.label] == true && isNamedInStore[entry.row.bucket.label] == false
             let lacksOrder: Bool = entry.row.seating != nil && entry.row.seating?.rowOrder == nil
-            if !isStoredApart, lacksOrder || above.row.seating?.rowOrder == entry.row.seating?.rowOrder { return entry.row }
+            if !isStoredApart, lacksOrder || above.row.seating?.rowOrder == entry.row.seating?.rowOrder {
+                return entry.row
+            }
         }
         return nil
     }

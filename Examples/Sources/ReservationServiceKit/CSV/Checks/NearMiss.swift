@@ -40,7 +40,9 @@ struct NearMiss {
         switch column {
         case .opens, .closes, .night:
             // Spreadsheets and programs also write times as serial numbers.
-            return most(of: cells) { TimeReader.isTime($0) || title.namesTime && $0.prefix(while: \.isNumber).count > 4 }
+            return most(of: cells) {
+                TimeReader.isTime($0) || title.namesTime && $0.prefix(while: \.isNumber).count > 4
+            }
         case .limit: return most(of: cells.subtracting(["0", "-1"]), are: Self.isWholeNumber)
         case .onHand, .position, .rank, .rowOrder: return most(of: cells, are: Self.isWholeNumber)
         case .strategy: return cells.contains { StrategyName(rawValue: CellText.likeness($0)) != nil }

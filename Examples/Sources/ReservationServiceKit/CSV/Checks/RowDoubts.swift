@@ -19,16 +19,21 @@ enum RowDoubts {
         let seat: String = table[row, .seat]
         // Only a real seat has a position.
         guard !seat.isEmpty, table[row, .position].isEmpty else { return nil }
-        if placeholders.contains(seat.lowercased()) { return CellFlaw(seat, "is not a seat label: leave the cell empty") }
+        if placeholders.contains(seat.lowercased()) {
+            return CellFlaw(seat, "is not a seat label: leave the cell empty")
+        }
         var places: [String] = [seat, table[row, .row]]
         // A section with rows may have the word in its name.
         if table[row, .row].isEmpty || isTotal(table[row, .section]) { places.append(table[row, .section]) }
-        if let total = places.first(where: namesTotal) { return CellFlaw(total, "looks like a row of totals: remove it") }
+        if let total = places.first(where: namesTotal) {
+            return CellFlaw(total, "looks like a row of totals: remove it")
+        }
         let unitsPosition: Int = table.header.positions[.capacity] ?? table.header.positions[.onHand] ?? 0
         guard CellText.isDigits(seat), unitsPosition >= row.cells.count else { return nil }
         return CellFlaw(
             seat,
-            "may be a capacity in the wrong column, because the row has fewer cells than the header: add the missing cells")
+            "may be a capacity in the wrong column, because the row has fewer cells than the header: add the missing cells"
+        )
     }
 
     private static func isTotal(_ cell: String) -> Bool {

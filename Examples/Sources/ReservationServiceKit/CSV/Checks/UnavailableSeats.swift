@@ -26,7 +26,9 @@ struct UnavailableSeats {
                 meanings[cell] = Self.isFree(CellText.folded(cell), below: title)
             }
             let states: [(row: StockTable.Row, isFree: Bool?)] = rows.map { ($0, meanings[$0[position]]) }
-            guard let (row, isFree) = states.first(where: { $0.isFree == false }) ?? states.first(where: { $0.isFree == nil })
+            guard
+                let (row, isFree) = states.first(where: { $0.isFree == false })
+                    ?? states.first(where: { $0.isFree == nil })
             else { continue }
             let isMappable: Bool = isCount && CellText.isDigits(row[position])
             let remedy: String =
@@ -50,7 +52,7 @@ struct UnavailableSeats {
     /// `nil` if the cell does not tell.
     private static func isFree(_ cell: String, below title: Title) -> Bool? {
         if cell.isEmpty || free.contains(cell) { return true }
-        if taken.contains(where: cell.hasPrefix) { return false }
+        if taken.contains(where: { cell.hasPrefix($0) }) { return false }
         let count: Double? = number(in: cell)
         // In a column `status`, 0 or F may be the code for a free seat.
         if title.namesCode, count != nil || cell.count == 1 { return nil }

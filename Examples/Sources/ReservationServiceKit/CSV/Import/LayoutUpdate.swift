@@ -23,7 +23,9 @@ struct LayoutUpdate {
     init(_ rows: [StockRow], header: StockHeader, stored seats: [Seat], listsAllSeats: Bool) {
         self.seats = seats
         guard rows.contains(where: { $0.seating != nil }) else {
-            if seats.isEmpty, rows.first?.bucket.kind == .seat { numbering = SeatNumbering(SeatNumbering.entries(ofLabels: rows)) }
+            if seats.isEmpty, rows.first?.bucket.kind == .seat {
+                numbering = SeatNumbering(SeatNumbering.entries(ofLabels: rows))
+            }
             return
         }
         let stored = Dictionary(seats.compactMap { seat in seat.location.map { (seat.label, $0) } }) { first, _ in first

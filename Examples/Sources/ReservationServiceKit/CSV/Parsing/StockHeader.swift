@@ -46,7 +46,8 @@ struct StockHeader {
 
     /// How much this row looks like the header. It is 0 if no title suggests a column.
     var score: Int {
-        positions.count * 2 + [StockColumn.item, .capacity, .seat, .row].count { !has($0) && !candidates(for: $0).isEmpty }
+        positions.count * 2
+            + [StockColumn.item, .capacity, .seat, .row].count { !has($0) && !candidates(for: $0).isEmpty }
     }
 
     /// A title with a question mark is that of a flag: `In stock?`.

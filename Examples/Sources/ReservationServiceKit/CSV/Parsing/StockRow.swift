@@ -107,7 +107,8 @@ struct StockRowReader {
         }
         if table.header.hasSplitNumber(in: row.cells) {
             refusal.addGuess(
-                row: row.number, nil, "the row has more cells than the header: put quotes around a number such as 1,500")
+                row: row.number, nil, "the row has more cells than the header: put quotes around a number such as 1,500"
+            )
         }
         var values: [StockColumn: String] = [:]
         var flawed: Set<StockColumn> = []

@@ -14,7 +14,8 @@ package struct SystemTimeZone: TimeZoneRules {
 
     /// `nil` if the system does not have the zone.
     package init?(_ identifier: String) {
-        let folder = ProcessInfo.processInfo.environment["TZDIR"].flatMap { $0.isEmpty ? nil : $0 } ?? "/usr/share/zoneinfo"
+        let folder =
+            ProcessInfo.processInfo.environment["TZDIR"].flatMap { $0.isEmpty ? nil : $0 } ?? "/usr/share/zoneinfo"
         // The C library silently takes UTC for anything that is not a zone's file.
         guard identifier.contains("/"), identifier.first?.isLetter == true, !identifier.contains("."),
             FileManager.default.contents(atPath: "\(folder)/\(identifier)")?.starts(with: "TZif".utf8) == true

@@ -96,5 +96,7 @@ struct Title {
     }
 
     /// A start or an end may be that of the show, unless the title also names the sale.
-    private static func ofSale(_ events: String) -> String { "(?:\(sale))(?:\(events))|(?:\(events))(?:of)?(?:\(sale))" }
+    private static func ofSale(_ events: String) -> String {
+        "(?:\(sale))(?:\(events))|(?:\(events))(?:of)?(?:\(sale))"
+    }
 }

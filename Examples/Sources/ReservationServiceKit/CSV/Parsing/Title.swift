@@ -34,6 +34,7 @@ struct Title {
         .rank: pattern("rank", beside: "\(number)|seat"),
         .rowOrder: pattern("roworder", beside: number),
     ].compactMapValues(\.self)
+    // Like `patterns`, these need no guard.
     nonisolated(unsafe) private static let state: Regex<Substring>? = pattern(
         "status|state|availability|available|avail|free|(?:on|for)sale|상태",
         beside: "is|seat|ticket|reservation|좌석|\(sale)")

@@ -44,6 +44,14 @@ final class SimulatedLink: LockNode, @unchecked Sendable {
     private var lastDelivery: Int64 = 0
     private var deafUntil: Int64 = 0
 
+    enum Fault: Equatable {
+        case refused
+        case delayed(by: Int64)
+    }
+
+    /// The faults that a scripted step has planned for the next acquires.
+    var nextAcquires: [Fault] = []
+
     init(world: Simulation, client: SimulatedClient, server: SimulatedServer, latency: Int64, incarnation: Int) {
         self.world = world
         self.client = client
@@ -69,16 +77,20 @@ final class SimulatedLink: LockNode, @unchecked Sendable {
         world.push(
             .deadline, at: client.clock.instant(of: end), client.index, slot, server.index, generation)
         let departure = max(world.now, upAt)
-        if server.isDown { return answer(slot, Self.refused, after: departure - world.now + 2 * latency) }
+        var fault: Fault? = request.kind == .acquire && !nextAcquires.isEmpty ? nextAcquires.removeFirst() : nil
+        if server.isDown || fault == .refused {
+            return answer(slot, Self.refused, after: departure - world.now + 2 * latency)
+        }
         client.noteSent(request)
         if server.index == 0 { client.noteExtension(request, by: nil) }
         let named = wakeChannel.map { request.naming(channel: $0.name) } ?? request
         let message = SimulatedMessage(self, slot, generation, connection, named)
-        guard world.plan.hasModes, world.handleChecker.send(message), world.mayFail(.delay, perMille: 400) else {
-            return transmit(message, departure)
+        if world.plan.hasModes, world.handleChecker.send(message), world.mayFail(.delay, perMille: 400) {
+            fault = .delayed(by: world.longDelay())
         }
+        guard case .delayed(let delay) = fault else { return transmit(message, departure) }
         // Everything on the next connection overtakes it.
-        transmit(message, departure + world.longDelay())
+        transmit(message, departure + delay)
         breakConnection(forHowLong: departure - world.now, arrives: true)
     }
 
@@ -142,7 +154,7 @@ final class SimulatedLink: LockNode, @unchecked Sendable {
         guard message.slot >= 0, message.connection == connection, deafUntil <= world.now else { return }
         var delay = latency + Int64(world.network.below(Int(latency)))
         if world.mayFail(.delay) { delay += world.longDelay() }
-        if case .extend = message.request { delay += client.renewalDelay }
+        if case .extend = message.request, !world.isHealed { delay += client.renewalDelay }
         lastAnswer = max(world.now + delay, lastAnswer + 1)
         message.response = response
         message.wall = wall

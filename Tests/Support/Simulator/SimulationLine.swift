@@ -48,7 +48,10 @@ final class SimulationLine {
         serveLine()
         world.start(world.servers[0])
         if isAlone { returnToPlace() }
-        if world.servers.count == 3 { reachDifferentPairs() }
+        if world.servers.count == 3 {
+            reachDifferentPairs()
+            SimulationLateRepair(client: clients[0], terms: terms).run()
+        }
         world.drain()
     }
 

@@ -39,7 +39,7 @@ mkdir -p "$4/bin"
 for program in redis-server valkey-server postgres; do ln -s /bin/echo "$4/bin/$program"; done
 FAKE
 chmod +x "$work"/bin/*
-for script in scripts/{check,lint,check-readme,check-docs,simulate,tests/{some,released-flags}.sh,test.d/{browser,openapi,bench}.sh} \
+for script in scripts/{check,lint,check-readme,check-docs,simulate,tests/{some,released-flags}.sh,test.d/{alembic,browser,openapi,bench}.sh} \
     scripts/{torture,torture-reservations,chaos-service,bench} Tests/Compatibility/{api,mixed-fleet,install} \
     Tests/Locks/{Interop/run,Model/check} Tests/Manual/run-readme bin/{redislock,reservation-service}; do
     cp "$work/bin/swift" "$work/$script"
@@ -61,7 +61,7 @@ for call in '^(ATests|BTests)' '^(CTests)' RedislockTests check-docs; do check "
 ci=(simulate some.sh sanitize=thread 'mixed-fleet --shop' 'mixed-fleet  [' chaos-service '--filter ^TortureTests'
     'check  [' 'lint  [' shellcheck luacheck 'demo --port 0 --once')
 full=('--traits TLS' sanitize=address 'mixed-fleet 0.1.0 [' 'mixed-fleet 0.1.0 --shop' 'simulate --check [' '-c release' 'install  [' 'torture --failovers'
-    '--filter \.ProviderTests' run-readme browser.sh openapi.sh chromium Benchmarks valkey-server 'swift test [')
+    '--filter \.ProviderTests' run-readme alembic.sh browser.sh openapi.sh chromium Benchmarks valkey-server 'swift test [')
 for call in "${ci[@]}" "${full[@]}"; do check "and without $call" spared "$call"; done
 check 'tests get a closed port for an exported server' called 'TortureTests[./] [redis://127.0.0.1:1 ]'
 check 'the time of a build is printed' said ' s  build examples'

@@ -25,14 +25,14 @@ import Testing
         }
     }
 
-    /// Which of the schema's functions were called, in their order.
+    /// Which of the schema's functions were called, in their order. The library sends a lone call as a batch of one.
     private static func calls(
         in cluster: PostgreSQLTestCluster, _ body: () async throws -> Void
     ) async throws -> [String] {
         let before = cluster.log.utf8.count
         try await body()
         return String(decoding: cluster.log.utf8.dropFirst(before), as: UTF8.self)
-            .matches(of: /[ \n](claim|expire|resolve)\(/).map { String($0.1) }
+            .matches(of: /[ \n](claim|expire|resolve)(?:_batch)?\(/).map { String($0.1) }
     }
 
     @Test func `a refusal by pgbench is what the library does, and changes nothing`() async throws {

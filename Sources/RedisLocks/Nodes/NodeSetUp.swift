@@ -45,7 +45,7 @@ struct NodeSetUp: Sendable {
         if let flaw = flaw ?? flawAmongOthers(parsed) {
             return RedisError(.refused, "\(identity.url) \(flaw).", isPermanent: !parsed.mayChange)
         }
-        // Only a denied command counts. The server may be unable to write for now, or the user may be limited to other
+        // Only a denied command counts. The server may refuse writes temporarily, or the user may be limited to other
         // keys.
         return probed.compactMap(\.serverError).first(where: \.deniesCommand).map(refusal)
     }

@@ -13,7 +13,7 @@ package enum SchemaSource {
         version < 7 ? ["reservation"] : version < 8 ? ["reservation_item", "reservation"] : []
     }
 
-    /// Earlier versions were never released, and cannot be upgraded.
+    /// The oldest schema version that can be upgraded.
     static let firstVersion = 6
 
     /// The oldest version whose programs can use the latest schema. Keep it as long as new steps only add what older

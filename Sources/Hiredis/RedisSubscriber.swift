@@ -6,7 +6,7 @@ package enum RedisSubscriptionEvent: Sendable, Equatable {
     case subscribed
     /// A payload: a string, or, on `__redis__:invalidate`, an array of keys or null.
     case message(RedisValue)
-    /// No messages arrive until `subscribed` comes again. After a permanent error, that needs outside intervention.
+    /// No messages arrive until `subscribed` comes again. After a permanent error, it will not come by itself.
     case interrupted(RedisError)
 }
 

@@ -28,8 +28,8 @@ enum TokenRaise: Equatable {
             // up all tokens.
             self = .refused
         } else {
-            // The margin starts no later than the clock. If it were always added to `seen`, two sets of nodes that
-            // protect one row would raise each other's tokens forever.
+            // Add the margin to the smaller of `seen` and `clock`. If it were always added to `seen`, two sets of nodes
+            // that protect one row would raise each other's tokens forever.
             self = .to(max(seen, min(seen, clock) + min(Self.unseenTokenMargin, limit.inMicroseconds)))
         }
     }

@@ -76,7 +76,7 @@ struct LeaseRepair {
         return true
     }
 
-    /// Cancels the planned renewal and retries, because every renewal finds the nodes that lack the lease.
+    /// Cancels the early renewal and any planned retries, because every renewal finds the nodes that lack the lease.
     mutating func renewalBegan() {
         nextRenewal = nil
         nextRetry = nil

@@ -4,8 +4,8 @@ import Synchronization
 final class Batcher<Key: Hashable & Sendable, Request: Sendable, Answer: Sendable>: Sendable {
     /// Returns an answer for each member, in their order.
     typealias Work = @Sendable (Key, [BatchMember<Request>], BatchRole) async -> [Answer]
-    /// Derives from a batch's answer the answer for a waiting call that wants the same bucket. `nil` means that the
-    /// call must run itself.
+    /// Uses a batch's answer to answer a waiting call that wants the same bucket. `nil` means that the call must still
+    /// be sent.
     typealias Broadcast = @Sendable (Answer) -> ((Request) -> Answer?)?
 
     private typealias Call = (member: BatchMember<Request>, buckets: [Int], answer: Promise<Answer?>)

@@ -355,8 +355,8 @@ public final class WaitingLine: Service, Sendable {
         var claim = claim
         let name = claim.name
         let isBeingWithdrawn = submissions.beginSubmission(name)
-        // A ticket uses the asker 0, which keeps its place. While an earlier call is withdrawing the same request, a
-        // fresh asker protects this submission from that withdrawal.
+        // A ticket's asker is 0, so that its request keeps its place. While an earlier call is withdrawing the same
+        // request, a fresh asker protects this submission from that withdrawal.
         claim.asker = limit == nil ? 0 : isBeingWithdrawn ? .random(in: 1...Int64.max) : asker
         let partition = partition(of: claim.cart)
         var isIn = false

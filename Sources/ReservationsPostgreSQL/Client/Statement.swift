@@ -6,7 +6,7 @@ package struct Statement: Sendable {
     package let parameters: [String?]
     /// Whether the connection keeps the text prepared for the next time.
     package let isPrepared: Bool
-    /// Whether the statement must run alone, even without the settings that precede a transaction behind a pooler.
+    /// Whether the statement cannot share a transaction, not even with the settings that are applied behind a pooler.
     private(set) var isStandalone = false
 
     package init(_ sql: String, _ parameters: [String?] = [], isPrepared: Bool = true) {

@@ -65,7 +65,7 @@ struct PartitionOwner {
                 while !ownership.isOver, try await serve(&ownership) {}
                 return
             } catch let error as QueueError {
-                // Other errors affect only this partition, so buyers in the others can still show their presence.
+                // Only an outage interrupts presence. Other errors do not affect the buyers in other partitions.
                 if error.code == .unavailable { line.interruptPresence() }
                 try await recover(from: error, "The queue cannot be read", &ownership)
             } catch let error as StoreError {

@@ -139,7 +139,7 @@ package final class TicketBoard: Sendable {
 
     /// A partition counts as under load if a batch or its backlog has at least this many requests.
     private static let load = 8
-    /// The number of requests that the estimated wait never refuses. With this many, either the next batch or its
+    /// How many requests may wait, however long the estimated wait is. With this many, either the next batch or its
     /// backlog reaches `load`. With fewer, the rate under load might never be measured.
     static let fewestWaiting = 2 * load
 

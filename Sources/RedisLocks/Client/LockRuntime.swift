@@ -25,7 +25,7 @@ package struct LockRuntime: Sendable {
     /// Whether the nodes are under the failover guard.
     package var hasFailoverGuard = false
     /// Whether a grant includes each node's outcome and latency, for metrics and tests.
-    package var timesNodes = true
+    package var measuresLatency = true
     /// Whether successful renewals and pipelined releases are reported. There may be thousands a second, and each
     /// report would wake a thread.
     package var tellsOfSuccess = true

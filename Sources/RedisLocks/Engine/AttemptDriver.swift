@@ -13,7 +13,7 @@ final class AttemptDriver {
     private(set) var round: AcquireRound
     /// What the nodes were asked last.
     private(set) var request: AcquireRequest
-    /// How long each node took to answer `request`. Empty unless ``LockRuntime/timesNodes`` is set.
+    /// How long each node took to answer `request`. Empty unless ``LockRuntime/measuresLatency`` is set.
     private(set) var latencies: [Int: Duration] = [:]
     /// Whether a node has said that tickets have the name.
     private(set) var hasMetQueue = false
@@ -85,7 +85,7 @@ final class AttemptDriver {
     private func answered(by node: Int, with response: NodeResponse) {
         let now = context.now
         let vote = context.nodes.vote(in: response, of: node, times: terms.times)
-        if context.runtime.timesNodes { latencies[node] = now - round.sent }
+        if context.runtime.measuresLatency { latencies[node] = now - round.sent }
         if case .reply(.heldByTickets) = vote { hasMetQueue = true }
         let action = round.answered(by: node, with: vote, absences: context.nodes.health.absences, at: now)
         if round.state != .granted { tell(.vote(vote, node: node)) }

@@ -68,7 +68,7 @@ final class LeaseDriver {
         arm(lease)
         var grant = Grant(id: holder.id, state: lease.shared, began: now, waited: now - holder.started)
         grant.tokenRounds = round.tokenRounds
-        if context.runtime.timesNodes { grant.nodes = nodes.timings(round.outcomes, latencies: attempt.latencies) }
+        if context.runtime.measuresLatency { grant.nodes = nodes.timings(round.outcomes, latencies: attempt.latencies) }
         return grant
     }
 

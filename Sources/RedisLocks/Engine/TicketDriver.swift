@@ -83,7 +83,7 @@ final class TicketDriver {
         waiter.attempt?.abandon()
         forget(waiter)
         for node in nodes.quorum.nodes {
-            if waiter.machine.mayStand.contains(node) { leave(waiter, at: node) }
+            if waiter.machine.possiblyQueued.contains(node) { leave(waiter, at: node) }
             if waiter.machine.tracker.changed.contains(node) { nameChanged(waiter.terms.names[0], at: node) }
         }
     }

@@ -11,7 +11,7 @@ package struct Grant: Sendable {
     package var attempts = 0
     /// How many times the attempt had to ask the nodes again with a greater token.
     package var tokenRounds = 0
-    /// Empty unless ``LockRuntime/timesNodes`` is set.
+    /// Empty unless ``LockRuntime/measuresLatency`` is set.
     package var nodes: [NodeTiming] = []
     /// The previous holder in this process, if the lease was handed off without a request to the nodes.
     package var predecessor: LockRequest.ID?

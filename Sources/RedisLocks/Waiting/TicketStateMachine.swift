@@ -42,7 +42,7 @@ struct TicketStateMachine {
     private(set) var tracker: TicketTracker
     private(set) var diagnosis: WaitDiagnosis
     /// The nodes that may have the ticket.
-    private(set) var mayStand: NodeSet = []
+    private(set) var possiblyQueued: NodeSet = []
     /// The ticket's position in the queue at the last refusal.
     private(set) var position: Int?
     /// When the ticket first asked. This is set if a pause may have cost it its place before it learnt its number.
@@ -72,7 +72,7 @@ struct TicketStateMachine {
         ticket.attempt += 1
         ticket.mayWait = now < request.budgetEnd
         request.terms = request.terms.with(kind: .ticket(ticket))
-        if ticket.mayWait { mayStand = NodeSet(quorum.nodes) }
+        if ticket.mayWait { possiblyQueued = NodeSet(quorum.nodes) }
         tracker = TicketTracker(quorum, sent: now, tracked: tracker.isShutOut ? watching : [])
     }
 
@@ -85,13 +85,13 @@ struct TicketStateMachine {
     private mutating func count(_ vote: NodeResponse, of node: Int) {
         diagnosis.answered(by: node, with: vote)
         switch vote {
-        case .reply(.queued) where !ticket.mayWait, .reply(.held), .reply(.queueIsFull): mayStand.remove(node)
+        case .reply(.queued) where !ticket.mayWait, .reply(.held), .reply(.queueIsFull): possiblyQueued.remove(node)
         // If it is dropped, as while it reconnects, it returns to its place.
         case .reply(.queued(let place)) where quorum.size == 1: ticket.number = place.number
         // That reply has no number, so the next attempt derives one from when the ticket arrived.
         case .reply(.quarantined) where ticket.number == 0: arrival = arrival ?? tracker.sent
         // The script may have queued the ticket, and failed only when it came to issue the token.
-        case .failure(let failure) where failure.effect == .permanent: mayStand.insert(node)
+        case .failure(let failure) where failure.effect == .permanent: possiblyQueued.insert(node)
         default: break
         }
     }

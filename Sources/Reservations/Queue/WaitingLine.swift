@@ -195,7 +195,9 @@ public final class WaitingLine: Service, Sendable {
         while await pause(.seconds(1)) {
             board.dismissLate(at: .now)
             presentSince()
-            for partition in 0..<configuration.partitions where board.hasLate(in: partition) { board.signal(partition) }
+            for partition in 0..<configuration.partitions where board.hasOverdueRequests(in: partition) {
+                board.signal(partition)
+            }
             let silent = board.silentLines(for: .seconds(2))
             guard !silent.isEmpty else { continue }
             do throws(StoreError) {

@@ -159,7 +159,7 @@ struct TicketStateMachineTests {
     func number() {
         let (machine, _) = Self.run(Row("", Self.queued + [.begin], "", .exactly(.none)))
         #expect(machine.request.terms.kind.ticket?.number == 77 && machine.attempt == 2)
-        #expect(machine.position == 1 && machine.mayStand == [0])
-        #expect(Self.run(Row("", [.time(5000)] + Self.queued, "", .exactly(.none))).0.mayStand.isEmpty)
+        #expect(machine.position == 1 && machine.possiblyQueued == [0])
+        #expect(Self.run(Row("", [.time(5000)] + Self.queued, "", .exactly(.none))).0.possiblyQueued.isEmpty)
     }
 }

@@ -132,7 +132,7 @@ extension TicketBoard.LineState {
 
 extension TicketBoard.Slot {
     /// Returns the request's state according to a verdict, or `nil` if the state must be read from the store.
-    func told(_ verdict: BatchOutcome.Verdict) -> QueuedRequest.State? {
+    func state(after verdict: BatchOutcome.Verdict) -> QueuedRequest.State? {
         switch (verdict.kind, verdict.answer) {
         case (.skipped, _): return .skipped
         case (.failed, _): return .failed

@@ -170,7 +170,7 @@ package final class TicketBoard: Sendable {
     }
 
     /// Whether requests whose number has come were still undecided when they were last looked up.
-    func hasLate(in partition: Int) -> Bool {
+    func hasOverdueRequests(in partition: Int) -> Bool {
         withState { !$0.lines[partition].late.isEmpty }
     }
 
@@ -227,9 +227,9 @@ package final class TicketBoard: Sendable {
         let observers = withState { state in
             verdicts.flatMap { verdict -> [Observer] in
                 guard let slot = state.lines[partition].slots[verdict.request], slot.number <= served,
-                    let told = slot.told(verdict)
+                    let decision = slot.state(after: verdict)
                 else { return [] }
-                return state.lines[partition].takeOut(verdict.request, telling: .decided(told))
+                return state.lines[partition].takeOut(verdict.request, telling: .decided(decision))
             }
         }
         for observer in observers { observer.finish() }

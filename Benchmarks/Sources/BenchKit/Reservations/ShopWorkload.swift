@@ -97,18 +97,24 @@ struct ShopWorkload {
         var options = PostgreSQLTestCluster.Options()
         options.isDurable = true
         return try await PostgreSQLTestCluster.with(options) { cluster in
-            var outcome = Outcome()
-            for situation in situations {
-                let delay: Duration = redis.delay + (situation.store == .distant ? .milliseconds(2) : .zero)
-                try await Relay.with([Int(cluster.port)], adding: delay) { ports in
-                    let places = [
-                        cluster.url.replacing(":\(cluster.port)", with: ":\(ports[0])"), redis.endpoints[0].url,
-                    ]
-                    for strategy in situation.strategies {
-                        outcome.rows += try await measure(strategy, situation, at: places, cluster)
+            let cases: [(situation: Situation, strategy: String)] = situations.flatMap { situation in
+                situation.strategies.map { (situation, $0) }
+            }
+            var results: [[[Figures]]] = cases.map { _ in [] }
+            // Every round runs all cases, so that a change in the machine's speed affects them alike.
+            for round in 1...context.options.rounds {
+                for (index, (situation, strategy)) in cases.enumerated() {
+                    let delay: Duration = redis.delay + (situation.store == .distant ? .milliseconds(2) : .zero)
+                    try await Relay.with([Int(cluster.port)], adding: delay) { ports in
+                        let places: [String] = [
+                            cluster.url.replacing(":\(cluster.port)", with: ":\(ports[0])"), redis.endpoints[0].url,
+                        ]
+                        results[index].append(try await measure(strategy, situation, round: round, at: places, cluster))
                     }
                 }
             }
+            var outcome: Outcome = Outcome()
+            outcome.rows = zip(cases, results).flatMap { rows($0.strategy, $0.situation, results: $1) }
             return outcome
         }
     }
@@ -147,36 +153,38 @@ struct ShopWorkload {
         _ = try await Program.run("\(cluster.programs)/psql", [cluster.url, "-qc", script])
     }
 
+    /// Runs one round, and returns the figures of each version.
     private func measure(
-        _ strategy: String, _ situation: Situation, at places: [String], _ cluster: PostgreSQLTestCluster
-    ) async throws -> [ResultRow] {
+        _ strategy: String, _ situation: Situation, round: Int, at places: [String], _ cluster: PostgreSQLTestCluster
+    ) async throws -> [Figures] {
         let options = context.options
-        var rounds: [[Figures]] = options.clients.map { _ in [] }
-        for round in 1...options.rounds {
-            context.progress.step(
-                name, "round \(round) of \(options.rounds), \(strategy), \(situation.title)")
-            let order = options.clients.indices
-            for index in round.isMultiple(of: 2) ? order.reversed() : Array(order) {
-                // scripts/bench builds it beside the client of locks.
-                let program =
-                    URL(filePath: options.clients[index].program).deletingLastPathComponent().path
-                    + "/reservation-client"
-                let numbers = [situation.buyers / situation.processes, situation.items, situation.processes]
-                let arguments =
-                    [places[1], context.mark, strategy, "\(options.seconds)"] + numbers.map(String.init)
-                    + situation.options
-                async let blocked: Void = Self.block(situation, for: options.seconds, in: cluster)
-                let figures: Figures = try await OwnFolder.with("store") { folder in
-                    let store: String = situation.store == .sqlite ? folder + "/shop.db" : places[0]
-                    return try await Self.figures(of: situation.processes, program, [store] + arguments)
-                }
-                try await blocked
-                rounds[index].append(figures)
-                // Else the next round would pay for the vacuum of these tables.
-                _ = try await Program.run(
-                    "\(cluster.programs)/psql", [cluster.url, "-qc", "DROP SCHEMA IF EXISTS reservations CASCADE"])
+        context.progress.step(name, "round \(round) of \(options.rounds), \(strategy), \(situation.title)")
+        var figures: [Figures] = options.clients.map { _ in Figures() }
+        let order = options.clients.indices
+        for index in round.isMultiple(of: 2) ? order.reversed() : Array(order) {
+            // scripts/bench builds it beside the client of locks.
+            let program =
+                URL(filePath: options.clients[index].program).deletingLastPathComponent().path + "/reservation-client"
+            let numbers = [situation.buyers / situation.processes, situation.items, situation.processes]
+            let arguments =
+                [places[1], context.mark, strategy, "\(options.seconds)"] + numbers.map(String.init) + situation.options
+            async let blocked: Void = Self.block(situation, for: options.seconds, in: cluster)
+            figures[index] = try await OwnFolder.with("store") { folder in
+                let store: String = situation.store == .sqlite ? folder + "/shop.db" : places[0]
+                return try await Self.figures(of: situation.processes, program, [store] + arguments)
             }
+            try await blocked
+            // Else the next round would pay for the vacuum of these tables.
+            _ = try await Program.run(
+                "\(cluster.programs)/psql", [cluster.url, "-qc", "DROP SCHEMA IF EXISTS reservations CASCADE"])
         }
+        return figures
+    }
+
+    /// Returns a row for each version. `results` has the figures of all versions for each round.
+    private func rows(_ strategy: String, _ situation: Situation, results: [[Figures]]) -> [ResultRow] {
+        let options = context.options
+        let rounds: [[Figures]] = options.clients.indices.map { version in results.map { $0[version] } }
         let speeds: [[Double]] = rounds.map { $0.map(\.speed) }
         return options.clients.enumerated().map { index, build in
             var row = ResultRow(

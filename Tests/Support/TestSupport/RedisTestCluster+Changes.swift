@@ -112,9 +112,9 @@ extension RedisTestCluster {
         try await gossip(until: "all servers know the master of shard \(shard)") {
             guard let master = try? master(ofShard: shard) else { return false }
             return try servers.filter(\.isAnswering).allSatisfy { viewer in
-                try layout(seenBy: viewer).compactMap(\.servers.first).allSatisfy {
-                    self.shard(of: $0) != shard || $0 === master
-                }
+                let seen = try layout(seenBy: viewer)
+                guard Self.coversAllSlots(seen) else { return false }
+                return seen.compactMap(\.servers.first).allSatisfy { self.shard(of: $0) != shard || $0 === master }
             }
         }
         return try master(ofShard: shard)

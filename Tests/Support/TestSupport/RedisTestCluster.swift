@@ -106,8 +106,7 @@ package final class RedisTestCluster: Sendable {
         try await gossip(until: "all servers know each other and all slots") {
             try servers.allSatisfy { server in
                 let known = try server.command("CLUSTER", "NODES")
-                let assigned = try layout(seenBy: server).map(\.slots.count).reduce(0, +)
-                return members.allSatisfy { known.contains($0.id) } && assigned == Self.slotCount
+                return try members.allSatisfy { known.contains($0.id) } && Self.coversAllSlots(layout(seenBy: server))
             }
         }
         _ = try await RedisTestServer.inParallel(shards) { [self] shard in
@@ -151,7 +150,7 @@ package final class RedisTestCluster: Sendable {
 
     package func master(of key: String) throws -> RedisTestServer { try master(ofSlot: slot(of: key)) }
 
-    /// As the first server that answers sees it. It may be dead.
+    /// The owner according to the first server that knows all slots. The owner may be dead.
     package func master(ofSlot slot: Int) throws -> RedisTestServer { try Self.owner(of: slot, in: layout()) }
 
     /// The server of that shard that answers and calls itself a master.
@@ -187,10 +186,21 @@ package final class RedisTestCluster: Sendable {
     /// An entry of `CLUSTER SLOTS`: the master comes first.
     typealias Stretch = (slots: ClosedRange<Int>, servers: [RedisTestServer])
 
-    func layout(seenBy viewer: RedisTestServer? = nil) throws -> [Stretch] {
-        guard let viewer = viewer ?? servers.first(where: \.isAnswering),
-            case .array(let entries) = try viewer.send(["CLUSTER", "SLOTS"])
-        else { throw TestSupportError("No server tells the slots.") }
+    /// A server that hears of a master's demotion before the promotion lists no owner for its slots in between.
+    static func coversAllSlots(_ layout: [Stretch]) -> Bool { layout.map(\.slots.count).reduce(0, +) == slotCount }
+
+    private func layout() throws -> [Stretch] {
+        for viewer in servers where viewer.isAnswering {
+            let seen = try layout(seenBy: viewer)
+            if Self.coversAllSlots(seen) { return seen }
+        }
+        throw TestSupportError("No server knows the owners of all slots.")
+    }
+
+    func layout(seenBy viewer: RedisTestServer) throws -> [Stretch] {
+        guard case .array(let entries) = try viewer.send(["CLUSTER", "SLOTS"]) else {
+            throw TestSupportError("\(viewer.address) does not list its slots.")
+        }
         return try entries.map { entry in
             guard case .array(let parts) = entry, parts.count > 2, case .integer(let first) = parts[0],
                 case .integer(let last) = parts[1]

@@ -65,6 +65,17 @@ struct RedisTestClusterTests {
         }
     }
 
+    @Test("A server that has forgotten a slot's owner neither hides the owner nor ends the wait for it")
+    func forgottenSlot() async throws {
+        try await RedisTestCluster.with { cluster in
+            let name = try cluster.name(onShard: 1)
+            try cluster.servers[0].command("CLUSTER", "DELSLOTS", "\(cluster.slot(of: name))")
+            #expect(try cluster.master(of: name) === cluster.shards[1][0])
+            try await cluster.waitForMaster(ofShard: 1)
+            #expect(try cluster.servers[0].command("CLUSTER", "INFO").contains("cluster_slots_assigned:16384"))
+        }
+    }
+
     @Test("Masters are replaced on request and after their death, and come back as replicas")
     func failoverInRealTime() async throws {
         try await RedisTestCluster.with(.init(replicas: 2, nodeTimeout: .seconds(3))) { cluster in

@@ -52,8 +52,15 @@ struct StoreTests {
                             by: .atomic)
                     }
                 }
+                let blocked = """
+                    SELECT DISTINCT pid FROM pg_locks
+                    WHERE relation = 'bucket'::regclass AND cardinality(pg_blocking_pids(pid)) > 0
+                    """
                 let areWaiting = await Result {
-                    try await waitUntil("all connections but one are taken") { await store.client.counts.waiters == 4 }
+                    // The other claims retry between pauses, so their number in the pool's queue keeps changing.
+                    try await waitUntil("three claims wait for the row, which is all that the pool allows") {
+                        try await other.query(blocked).count >= 3
+                    }
                 }
                 #expect((try? areWaiting.get()) != nil)
                 let confirmed = await Result {

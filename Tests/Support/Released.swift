@@ -23,13 +23,21 @@ enum Released {
 
     /// The lines that begin with these words, without their comments. There must be some.
     static func lines(_ beginning: String, of file: String) throws -> [String] {
-        let root = URL(fileURLWithPath: #filePath).resolvingSymlinksInPath().deletingLastPathComponent()
-            .deletingLastPathComponent()
-        let text = try String(
-            contentsOf: root.appendingPathComponent("Compatibility/Released/\(file)"), encoding: .utf8)
-        let lines = text.split(separator: "\n").filter { $0.hasPrefix("\(beginning) ") }
+        let lines = try text(of: file).split(separator: "\n").filter { $0.hasPrefix("\(beginning) ") }
         try #require(!lines.isEmpty, "No line of \(file) begins with \(beginning)")
         return lines.map { $0.prefix { $0 != "#" }.trimmingCharacters(in: .whitespaces) }
+    }
+
+    /// The version of the latest release.
+    static func latestVersion() throws -> String {
+        let line = try #require(try text(of: "releases.txt").split(separator: "\n").last)
+        return String(line.prefix { $0 != " " })
+    }
+
+    private static func text(of file: String) throws -> String {
+        let root = URL(fileURLWithPath: #filePath).resolvingSymlinksInPath().deletingLastPathComponent()
+            .deletingLastPathComponent()
+        return try String(contentsOf: root.appendingPathComponent("Compatibility/Released/\(file)"), encoding: .utf8)
     }
 
     /// A metric as the list has it.

@@ -11,6 +11,16 @@ struct ReleasedCommandTests {
         try Released.expect("command", "flag", of: "redislock.txt", in: Released.commandLine(dump))
     }
 
+    @Test("redislock --version prints a later version than that of the latest release")
+    func version() async throws {
+        func numbers(in version: String) -> [Int] {
+            version.split { !$0.isNumber }.compactMap { Int($0) }
+        }
+        let released = try Released.latestVersion()
+        let printed = try await Tool.run("--version").output
+        #expect(numbers(in: released).lexicographicallyPrecedes(numbers(in: printed)), "\(printed), after \(released)")
+    }
+
     @Test("Its variables are still read and set")
     func variables() async throws {
         try await RedisTestServer.with { server in

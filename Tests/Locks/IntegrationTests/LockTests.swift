@@ -310,7 +310,7 @@ struct LockTests {
 /// A task that starts the next one like it in its body, and leaves it to itself.
 private final class Chain: Sendable {
     private struct Reference: Sendable {
-        weak let state: LeaseState?
+        weak var state: LeaseState?
     }
 
     private let locks: RedisLocks

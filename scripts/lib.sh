@@ -12,6 +12,9 @@ no_proxy=${no_proxy:-${NO_PROXY-}}
 [[ $no_proxy == '*' ]] || no_proxy+=,localhost,127.0.0.1,::1
 export no_proxy
 
+# The scripts read this build system's folders. The default of Swift 6.4 has others, and cannot link Foundation statically.
+build_system=(--build-system native)
+
 # Compiling each module as a whole, with line tables only, saves a third to a half of a first build, but it is not incremental.
 # With threads, the compiler writes one object per file, as SwiftPM expects.
 whole_modules=(
@@ -29,6 +32,7 @@ choose_debug_build() {
         flags=(-c debug)
         debug_folder=.build
     fi
+    flags+=("${build_system[@]}")
     debug_root=(--scratch-path "$ROOT/$debug_folder" --package-path "$ROOT" "${flags[@]}")
     debug_examples=(--scratch-path "$ROOT/Examples/$debug_folder" --package-path "$ROOT/Examples" "${flags[@]}")
     debug_benchmarks=(--scratch-path "$ROOT/Benchmarks/$debug_folder" --package-path "$ROOT/Benchmarks" "${flags[@]}")
@@ -92,6 +96,29 @@ require_swift() {
     esac
 }
 
+# Copies the output of a build, without two kinds of messages that nobody can act on: the remark that whole modules are not
+# built incrementally, and the warning about a dependency's CMakeLists.txt. On a terminal, progress stays on one line.
+without_build_noise() {
+    local line heading='' erase=''
+    while IFS= read -r line || [[ -n $line ]]; do
+        case $line in
+            'remark: Incremental compilation has been disabled'*) continue ;;
+            '    '*/checkouts/*/CMakeLists.txt) continue ;;
+            # This warning is followed by a list of files, and is printed with the first one that is no noise.
+            'warning: '*' which are unhandled; '*)
+                heading=$line$'\n'
+                continue
+                ;;
+        esac
+        [[ $line == '    '* ]] || heading=''
+        printf '%s' "$erase$heading$line"
+        heading=''
+        erase=''
+        if [[ -t 1 && $line == \[[0-9]*/*\]\ * ]]; then erase=$'\r\e[K'; else echo; fi
+    done
+    printf '%s' "$erase"
+}
+
 # swift_build ARGUMENT...: `swift build`, which does not go on when a signal has ended the script.
 swift_build() {
     local status=0
@@ -104,8 +131,11 @@ swift_build() {
         trap - INT QUIT
         # Sent to the whole group, these would end it alone, and leave its compilers.
         trap '' TERM HUP
-        exec swift build "$@"
-    ) <&0 &
+        exec swift build "${build_system[@]}" "$@"
+    ) <&0 2>&1 | (
+        trap '' INT TERM HUP
+        without_build_noise
+    ) &
     wait "$!" || status=$?
     trap - INT TERM HUP
     return "$status"
@@ -131,7 +161,8 @@ end_build() {
     trap '' INT TERM HUP
     build=$(jobs -rp)
     kill -s INT "$build" 2>/dev/null || true
-    while kill -0 "$build" 2>/dev/null; do sleep 0.05; done
+    # $! is the filter of its output.
+    while kill -0 "$build" 2>/dev/null || kill -0 "$!" 2>/dev/null; do sleep 0.05; done
     trap - INT TERM HUP
     kill -s "$1" "$$"
 }

@@ -59,18 +59,25 @@ jobs:
       - name: Link and run the README's program
         run: Tests/Manual/run-readme
 
-  oldest-swift:
+  other-swift:
     if: github.event_name == 'schedule'
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
-    container: swift:6.2-bookworm
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        # The oldest Swift that the README promises, and the newest release.
+        image: ['swift:6.2.0-bookworm', 'swift:latest']
+    container: ${{ matrix.image }}
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
       - run: apt-get update && apt-get install --yes libhiredis-dev libpq-dev libsqlite3-dev libssl-dev
-      - run: swift build
-      - run: swift build --package-path Examples
+      - run: swift build --build-tests
+      - run: swift build --build-tests --package-path Examples
+      # The scripts choose their own build system and flags.
+      - run: scripts/demo --once
 
   starter-image:
     if: github.event_name == 'schedule'

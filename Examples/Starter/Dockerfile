@@ -18,7 +18,8 @@ WORKDIR /app
 COPY Package.* ./
 COPY Sources Sources
 COPY Tests Tests
-RUN swift build -c release --static-swift-stdlib --product Starter && cp .build/release/Starter /usr/local/bin/
+RUN swift build -c release --static-swift-stdlib --build-system native --product Starter \
+    && cp .build/release/Starter /usr/local/bin/
 
 FROM debian:12-slim
 RUN apt-get update \

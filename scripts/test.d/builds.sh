@@ -34,7 +34,8 @@ build_harness() { optimize Benchmarks --build-tests; }
 
 # optimize PACKAGE ARGUMENT...: plans anew, or SwiftPM may follow the plan of the package that was in the folder before.
 optimize() {
-    build --scratch-path "$optimized_folder" -c release --package-path "$1" --disable-build-manifest-caching "${@:2}"
+    build --scratch-path "$optimized_folder" -c release --package-path "$1" --disable-build-manifest-caching \
+        "${build_system[@]}" "${@:2}"
 }
 
 # The packages share this folder, so that what they have in common is optimized once.
@@ -46,7 +47,7 @@ build() {
     local log=$logs/build status=0
     ((REDIS_LOCKS_ALLOW_WARNINGS)) || repeat_warnings "$2"
     swift build "$@" >"$log" 2>&1 || status=$?
-    cat "$log"
+    without_build_noise <"$log"
     [[ $status -eq 0 ]] || return 1
     if ((REDIS_LOCKS_ALLOW_WARNINGS)); then
         warnings_in "$log" >>"$logs/warnings"

@@ -68,7 +68,8 @@ part_optimized() {
 }
 
 part_harness() {
-    $timed_phase bench harness 'the harness' run_tests -c release --package-path Benchmarks --scratch-path "$optimized_folder"
+    $timed_phase bench harness 'the harness' \
+        run_tests -c release --package-path Benchmarks --scratch-path "$optimized_folder" "${build_system[@]}"
     $timed_phase bench harness 'quick runs of locks' optimized scripts/test.d/bench.sh
     $timed_phase bench harness 'a quick run of reservations' optimized scripts/bench --quick --only lifecycle
 }

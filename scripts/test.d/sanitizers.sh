@@ -3,7 +3,7 @@
 
 # Against the newer hiredis, so that this needs no build of its own; without a sanitizer all tests run with the older.
 build_thread_sanitizer() {
-    local target flag threaded='' flags=("${whole_modules[@]}")
+    local target flag threaded='' flags=("${whole_modules[@]}" "${build_system[@]}")
     # One task has no races to show: the other targets test state machines, checkers and stored rows.
     for target in Tests/*/*Tests; do
         case ${target##*/} in
@@ -56,7 +56,7 @@ run_thread_sanitizer() {
     is_chosen reservations || how+=(--skip "$(tests_in Reservations)")
     if [[ $(uname) != Linux ]]; then
         TSAN_OPTIONS=$options limited --signal=INT 7200 \
-            swift test --skip-build --disable-xctest --sanitize=thread --scratch-path .build-tsan "${how[@]}"
+            swift test --skip-build --disable-xctest --sanitize=thread --scratch-path .build-tsan "${build_system[@]}" "${how[@]}"
         return
     fi
     # The path of what is preloaded can have no space; the project's and TMPDIR may. Servers of another user read it, too.
@@ -87,7 +87,8 @@ address_sanitizer_tests=HiredisTests,ReactorTests,ReservationsPostgreSQLTests
 
 build_address_sanitizer() {
     REDIS_LOCKS_ONLY_TESTS=$address_sanitizer_tests \
-        build --scratch-path .build-asan --product swift-redis-locksPackageTests --traits TLS --sanitize=address "${whole_modules[@]}"
+        build --scratch-path .build-asan --product swift-redis-locksPackageTests --traits TLS --sanitize=address \
+        "${whole_modules[@]}" "${build_system[@]}"
 }
 
 # address_sanitizer ARGUMENT...
@@ -97,5 +98,5 @@ address_sanitizer() {
     is_chosen locks || how+=(--skip "$(tests_in Locks)")
     is_chosen reservations || how+=(--skip "$(tests_in Reservations)")
     REDIS_LOCKS_ONLY_TESTS=$address_sanitizer_tests \
-        run_tests --scratch-path .build-asan --traits TLS --sanitize=address "${how[@]}"
+        run_tests --scratch-path .build-asan --traits TLS --sanitize=address "${build_system[@]}" "${how[@]}"
 }

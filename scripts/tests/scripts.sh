@@ -73,6 +73,19 @@ check 'as that of redislock' said 'arguments=demo --failover'
 check 'the demonstration starts with servers that are named' answers 0 "$ROOT/scripts/demo" --store postgres://127.0.0.1:1/shop
 check 'and uses them' said 'arguments=demo --port 0 --store postgres://127.0.0.1:1/shop'
 
+unhandled='found 2 file(s) which are unhandled; explicitly declare them as resources or exclude from the target'
+fake swift '[ "$*" = --version ] && echo "Swift version 6.4 (swift-6.4-RELEASE)" && exit' 'echo "arguments: $*"' 'cat >&2 <<END' \
+    "warning: 'tracing': $unhandled" '    /a/.build/checkouts/tracing/Sources/CMakeLists.txt' \
+    "warning: 'ours': $unhandled" '    /a/Sources/notes.txt' '[1/2] Compiling A' \
+    'remark: Incremental compilation has been disabled: it is not compatible with whole module optimization' \
+    'a.swift:1:1: warning: unused' END 'exit 3'
+check 'a failed build ends scripts/demo with its status' answers 3 "$ROOT/scripts/demo"
+check 'the build names its build system' said '--build-system native'
+for text in remark CMakeLists "'tracing'"; do check "the build's output omits $text" lacks "$text"; done
+for text in "'ours': $unhandled" notes.txt '[1/2] Compiling A' 'warning: unused'; do
+    check "the build's output keeps $text" said "$text"
+done
+
 # Builds until it is interrupted; where SIGINT is ignored from the start, sh could not undo it.
 fake swift '[ "$*" = --version ] && echo "Swift version 6.2.1 (swift-6.2.1-RELEASE)" && exit' \
     "exec perl -e '\$SIG{INT} = sub { print \"interrupted\\n\"; exit 130 }; open F, \">$work/building\"; close F; sleep 60'"

@@ -74,7 +74,9 @@ struct MistakeTests {
                 $0.strategy = .atomic
             } _: { service in
                 try await RedisTestServer.blocking { try redis.kill() }
-                #expect(try await service.send(.GET, "/readyz").status == 503)
+                // The probe must not wait for the connect timeout, which is 20 s in these tests.
+                let answer = try await service.send(.GET, "/readyz", within: .seconds(15))
+                #expect(answer.status == 503, "\(answer.text)")
             }
         }
     }

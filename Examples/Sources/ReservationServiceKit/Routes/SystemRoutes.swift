@@ -51,24 +51,26 @@ struct SystemRoutes {
             status: isReady ? .ok : .serviceUnavailable)
     }
 
+    /// Whether `body` succeeds within two seconds. A task group would wait for a body that ignores its cancellation.
     private func check(_ body: @escaping @Sendable () async throws -> Void) async -> Bool {
-        await withTaskGroup(of: Bool.self) { group in
-            group.addTask {
-                do {
-                    try await body()
-                    return true
-                } catch {
-                    return false
-                }
+        let (results, result) = AsyncStream<Bool>.makeStream()
+        let work = Task {
+            do {
+                try await body()
+                result.yield(true)
+            } catch {
+                result.yield(false)
             }
-            group.addTask {
-                try? await Task.sleep(for: .seconds(2))
-                return false
-            }
-            let isGood = await group.next() ?? false
-            group.cancelAll()
-            return isGood
         }
+        let timer = Task {
+            try await Task.sleep(for: .seconds(2))
+            result.yield(false)
+        }
+        defer {
+            work.cancel()
+            timer.cancel()
+        }
+        return await results.first { _ in true } ?? false
     }
 
     /// Where the types of problems lead.

@@ -80,15 +80,17 @@ struct DemoTests {
         }
     #endif
 
-    @Test("shows on nodes that were given to it what it can, and leaves them alone")
+    @Test("takes its locks on the nodes in REDISLOCK_NODES, and leaves them running")
     func givenNodes() async throws {
         try await Quorum.with { quorum in
             let before = quorum.servers.map(\.processIdentifier)
-            let result = try await Tool.run("demo", "--seconds", "3", environment: quorum.environment)
-            #expect(result.status == 0, "\(result.errors)\(result.output)")
-            #expect(result.output.contains("FROZEN"))
-            #expect(result.output.contains("strictly increasing"))
-            #expect(!result.output.contains("KILLS"))
+            let result = try await Tool.run("demo", "--seconds", "3600", environment: quorum.environment) {
+                running, lines in
+                while let line = try await lines.next(), !line.contains("holds the lock") {}
+                try running.send(.interrupt)
+            }
+            #expect(result.status == 130, "\(result.errors)\(result.output)")
+            #expect(try quorum.ask("INFO", "commandstats").allSatisfy { $0.contains("cmdstat_eval") })
             #expect(quorum.servers.map(\.processIdentifier) == before)
             #expect(try quorum.ask("PING") == ["PONG", "PONG", "PONG"])
         }

@@ -146,6 +146,7 @@ struct OperatorTests {
                 #expect(result.output.contains(word), "\(word) in \(result.output)")
             }
             #expect(!result.output.contains("\u{1B}"))
+            #expect(!result.output.contains("KILLS"))
             // What stays is where fencing tokens come from.
             #expect(try server.command("DBSIZE") == "1")
         }

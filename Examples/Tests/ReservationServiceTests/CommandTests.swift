@@ -140,16 +140,24 @@ struct CommandTests {
         private static let otherHost = "localhost"
     #endif
 
-    @Test(
-        "The demonstration sells everything once, has a late write refused, and leaves nothing behind",
-        arguments: ["locked", "atomic"])
-    func demonstration(strategy: String) async throws {
+    @Test("The demonstration sells everything once, and has a late write refused")
+    func demonstration() async throws {
         let result = try await run([
             "demo", "--once", "--host", Self.otherHost, "--port", "0", "--buyers", "80", "--units", "10", "--log-level",
-            "critical", "--strategy", strategy,
+            "critical", "--strategy", "locked",
         ])
         #expect(result.status == .exited(0), "\(result.errors)")
-        #expect(result.output.contains("stale fences refused: 1") == (strategy == "locked"))
+        #expect(result.output.contains("stale fences refused: 1"))
+        #expect(result.output.contains("oversell 0, lost 0, duplicates 0"))
+    }
+
+    @Test("The demonstration pauses no lock holder under a strategy that has none")
+    func demonstrationWithoutLock() async throws {
+        let result = try await run([
+            "demo", "--once", "--port", "0", "--buyers", "2", "--units", "1", "--strategy", "atomic",
+        ])
+        #expect(result.status == .exited(0), "\(result.errors)")
+        #expect(!result.output.contains("stale fences refused: 1"))
         #expect(result.output.contains("oversell 0, lost 0, duplicates 0"))
     }
 

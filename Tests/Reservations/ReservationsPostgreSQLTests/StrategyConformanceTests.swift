@@ -1,0 +1,46 @@
+import ReservationStoreConformance
+import Reservations
+import Testing
+
+/// Each test runs its cases one after the other, so that the shared server has connections for all that run at once.
+@Suite("The PostgreSQL store under each strategy", .timeLimit(.minutes(10)))
+struct StrategyConformanceTests {
+    @Test(
+        "The failure catalogue, for each strategy", .serialized, arguments: StoreConformance.catalogue,
+        TestedStrategy.allCases)
+    func catalogue(check: ConformanceCheck, strategy: TestedStrategy) async {
+        await #expect(throws: Never.self) {
+            try await withRig(strategy) { try await check.run($0) }
+        }
+    }
+
+    @Test(
+        "Group commit, for each strategy", .serialized, arguments: StoreConformance.groupCommitChecks,
+        TestedStrategy.allCases)
+    func groupCommit(check: ConformanceCheck, strategy: TestedStrategy) async {
+        await #expect(throws: Never.self) {
+            try await withRig(strategy) { try await check.run($0) }
+        }
+    }
+
+    @Test(
+        "The best seats and windows of sale, for each strategy", .serialized,
+        arguments: StoreConformance.strategyChecks,
+        TestedStrategy.allCases)
+    func seating(check: ConformanceCheck, strategy: TestedStrategy) async {
+        await #expect(throws: Never.self) {
+            try await withRig(strategy) { try await check.run($0) }
+        }
+    }
+
+    @Test("Random histories", .serialized, arguments: UInt64(1)...3, TestedStrategy.allCases)
+    func histories(seed: UInt64, strategy: TestedStrategy) async {
+        await #expect(throws: Never.self) {
+            try await withRig(strategy) { rig in
+                var rig = rig
+                rig.seed = seed
+                for check in StoreConformance.histories { try await check.run(rig) }
+            }
+        }
+    }
+}

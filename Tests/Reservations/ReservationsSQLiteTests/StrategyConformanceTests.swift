@@ -1,0 +1,40 @@
+import ReservationStoreConformance
+import Reservations
+import Testing
+
+@Suite("The SQLite store under each strategy", .timeLimit(.minutes(5)))
+struct StrategyConformanceTests {
+    @Test("The failure catalogue, for each strategy", arguments: StoreConformance.catalogue, TestedStrategy.allCases)
+    func catalogue(check: ConformanceCheck, strategy: TestedStrategy) async {
+        await #expect(throws: Never.self) {
+            try await withRig(strategy) { try await check.run($0) }
+        }
+    }
+
+    @Test("Group commit, for each strategy", arguments: StoreConformance.groupCommitChecks, TestedStrategy.allCases)
+    func groupCommit(check: ConformanceCheck, strategy: TestedStrategy) async {
+        await #expect(throws: Never.self) {
+            try await withRig(strategy) { try await check.run($0) }
+        }
+    }
+
+    @Test(
+        "The best seats and windows of sale, for each strategy", arguments: StoreConformance.strategyChecks,
+        TestedStrategy.allCases)
+    func seating(check: ConformanceCheck, strategy: TestedStrategy) async {
+        await #expect(throws: Never.self) {
+            try await withRig(strategy) { try await check.run($0) }
+        }
+    }
+
+    @Test("Random histories", arguments: UInt64(1)...3, TestedStrategy.allCases)
+    func histories(seed: UInt64, strategy: TestedStrategy) async {
+        await #expect(throws: Never.self) {
+            try await withRig(strategy) { rig in
+                var rig = rig
+                rig.seed = seed
+                for check in StoreConformance.histories { try await check.run(rig) }
+            }
+        }
+    }
+}

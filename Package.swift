@@ -220,7 +220,11 @@ let package = Package(
     swiftLanguageModes: [.v6]
 )
 
-// Not all tests are wanted under each sanitizer: their names, with commas between. Set by `scripts/test`.
+// scripts/test builds only the tests that it will run. It lists their targets, and the files to leave out as TARGET/PATH.
 if let wanted = Context.environment["REDIS_LOCKS_ONLY_TESTS"]?.split(separator: ",").map(String.init) {
     package.targets.removeAll { $0.type == .test && !wanted.contains($0.name) }
+}
+for file in Context.environment["REDIS_LOCKS_EXCLUDED_FILES"]?.split(separator: ",") ?? [] {
+    let parts = file.split(separator: "/", maxSplits: 1).map(String.init)
+    package.targets.first { $0.name == parts[0] }?.exclude.append(parts[1])
 }

@@ -2,6 +2,34 @@
 # For scripts/test: what its phases need is built once, by one job that runs ahead of them at a lower priority. Tests wait for servers
 # and timers most of the time, and leave it the processors.
 
+# build_tests PACKAGE: builds the tests that the manifest has kept, and only what they depend on.
+build_tests() {
+    if [[ $1 == . ]]; then
+        build "${debug_root[@]}" --product swift-redis-locksPackageTests
+    else
+        build "${debug_examples[@]}" --product redislock-examplesPackageTests
+    fi
+}
+
+build_root_first_tier() (select_first_tier "$library_tests" && build_tests .)
+build_examples_first_tier() (select_first_tier "$examples_tests" && build_tests Examples)
+
+# Areas of one package share a program of tests, so one build has the targets of all chosen areas.
+build_root_unit() {
+    local targets=''
+    if is_chosen locks; then targets+=ReactorTests,RedisLocksTests,RedisLocksTestingTests,HistoryTests,SimulationTests,; fi
+    if is_chosen reservations; then targets+=ReservationsTests,ReservationsSQLiteTests; fi
+    REDIS_LOCKS_ONLY_TESTS=$targets build_tests .
+}
+
+build_examples_unit() {
+    local targets=''
+    if is_chosen cli; then targets+=RedislockTests,; fi
+    if is_chosen service; then targets+=ReservationServiceTests; fi
+    REDIS_LOCKS_ONLY_TESTS=$targets build_tests Examples
+}
+
+build_libraries() { build "${debug_root[@]}"; }
 build_root() { build "${debug_root[@]}" --build-tests; }
 build_benchmarks() { build "${debug_benchmarks[@]}" --build-tests; }
 
@@ -69,7 +97,26 @@ repeat_warnings() {
     done < <(find "$1" -name '*.dia' -exec grep -laF "$ROOT/" {} +)
 }
 
-builds=''
+# run_stage FUNCTION: runs the phases that the function lists. Their builds run ahead of them, in the order in which they are
+# needed. A stage begins when the one before has ended, because it may replace that stage's programs.
+run_stage() {
+    builds=''
+    each_phase "$1" plan_build :
+    each_phase "$1" : plan_build
+    [[ -n $builds || -z $parts ]] || refuse "The parts that you have named test none of these areas:$areas."
+    start_builds
+    each_phase "$1" run_phase :
+    await_all_builds
+    each_phase "$1" : run_phase
+}
+
+# each_phase FUNCTION COMMAND COMMAND: calls the first command with each of the function's phases that may run beside a build,
+# and the second with each phase that depends on real time.
+each_phase() {
+    # shellcheck disable=SC2034 # for the function
+    local phase=$2 timed_phase=$3
+    "$1"
+}
 
 # plan_build AREAS BUILD ...: takes note of what a phase needs.
 plan_build() {

@@ -7,44 +7,40 @@ real_time=InRealTime
 # How many tests run at once. Tests/Support/CTestDefaults has the reason, and the lower limit of a bare `swift test`.
 width=8
 
-# tests_in FOLDER...: a filter for the test targets in these folders of Tests.
-tests_in() {
-    local folder target names=''
-    for folder; do
-        for target in "Tests/$folder"/*Tests; do names+="|${target##*/}"; done
-    done
-    echo "^(${names#|})\."
+# swift_test ARGUMENT...: runs tests that have been built.
+swift_test() {
+    launch_tests swift test --skip-build --disable-xctest "${build_system[@]}" "$@"
 }
 
-# suites_in FOLDER: a filter for the suites in this folder, which are named as their files are.
-suites_in() {
-    local file names=''
-    for file in "$1"/*Tests.swift; do names+="|$(basename -- "$file" .swift)"; done
-    echo "\.(${names#|})/"
-}
+# test_package PACKAGE ARGUMENT...: runs the debug build of a package's tests. On Linux it starts their program itself, because
+# `swift test` would first compile all manifests again, as it does whenever the environment has changed.
+test_package() (
+    cd "$1" || return
+    if [[ $(uname) == Linux ]]; then
+        launch_tests "$debug_folder"/debug/*PackageTests.xctest --testing-library swift-testing "${@:2}"
+    else
+        swift_test --scratch-path "$debug_folder" "${@:2}"
+    fi
+)
 
-# if_chosen AREA FILTER AREA FILTER: one filter for the tests of those areas that are chosen.
-if_chosen() {
-    local filters=''
-    if is_chosen "$1"; then filters+="|$2"; fi
-    if is_chosen "$3"; then filters+="|$4"; fi
-    echo "(${filters#|})"
-}
-
-run_tests() {
+launch_tests() {
     settle_disk
-    limited --signal=INT 1800 env "TMPDIR=$for_tests" "SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH=$width" \
-        swift test --skip-build --disable-xctest "$@"
+    limited --signal=INT 1800 env "TMPDIR=$for_tests" "SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH=$width" "$@"
 }
 
-# patient_tests ARGUMENT...: those that may run beside a build.
+# run_tests PACKAGE ARGUMENT...: also records which tests have run, for check_tiers.
+run_tests() {
+    test_package "$@" --xunit-output "$(mktemp -d "$logs/results.XXXXXX")/tests.xml"
+}
+
+# patient_tests PACKAGE ARGUMENT...: those that may run beside a build.
 patient_tests() {
-    run_tests --skip "$real_time" "$@"
+    run_tests "$@" --skip "$real_time"
 }
 
-# real_time_tests FILTER ARGUMENT...: they wait most of the time, so a few at once leave the machine quiet.
+# real_time_tests PACKAGE FILTER
 real_time_tests() {
-    width=4 run_tests --filter "$1.*$real_time" "${@:2}"
+    run_tests "$1" --filter "$2.*$real_time"
 }
 
 bare_tests() {

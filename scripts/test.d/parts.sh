@@ -13,20 +13,20 @@ part_programs() {
     $timed_phase service examples 'the migration under Alembic' limited 600 scripts/test.d/alembic.sh
     $timed_phase service examples 'the pages in a browser' limited 1200 scripts/test.d/browser.sh
     $timed_phase locks,cli examples 'beside redis-py' limited 900 Tests/Locks/Interop/run
-    $timed_phase locks,cli examples 'rolling restarts' run_tests "${debug_examples[@]}" --filter "^RedislockTests\..*$torture"
+    $timed_phase locks,cli examples 'rolling restarts' run_tests Examples --filter "$rolling_restarts"
 }
 
 part_servers() {
     local server
     for server in redis valkey; do
         $phase locks root "locks on a current $server" \
-            with_current_server $server patient_tests "${debug_root[@]}" --filter "$locks_tests" --skip "$torture"
+            with_current_server $server patient_tests . --filter "$locks_tests" --skip "$torture"
         $timed_phase locks root "locks on a current $server in real time" \
-            with_current_server $server real_time_tests "$locks_tests" "${debug_root[@]}"
+            with_current_server $server real_time_tests . "$locks_tests"
     done
-    $phase reservations root 'the store behind a pooler' run_tests "${debug_root[@]}" --filter "$pooler"
+    $phase reservations root 'the store behind a pooler' run_tests . --filter "$pooler"
     $phase reservations root 'the stores on current databases' with_current_databases \
-        patient_tests "${debug_root[@]}" --filter '^(ReservationsSQLite|ReservationsPostgreSQL|StoredData)Tests\.' --skip "$pooler"
+        patient_tests . --filter '^(ReservationsSQLite|ReservationsPostgreSQL|StoredData)Tests\.' --skip "$pooler"
 }
 
 part_sanitizers() {
@@ -39,7 +39,7 @@ part_sanitizers() {
 part_mutants() {
     $phase locks - 'the model of fencing' limited 600 Tests/Locks/Model/check
     $phase locks simulator 'simulation and mutants' limited 1800 scripts/simulate --check
-    $timed_phase reservations root 'torture of broken stores' run_tests "${debug_root[@]}" --filter "^$torture.*$broken_stores"
+    $timed_phase reservations root 'torture of broken stores' run_tests . --filter "$broken_stores"
 }
 
 part_releases() {
@@ -68,8 +68,7 @@ part_optimized() {
 }
 
 part_harness() {
-    $timed_phase bench harness 'the harness' \
-        run_tests -c release --package-path Benchmarks --scratch-path "$optimized_folder" "${build_system[@]}"
+    $timed_phase bench harness 'the harness' swift_test -c release --package-path Benchmarks --scratch-path "$optimized_folder"
     $timed_phase bench harness 'quick runs of locks' optimized scripts/test.d/bench.sh
     $timed_phase bench harness 'a quick run of reservations' optimized scripts/bench --quick --only lifecycle
 }

@@ -21,7 +21,7 @@ build_thread_sanitizer() {
 }
 
 # --ci leaves these out. The store in memory runs them for each strategy as well, and the databases keep their other checks.
-long_suites='Reservations(SQLite|PostgreSQL)Tests\.ConformanceTests/(catalogue|seating|histories)\('
+long_suites='Reservations(SQLite|PostgreSQL)Tests\.StrategyConformanceTests/(catalogue|seating|histories)\('
 
 thread_sanitizer() {
     local shards=()
@@ -98,5 +98,5 @@ address_sanitizer() {
     is_chosen locks || how+=(--skip "$(tests_in Locks)")
     is_chosen reservations || how+=(--skip "$(tests_in Reservations)")
     REDIS_LOCKS_ONLY_TESTS=$address_sanitizer_tests \
-        run_tests --scratch-path .build-asan --traits TLS --sanitize=address "${build_system[@]}" "${how[@]}"
+        swift_test --scratch-path .build-asan --traits TLS --sanitize=address "${how[@]}"
 }

@@ -12,10 +12,14 @@ explain() { cat "$work/out" >&2; }
 
 mkdir -p "$work"/{bin,scripts/{tests,test.d},Examples,Benchmarks}
 mkdir -p "$work"/Tests/{Compatibility/Released,Manual,Locks/{ATests,Interop,Model},Support/BTests,Reservations/CTests}
+mkdir -p "$work"/{,Examples/,Benchmarks/}.build{,-debug}/debug "$work/Examples/Tests/RedislockTests"
+touch "$work"/Tests/Locks/ATests/{Short,Long}Tests.swift
+printf '%s\n' '# A comment.' Tests/Locks/ATests/ShortTests.swift Tests/Reservations/CTests Examples/Tests/RedislockTests \
+    >"$work/Tests/first-tier.txt"
 cp "$ROOT"/scripts/{test,demo,lib.sh} "$work/scripts"
 cp -R "$ROOT/.ci" "$work"
 unset REDIS_LOCKS_INCREMENTAL NEWER_DATABASES
-cp "$ROOT"/scripts/test.d/{phases,builds,commands,sanitizers,tiers,parts,current-servers}.sh "$work/scripts/test.d"
+cp "$ROOT"/scripts/test.d/{phases,builds,selection,commands,sanitizers,tiers,parts,current-servers}.sh "$work/scripts/test.d"
 printf '%s\n' '0.1.0 a' '0.2.0 b' >"$work/Tests/Compatibility/Released/releases.txt"
 cat >>"$work/scripts/test.d/sanitizers.sh" <<'FAKE'
 build_thread_sanitizer() { swift build --sanitize=thread; }
@@ -27,10 +31,15 @@ printf '%s\n' 'require_packages() { echo "require $*" >>"$ROOT/calls"; }' 'settl
 cat >"$work/bin/swift" <<'FAKE'
 #!/bin/sh
 [ "$1" = --version ] && echo 'Swift version 6.3.1' && exit
-call="${0##*/} $*"
+call="${0##*/} $*${REDIS_LOCKS_EXCLUDED_FILES:+ without $REDIS_LOCKS_EXCLUDED_FILES}"
+call="$call${REDIS_LOCKS_ONLY_TESTS:+ only $REDIS_LOCKS_ONLY_TESTS}"
 echo "$call [$REDISLOCK_NODES ${PGSSLMODE-}]" >>"$ROOT/calls"
 case $call in *"${CALL:-no call}"*) echo "$SAYS" && exit "$ENDS" ;; esac
-case $call in *--show-bin-path*) echo "$ROOT/bin" ;; esac
+case $call in
+    *--show-bin-path*) echo "$ROOT/bin" ;;
+    *--list-tests*) printf '%s\n' 'ATests.Outer/Inner/one(a:)' 'ATests.ProviderTests/contract()' "${UNRUN_TEST-}" ;;
+    *--xunit-output*) echo '<testcase classname="ATests.Outer.Inner" name="one(a:)" />' >"${call##*--xunit-output }" ;;
+esac
 FAKE
 cat >"$work/bin/micromamba" <<'FAKE'
 #!/bin/sh
@@ -41,7 +50,8 @@ FAKE
 chmod +x "$work"/bin/*
 for script in scripts/{check,lint,check-readme,check-docs,simulate,tests/{some,released-flags}.sh,test.d/{alembic,browser,openapi,bench}.sh} \
     scripts/{torture,torture-reservations,chaos-service,bench} Tests/Compatibility/{api,mixed-fleet,install} \
-    Tests/Locks/{Interop/run,Model/check} Tests/Manual/run-readme bin/{redislock,reservation-service}; do
+    Tests/Locks/{Interop/run,Model/check} Tests/Manual/run-readme bin/{redislock,reservation-service} \
+    {.,Examples,Benchmarks}/.build{,-debug}/debug/PackageTests.xctest; do
     cp "$work/bin/swift" "$work/$script"
 done
 
@@ -57,23 +67,31 @@ called() { grep -qF -- "$1" "$work/calls"; }
 spared() { ! called "$1"; }
 
 REDISLOCK_NODES=exported PGSSLMODE=require check 'without an area it runs' answers 0
-for call in '^(ATests|BTests)' '^(CTests)' RedislockTests check-docs; do check "with $call" called "$call"; done
+for call in '^(ATests|BTests)' '^(CTests)' RedislockTests; do check "with $call" called "$call"; done
+check 'the first tier builds only its own targets and files' called 'without ATests/LongTests.swift, only ATests,CTests, ['
 ci=(simulate some.sh sanitize=thread 'mixed-fleet --shop' 'mixed-fleet  [' chaos-service '--filter ^TortureTests'
-    'check  [' 'lint  [' shellcheck luacheck 'demo --port 0 --once')
+    check-docs check-readme 'api Reservations' released-flags.sh 'check  [' 'lint  [' shellcheck luacheck 'demo --port 0 --once')
 full=('--traits TLS' sanitize=address 'mixed-fleet 0.1.0 [' 'mixed-fleet 0.1.0 --shop' 'simulate --check [' '-c release' 'install  [' 'torture --failovers'
     '--filter \.ProviderTests' run-readme alembic.sh browser.sh openapi.sh chromium Benchmarks valkey-server 'swift test [')
 for call in "${ci[@]}" "${full[@]}"; do check "and without $call" spared "$call"; done
-check 'tests get a closed port for an exported server' called 'TortureTests[./] [redis://127.0.0.1:1 ]'
+check 'tests get a closed port for an exported server' called 'tests.xml [redis://127.0.0.1:1 ]'
 check 'the time of a build is printed' said ' s  build examples'
-check 'and that of a phase' said ' s  Examples'
+check 'and that of a phase' said ' s  the programs'
 first_builds=$(grep '^swift build' "$work/calls")
+# Builds run beside the tests, so the order of the calls varies.
+test_calls() { grep -E '^(swift|PackageTests)' "$work/calls" | sed 's/ --xunit-output .*//'; }
+first_tier=$(test_calls | sort)
 check 'the first tier compiles whole modules' test "$(grep -c whole-module <<<"$first_builds")" -eq 2
 
 : >"$work/calls"
 check '.ci/run runs' env "PATH=$work/bin:$PATH" "$work/.ci/run" >"$work/out"
-while IFS= read -r call; do check '.ci/run builds as the first tier does' called "$call"; done <<<"$first_builds"
+check '.ci/run begins with exactly the builds and tests of the first tier' \
+    test "$(test_calls | awk 'NR <= 4' | sort)" = "$first_tier"
+check '.ci/run does not repeat the tests of the first tier' \
+    called '--skip ^RedislockTests\.|^ATests\..*/(ShortTests.swift):|^CTests\.|Torture'
 call=$(grep Examples <<<"$first_builds")
-check 'scripts/demo builds as the first tier does' called "${call% --build-tests*} --product reservation-service"
+call=${call#swift build }
+check 'scripts/demo builds as the first tier does' called "${call% --product*} --product reservation-service"
 for call in RedislockTests "${ci[@]}"; do check "with $call" called "$call"; done
 for call in "${full[@]}"; do check "and without $call" spared "$call"; done
 phases() { sed -n '/^== Times/,$d; s/^== //p' "$work/out"; }
@@ -95,28 +113,41 @@ check '--full runs' answers 0 --full
 for call in "${ci[@]}" "${full[@]}"; do check "with $call" called "$call"; done
 check 'the nightly jobs together run each phase of --full once' test "$(phases | sort)" = "$(sort "$work/phases")"
 check 'tests in real time come after the last build' \
-    awk '/--filter [^ ]*InRealTime/ { began = 1 } began && /^swift build|--build/ && !/Examples\/.build-debug/ { late = 1 }
+    awk '/--filter [^ ]*InRealTime/ { began = 1 } began && /^swift build|--build / && !/Examples\/.build-debug/ { late = 1 }
         END { exit late || !began }' "$work/calls"
 
 check 'an area runs with --ci' answers 0 service --ci
 check 'with its own phases' called chaos-service
 for call in simulate sanitize mixed-fleet Benchmarks; do check "and without $call" spared "$call"; done
 check '--unit runs' answers 0 locks --unit
-check 'with the tests that need no server' called '^(RedisLocks|'
-for call in ATests 'check  [' 'lint  [' Examples -Xswiftc .build-debug; do check "and without $call" spared "$call"; done
+check 'with the tests that need no server' called 'only ReactorTests,RedisLocksTests,'
+for call in ReservationsTests --build-tests 'check  [' 'lint  [' Examples -Xswiftc .build-debug; do check "and without $call" spared "$call"; done
 check 'two tiers are refused' answers 64 --ci --full
 
 check 'two areas run' answers 0 reservations docs
-check 'with their tests' called '^(CTests)'
+for call in '^(CTests)' check-docs; do check "with $call" called "$call"; done
 for call in ATests Examples Benchmarks simulate some.sh; do check "and without $call" spared "$call"; done
-check 'and what both need is built once' test "$(grep -c '^swift build' "$work/calls")" -eq 1
+check 'the library has tests in two areas' answers 0 locks reservations
+check 'one build serves both areas of the library' test "$(grep -c '^swift build' "$work/calls")" -eq 1
+
+UNRUN_TEST='CTests.Other/two()' check 'a test that no phase runs fails --ci' answers 1 --ci
+check 'the test that no phase runs is named' said 'CTests.Other/two()'
+UNRUN_TEST='CTests.Other/two()' check "a test of another area does not fail an area's --ci" answers 0 locks --ci
+echo '@Test func three() {}' >"$work/Tests/Support/BTests/Three.swift"
+check 'a test in a folder that is no target fails --ci' answers 1 --ci
+check 'the file that is in no target is named' said Tests/Support/BTests/Three.swift
+rm "$work/Tests/Support/BTests/Three.swift"
+mv "$work"/Tests/Locks/ATests/{Short,Renamed}Tests.swift
+check 'a missing file of the first tier fails it' answers 1 locks
+check 'the missing file of the first tier is named' said 'names Tests/Locks/ATests/ShortTests.swift, which does not exist'
+mv "$work"/Tests/Locks/ATests/{Renamed,Short}Tests.swift
 
 CALL=ATests SAYS='✘ Test one failed after 1 s' ENDS=1 check 'a failed test fails it' answers 1 locks --ci
-check 'its phase is named' said 'Failed: locks'
+check 'its phase is named' said 'Failed: the library'
 check 'and later phases run' called 'simulate --check'
 CALL=ATests SAYS=$'◇ Test case passing 1 argument x → "a\nnoise" to one started.\n✘ Test one recorded an issue: why\ndetail' ENDS=1 \
     check 'a recorded issue fails it' answers 1 locks
-check 'and is repeated at the end' said 'locks: ✘ Test one recorded an issue: why'
+check 'and is repeated at the end' said 'the library: ✘ Test one recorded an issue: why'
 check 'its details are shown' said detail
 check 'but not the arguments of other tests' test "$(grep -c noise "$work/out")" -eq 0
 CALL=sanitize=thread\ --skip SAYS='SUMMARY: ThreadSanitizer: data race' ENDS=66 check 'a data race fails it' answers 1 locks --ci
@@ -124,7 +155,7 @@ check 'and is repeated, too' said 'thread sanitizer: SUMMARY: ThreadSanitizer: d
 CALL="build --scratch-path $(cd "$work" && pwd -P)/.build-debug " SAYS='a.swift:1:1: error: wrong' ENDS=1 \
     check 'a failed build fails it' answers 1 docs bench
 check 'with its errors' said 'error: wrong'
-check 'and other packages are tested' grep -q '^swift test.*Benchmarks' "$work/calls"
+check 'and other packages are tested' called PackageTests.xctest
 CALL=ATests SAYS='✔ Test run with 0 tests passed' ENDS=0 check 'a filter that finds no test fails it' answers 1 locks
 CALL=check-docs SAYS='It needs the history.' ENDS=77 check 'what cannot run in this copy does not' answers 0 docs
 check 'but says so' said 'It needs the history.'
@@ -138,7 +169,6 @@ CALL=check-readme SAYS=$warning ENDS=0 check 'a warning in the manual does not f
 check "the first tier prints the manual's warning" said "$warning"
 CALL='swift build' SAYS=$warning ENDS=0 check 'a warning fails --ci' answers 1 docs --ci
 CALL='swift build' SAYS=$warning ENDS=0 check 'a warning of a bare build fails its part' answers 1 --part swiftpm
-mkdir "$work/.build-debug"
 touch -t 200001010000 "$work/a.swift"
 printf 'DIAG\0%s\0' "$(cd "$work" && pwd -P)/a.swift" >"$work/.build-debug/a.dia"
 check 'after a build that has warned' answers 0 docs --ci

@@ -161,13 +161,6 @@ struct Ambiguity: Sendable, CustomTestStringConvertible {
 }
 
 extension RedisLocks.Configuration {
-    /// For tests in which a request must time out.
-    static var fourSecondsPerRequest: RedisLocks.Configuration {
-        var configuration = RedisLocks.Configuration.patient
-        configuration.nodeTimeout = .seconds(4)
-        return configuration
-    }
-
     /// Longer than a connection may owe an answer: the timeout and its end fall on one instant.
     static var sixSecondsPerRequest: RedisLocks.Configuration {
         var configuration = RedisLocks.Configuration.patient

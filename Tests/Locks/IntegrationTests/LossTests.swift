@@ -238,14 +238,6 @@ struct LossTests {
     }
 }
 
-/// Waits for the next renewal, which an early warning may precede; false when the lease ends before.
-func isRenewed(_ events: AsyncStream<LeaseEvent>) async -> Bool {
-    for await event in events {
-        if case .renewed = event { return true }
-    }
-    return false
-}
-
 /// Has the thread as a computation would, and leaves the processor to others.
 private func keepThread() { usleep(2_000) }  // sleep: a thread that is not to be had is the subject
 

@@ -35,6 +35,23 @@ final class VisitLog: Sendable {
     var tokens: [Int64] { fields.withLock { $0.tokens } }
 }
 
+/// Waits for the next renewal, which an early warning may precede; false when the lease ends before.
+func isRenewed(_ events: AsyncStream<LeaseEvent>) async -> Bool {
+    for await event in events {
+        if case .renewed = event { return true }
+    }
+    return false
+}
+
+extension RedisLocks.Configuration {
+    /// For tests in which a request must time out.
+    static var fourSecondsPerRequest: RedisLocks.Configuration {
+        var configuration = RedisLocks.Configuration.patient
+        configuration.nodeTimeout = .seconds(4)
+        return configuration
+    }
+}
+
 extension RedisLocks {
     /// Waits for the lock again and again, each time for `patience`.
     func acquire(_ name: String, eachTimeFor patience: Duration) async throws -> Lease {

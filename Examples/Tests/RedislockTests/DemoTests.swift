@@ -87,10 +87,12 @@ struct DemoTests {
             let result = try await Tool.run("demo", "--seconds", "3600", environment: quorum.environment) {
                 running, lines in
                 while let line = try await lines.next(), !line.contains("holds the lock") {}
+                try await waitUntil("each node has run a script") {
+                    try quorum.ask("INFO", "commandstats").allSatisfy { $0.contains("cmdstat_eval") }
+                }
                 try running.send(.interrupt)
             }
             #expect(result.status == 130, "\(result.errors)\(result.output)")
-            #expect(try quorum.ask("INFO", "commandstats").allSatisfy { $0.contains("cmdstat_eval") })
             #expect(quorum.servers.map(\.processIdentifier) == before)
             #expect(try quorum.ask("PING") == ["PONG", "PONG", "PONG"])
         }

@@ -1,4 +1,4 @@
-# shellcheck shell=bash disable=SC2154 # the variables are those of phases.sh and tiers.sh
+# shellcheck shell=bash disable=SC2154 # the variables are those of phases.sh, sanitizers.sh and tiers.sh
 # For scripts/test: which tests belong to an area and to the first tier, and the check that no test is in no tier.
 
 # tests_in FOLDER...: a filter for the test targets in these folders of Tests.
@@ -73,7 +73,7 @@ check_tiers() {
     test_package "$1" --list-tests | grep -E '^[A-Za-z]+Tests\.' | sort -u >"$logs/listed"
     missed=$(
         sed -n 's|.*<testcase classname="\([^"]*\)" name="\([^"]*\)".*|\1/\2|p' "$logs"/results.*/* |
-            awk 'NR == FNR { ran[comparable($0)]; next } !(comparable($0) in ran)
+            awk 'FILENAME != ARGV[2] { ran[comparable($0)]; next } !(comparable($0) in ran)
                 # Lists and results separate the names of suites differently.
                 function comparable(id) { gsub("/", ".", id); return id }' - "$logs/listed" |
             grep -E -- "$2" | grep -vE -- "$only_in_full"
@@ -81,6 +81,8 @@ check_tiers() {
         for file in $(test_files "$1"); do
             target=$(target_folders <<<"$file")
             grep -q "^${target##*/}\." "$logs/listed" || echo "$file"
+            # Only the address sanitizer's build has the trait TLS.
+            if grep -q '#if TLS' "$file" && [[ ,$address_sanitizer_tests, != *,${target##*/},* ]]; then echo "$file"; fi
         done
     )
     [[ -n $missed ]] || return 0

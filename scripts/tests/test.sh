@@ -132,11 +132,15 @@ check 'one build serves both areas of the library' test "$(grep -c '^swift build
 
 UNRUN_TEST='CTests.Other/two()' check 'a test that no phase runs fails --ci' answers 1 --ci
 check 'the test that no phase runs is named' said 'CTests.Other/two()'
+CALL=--xunit-output SAYS='' ENDS=0 check 'phases that record no results fail --ci' answers 1 locks --ci
 UNRUN_TEST='CTests.Other/two()' check "a test of another area does not fail an area's --ci" answers 0 locks --ci
 echo '@Test func three() {}' >"$work/Tests/Support/BTests/Three.swift"
 check 'a test in a folder that is no target fails --ci' answers 1 --ci
 check 'the file that is in no target is named' said Tests/Support/BTests/Three.swift
 rm "$work/Tests/Support/BTests/Three.swift"
+printf '%s\n' '#if TLS' '@Test func four() {}' >"$work/Tests/Locks/ATests/Four.swift"
+check 'a test of TLS in a target that is never built with TLS fails --ci' answers 1 locks --ci
+rm "$work/Tests/Locks/ATests/Four.swift"
 mv "$work"/Tests/Locks/ATests/{Short,Renamed}Tests.swift
 check 'a missing file of the first tier fails it' answers 1 locks
 check 'the missing file of the first tier is named' said 'names Tests/Locks/ATests/ShortTests.swift, which does not exist'

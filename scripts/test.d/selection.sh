@@ -70,7 +70,8 @@ first_tier_tests() {
 # check_tiers PACKAGE FILTER: fails if a test that matches has not run, unless it is one of those that only --full runs.
 check_tiers() {
     local file target missed
-    test_package "$1" --list-tests | grep -E '^[A-Za-z]+Tests\.' | sort -u >"$logs/listed"
+    # The list adds the file and the line to a name that two modules have.
+    test_package "$1" --list-tests | grep -E '^[A-Za-z]+Tests\.' | sed 's|/[^/]*\.swift:[0-9:]*$||' >"$logs/listed"
     missed=$(
         sed -n 's|.*<testcase classname="\([^"]*\)" name="\([^"]*\)".*|\1/\2|p' "$logs"/results.*/* |
             awk 'FILENAME != ARGV[2] { ran[comparable($0)]; next } !(comparable($0) in ran)

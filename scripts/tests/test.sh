@@ -37,7 +37,7 @@ echo "$call [$REDISLOCK_NODES ${PGSSLMODE-}]" >>"$ROOT/calls"
 case $call in *"${CALL:-no call}"*) echo "$SAYS" && exit "$ENDS" ;; esac
 case $call in
     *--show-bin-path*) echo "$ROOT/bin" ;;
-    *--list-tests*) printf '%s\n' 'ATests.Outer/Inner/one(a:)' 'ATests.ProviderTests/contract()' "${UNRUN_TEST-}" ;;
+    *--list-tests*) printf '%s\n' 'ATests.Outer/Inner/one(a:)/One.swift:1:2' 'ATests.ProviderTests/contract()' "${UNRUN_TEST-}" ;;
     *--xunit-output*) echo '<testcase classname="ATests.Outer.Inner" name="one(a:)" />' >"${call##*--xunit-output }" ;;
 esac
 FAKE

@@ -162,11 +162,14 @@ struct ConnectionLifeTests {
         try await RedisTestServer.with { server in
             try await withClient(server.url) { client in
                 for _ in 0..<10 { _ = try await client.command("PING") }
-                // One turn more, so that the last reply's own turn is over.
-                await client.reactor.perform {}
-                let before = client.reactor.wakeUpCount
-                try await Task.sleep(for: .milliseconds(300))  // sleep: an interval of real time is the subject
-                #expect(client.reactor.wakeUpCount - before <= 1)
+                // The last command's deadline still wakes the reactor. A connection that polls is never quiet.
+                await #expect(throws: Never.self) {
+                    try await waitUntil("300 ms pass without a wake-up") {
+                        let before = client.reactor.wakeUpCount
+                        try await Task.sleep(for: .milliseconds(300))  // sleep: that nothing happens is the subject
+                        return client.reactor.wakeUpCount == before
+                    }
+                }
             }
         }
     }

@@ -128,11 +128,14 @@ struct LoadTests {
         try await withLocks { _, locks in
             try await locks.withLock("x") { _ in }
             let reactor = locks.engine.runtime.reactor
-            try await Task.sleep(for: .milliseconds(200))  // sleep: that nothing happens is the subject
-            let before = reactor.wakeUpCount
-            try await Task.sleep(for: .seconds(1))  // sleep: as above
-            // The deadline of the last command may pass meanwhile; nothing else is left.
-            #expect(reactor.wakeUpCount - before <= 1)
+            // The last command's deadline still wakes the reactor. A client that polls never has a quiet second.
+            await #expect(throws: Never.self) {
+                try await waitUntil("a second passes without a wake-up") {
+                    let before = reactor.wakeUpCount
+                    try await Task.sleep(for: .seconds(1))  // sleep: that nothing happens is the subject
+                    return reactor.wakeUpCount == before
+                }
+            }
         }
     }
 }

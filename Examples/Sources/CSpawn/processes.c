@@ -26,10 +26,15 @@
 
 pid_t cspawn_ended_child(void) {
     siginfo_t info;
-    while (waitid(P_ALL, 0, &info, WEXITED | WNOWAIT) != 0) {
-        if (errno != EINTR) return -1;
+    for (;;) {
+        if (waitid(P_ALL, 0, &info, WEXITED | WNOWAIT) != 0) {
+            if (errno == EINTR) continue;
+            return -1;
+        }
+        if (info.si_code == CLD_EXITED || info.si_code == CLD_KILLED || info.si_code == CLD_DUMPED) return info.si_pid;
+        // macOS also reports a stopped child. Consume that report, or the next call would return it again.
+        (void)waitid(P_PID, (id_t)info.si_pid, &info, WSTOPPED | WCONTINUED | WNOHANG);
     }
-    return info.si_pid;
 }
 
 #ifdef __linux__

@@ -131,7 +131,7 @@ struct RunCommand: Operation {
     /// The shortest default.
     private static let usualTTL: Duration = .seconds(10)
 
-    /// After a planned failover with one replica, no renewal is confirmed for over 10 s. A lease survives two thirds of its ttl.
+    /// After a planned failover with one replica, no renewal is confirmed for over 10 s. A lease survives half of its ttl.
     private func defaultTTL(on nodes: NodeSet) -> Duration {
         guard nodes.hasFailoverGuard else { return Self.usualTTL }
         let room = fleet.maximumTTL - min(grace, fleet.maximumTTL / 2)

@@ -49,7 +49,7 @@ struct PeriodicRunTests {
                 _ = try await lines.next()
                 try running.send(.terminate)
             }
-            #expect(ended.status == 0, "\(ended)")
+            #expect(ended.status == 0 && ended.errors.contains("the run of job is still due"), "\(ended)")
             #expect(try await job.run(options.joined(separator: " "), "echo ran").output == "ran\n")
         }
     }

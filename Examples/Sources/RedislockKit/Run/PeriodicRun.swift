@@ -10,7 +10,7 @@ package struct PeriodicRun: Sendable {
     }
 
     private let schedule: Schedule
-    private let guarantee: RunGuarantee
+    let guarantee: RunGuarantee
     private let wait: Duration
 
     package init(_ schedule: Schedule, guarantee: RunGuarantee, wait: Duration) {

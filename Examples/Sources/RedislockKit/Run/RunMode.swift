@@ -7,6 +7,10 @@ package enum RunMode: Sendable {
     case once(PeriodicRun)
     case resume(LockHandle, wait: Duration)
 
+    var isUntilDone: Bool {
+        if case .once(let run) = self { run.guarantee == .untilDone } else { false }
+    }
+
     /// Tells `answer` once what came of it. May return only when the grant has been released.
     func acquire(
         _ key: String, from locks: RedisLocks, logger: Logger, answer: @Sendable (Result<Grant, Failure>) -> Void

@@ -154,6 +154,11 @@ package final class RunSession: Sendable {
                         let loss = grant?.lease.loss
                         // A command that was told to end may exit with 0 halfway.
                         let isDone = outcome == .ended(.exited(0)) && !machine.isToldToEnd
+                        if outcome == .ended(.exited(0)), !isDone, request.mode.isUntilDone {
+                            BackgroundLog.complain(
+                                "the run of \(request.key) is still due, because a signal asked the command to end; "
+                                    + "let the command exit with an error then, so that your scheduler repeats it")
+                        }
                         let notReleased = await release(grant, isDone: isDone)
                         group.cancelAll()
                         // What is lost when all is done, as at the end of the longest hold, costs nothing.

@@ -24,6 +24,7 @@ public var accounts: Accounts { fatalError() }
 
 public struct Accounts: Sendable {
     public func withdraw(_ amount: Int, from account: Int, fence: Int64) async throws -> Int { fatalError() }
+    public func transfer(_ amount: Int, from payer: Int, to payee: Int, fence: Int64) async throws {}
     public func fence(of account: Int) async throws -> Int64 { fatalError() }
 }
 

@@ -66,9 +66,7 @@ extension RedisLocks {
         isolation: isolated (any Actor)? = #isolation,
         _ body: nonisolated(nonsending) (Lease) async throws -> Result
     ) async throws -> Result? {
-        let request = try client.request([name], as: mode, ttl: ttl, wait: .zero, hasBody: true)
-        return try await LeaseScope(client: client, request: request, mode: release, mayBeHeld: true)
-            .runIfGranted(isolation: isolation, body)
+        try await withLockIfAvailable(name, as: mode, ttl: ttl, wait: .zero, release: release, body)
     }
 
     /// Waits for a lock in the given mode, and returns a lease that you release yourself.
@@ -114,6 +112,67 @@ extension RedisLocks {
         try await client.acquireIfAvailable([name], as: mode, ttl: ttl)
     }
 
+    /// Waits for a lock and runs `body` under it, or returns `nil` if somebody else holds it for the whole wait.
+    ///
+    /// ```swift
+    /// let report = try await locks.withLockIfAvailable("job:import", wait: .seconds(5)) { _ in "done" }
+    /// print(report ?? "The job is running elsewhere")
+    /// ```
+    ///
+    /// If the servers are failing when the wait ends, the method throws, because nobody may be doing the work. The lock
+    /// also counts as held while an earlier task of this process waits for it, even as one of several names.
+    ///
+    /// - Parameters:
+    ///   - name: the name of the lock.
+    ///   - mode: the ``LockMode`` in which to hold the lock. The default is the plain lock.
+    ///   - ttl: how long the lock stays taken if this process crashes. If it is `nil`, ``Configuration/ttl`` applies.
+    ///   - wait: how long to wait for the lock, or for servers that fail.
+    ///   - release: whether to wait for the servers to confirm the release. See ``ReleaseMode``.
+    ///   - isolation: the caller's actor, on which `body` runs.
+    ///   - body: the work to do while you hold the lock. It receives the lease.
+    /// - Returns: the value that `body` returns, or `nil` if the lock stayed taken and `body` has not run.
+    /// - Throws: the errors of ``withLock(_:as:ttl:wait:release:onPosition:isolation:_:)``, except that a taken lock
+    ///   does not cause ``LockError/Code/waitTimedOut``.
+    @discardableResult
+    public func withLockIfAvailable<Result>(
+        _ name: String,
+        as mode: LockMode = .exclusive,
+        ttl: Duration? = nil,
+        wait: Wait,
+        release: ReleaseMode = .confirmed,
+        isolation: isolated (any Actor)? = #isolation,
+        _ body: nonisolated(nonsending) (Lease) async throws -> Result
+    ) async throws -> Result? {
+        let request: LockRequest = try client.request([name], as: mode, ttl: ttl, wait: wait, hasBody: true)
+        return try await LeaseScope(client: client, request: request, mode: release, mayBeHeld: true)
+            .runIfGranted(isolation: isolation, body)
+    }
+
+    /// Waits for a lock and returns its lease, or returns `nil` if somebody else holds it for the whole wait.
+    ///
+    /// ```swift
+    /// if let lease = try await locks.acquireIfAvailable("job:import", wait: .seconds(5)) {
+    ///     try await save(fence: lease.fencingToken)
+    ///     try await lease.release()
+    /// }
+    /// ```
+    ///
+    /// ``withLockIfAvailable(_:as:ttl:wait:release:isolation:_:)`` explains when a lock counts as held.
+    ///
+    /// - Parameters:
+    ///   - name: the name of the lock.
+    ///   - mode: the ``LockMode`` in which to hold the lock. The default is the plain lock.
+    ///   - ttl: how long the lock stays taken if this process crashes. If it is `nil`, ``Configuration/ttl`` applies.
+    ///   - wait: how long to wait for the lock, or for servers that fail.
+    /// - Returns: the lease, or `nil` if the lock stayed taken.
+    /// - Throws: ``LockError/Code/quorumUnreachable`` if the servers are failing when the wait ends, or any other error
+    ///   of ``acquire(_:as:ttl:wait:onPosition:)`` except ``LockError/Code/waitTimedOut``.
+    public func acquireIfAvailable(
+        _ name: String, as mode: LockMode = .exclusive, ttl: Duration? = nil, wait: Wait
+    ) async throws(LockError) -> Lease? {
+        try await client.acquireIfAvailable([name], as: mode, ttl: ttl, wait: wait)
+    }
+
     // MARK: Detached locks
 
     /// Resumes a lock that was detached with ``Lease/detach()``, and returns a new lease on it.
@@ -125,7 +184,7 @@ extension RedisLocks {
     /// ```
     ///
     /// A handle works only once. To give a detached lock more time, resume it and detach it again, which gives you a
-    /// new handle.
+    /// new handle. The new `ttl` replaces the lock's remaining time, even if it is shorter.
     ///
     /// This method makes one attempt. To keep trying while the servers fail, use ``acquire(_:resuming:ttl:wait:)``.
     /// After a retryable error, you can try the same handle again. But a call that fails or is cancelled halfway
@@ -289,21 +348,26 @@ extension RedisLocks {
     /// while true {
     ///     do {
     ///         try await locks.withLeadership("indexer", metadata: "10.0.0.7:8080") { lease in
-    ///             while true {
-    ///                 try await save(fence: lease.fencingToken)
-    ///                 try await Task.sleep(for: .seconds(1))  // Throws when the leadership is lost.
+    ///             do {
+    ///                 while true {
+    ///                     try await save(fence: lease.fencingToken)
+    ///                     try await Task.sleep(for: .seconds(1))  // Throws when the lease is lost.
+    ///                 }
+    ///             } catch let stale as StaleFence {
+    ///                 logger.warning("Resigning: \(stale)")
+    ///                 if let seen = stale.seen { await lease.raiseTokens(above: seen) }
     ///             }
     ///         }
-    ///     } catch let error as LockError where error.code.leaseLossReason != nil || error.isRetryable {
+    ///     } catch let error as LockError where error.isLeaseLost || error.isRetryable {
     ///         logger.warning("Standing for election again: \(error)")
-    ///         try await Task.sleep(for: .seconds(1))
     ///     }
+    ///     try await Task.sleep(for: .seconds(1))
     /// }
     /// ```
     ///
     /// The loop needs both conditions, because ``LockError/isRetryable`` is `false` for a lost lease. Any other error
-    /// ends it, including the cancellation of its task and the shutdown of the client. If your body throws
-    /// ``StaleFence``, catch that as well, because the next leader may write before this one has noticed its loss.
+    /// ends it, including the cancellation of its task and the shutdown of the client. A leader whose write
+    /// is refused resigns. It calls ``Lease/raiseTokens(above:)`` first, or the next leader might be refused, too.
     ///
     /// This method is `withLock` in the mode ``LockMode/leader(metadata:)``. The lease's fencing token identifies the
     /// leader's term, and ``Configuration/maximumHold`` does not limit how long the term lasts.
@@ -356,14 +420,20 @@ extension RedisLocks {
     /// while !Task.isShuttingDownGracefully {
     ///     do {
     ///         try await locks.withLeadershipUnlessShuttingDown("indexer") { lease in
-    ///             while !Task.isShuttingDownGracefully {
-    ///                 try await save(fence: lease.fencingToken)
-    ///                 try await Task.sleep(for: .seconds(1))  // Throws when the leadership is lost.
+    ///             do {
+    ///                 while !Task.isShuttingDownGracefully {
+    ///                     try await save(fence: lease.fencingToken)
+    ///                     try await Task.sleep(for: .seconds(1))  // Throws when the lease is lost.
+    ///                 }
+    ///             } catch let stale as StaleFence {
+    ///                 logger.warning("Resigning: \(stale)")
+    ///                 if let seen = stale.seen { await lease.raiseTokens(above: seen) }
     ///             }
     ///         }
-    ///     } catch let error as LockError where error.code.leaseLossReason != nil || error.isRetryable {
-    ///         try await Task.sleep(for: .seconds(1))  // Then stand for election again.
+    ///     } catch let error as LockError where error.isLeaseLost || error.isRetryable {
+    ///         logger.warning("Standing for election again: \(error)")
     ///     }
+    ///     if !Task.isShuttingDownGracefully { try await Task.sleep(for: .seconds(1)) }
     /// }
     /// ```
     ///
@@ -451,7 +521,8 @@ extension RedisLocks {
     ///   - guarantee: whether another caller repeats a run that has failed.
     ///   - ttl: how long the lock stays taken if this process crashes. If it is `nil`, ``Configuration/ttl`` applies.
     ///   - wait: how long to wait for the lock. If it is `nil`, the call waits for up to one period with
-    ///     ``RunGuarantee/untilDone``, and does not wait otherwise.
+    ///     ``RunGuarantee/untilDone``. Otherwise it waits for servers that fail, as a lock with
+    ///     ``Configuration/wait`` does, but not for a holder. Only after such a failure does it give a holder up to 2 s.
     ///   - isolation: the caller's actor, on which `body` runs.
     ///   - body: the job. It receives the lease.
     /// - Returns: a ``RunOutcome`` with the value that `body` returns, or with the reason why `body` has not run.
@@ -491,7 +562,8 @@ extension RedisLocks {
     ///   - guarantee: whether another caller repeats a run that has failed.
     ///   - ttl: how long the lock stays taken if this process crashes. If it is `nil`, ``Configuration/ttl`` applies.
     ///   - wait: how long to wait for the lock. If it is `nil`, the call waits for up to one day with
-    ///     ``RunGuarantee/untilDone``, and does not wait otherwise.
+    ///     ``RunGuarantee/untilDone``. Otherwise it waits for servers that fail, as a lock with
+    ///     ``Configuration/wait`` does, but not for a holder. Only after such a failure does it give a holder up to 2 s.
     ///   - isolation: the caller's actor, on which `body` runs.
     ///   - body: the job. It receives the lease.
     /// - Returns: a ``RunOutcome`` with the value that `body` returns, or with the reason why `body` has not run.

@@ -148,6 +148,30 @@ public struct Lease: Sendable {
         return nil
     }
 
+    /// Makes the servers issue tokens above a fence in your store, after that fence has refused this lease's token.
+    ///
+    /// ```swift
+    /// let lease = try await locks.acquire("seat:A12")
+    /// do {
+    ///     try await save(fence: lease.fencingToken)
+    /// } catch let stale as StaleFence {
+    ///     if let seen = stale.seen { await lease.raiseTokens(above: seen) }
+    ///     throw stale  // The next lease has a token that the store accepts.
+    /// }
+    /// try await lease.release()
+    /// ```
+    ///
+    /// `withFence` does this for you. Call the method while you still hold the lease. The lease keeps its token, so you
+    /// must then acquire the lock again. See `docs/fencing.md#when-the-store-refuses-a-valid-lease`.
+    ///
+    /// Nothing changes if the lease has ended, or if the servers' clocks have already passed the fence. If the fence is
+    /// more than ``RedisLocks/Configuration/maximumTokenLead`` ahead of those clocks, the method only logs an error.
+    ///
+    /// - Parameter fence: the greatest token that the data under this lock has seen.
+    public func raiseTokens(above fence: Int64) async {
+        await Administrator(client: handle.client).raiseTokens(of: handle.grant, above: fence)
+    }
+
     /// Releases the lock, or hands it off to the next waiting task of this process.
     ///
     /// The release completes even if the task is cancelled. It takes at most four times the
@@ -174,10 +198,12 @@ public struct Lease: Sendable {
     /// Ends the lease in this process but leaves the lock held, so that any process can resume it.
     ///
     /// ```swift
-    /// let handle = try await locks.acquire("order:7", ttl: .seconds(60)).detach()
+    /// let handle = try await locks.acquire("order:7", ttl: .seconds(30)).detach()
     ///
     /// // Later, perhaps in another process:
-    /// try await locks.withLock("order:7", resuming: handle) { lease in try await save(fence: lease.fencingToken) }
+    /// try await locks.withLock("order:7", resuming: handle, wait: .seconds(30)) { lease in
+    ///     try await save(fence: lease.fencingToken)
+    /// }
     /// ```
     ///
     /// Stop your work under the lease before you detach it. Nobody renews a detached lock, so you must resume it within

@@ -47,8 +47,7 @@ public struct LockError: Error, Sendable {
         /// servers.
         ///
         /// Someone else may hold the lock now. Your body may have run in part or completely, so find out what it did
-        /// before you run it again. To match this code whatever its reason is, check that ``leaseLossReason`` is not
-        /// `nil`.
+        /// before you run it again. To match this code whatever its reason is, use ``LockError/isLeaseLost``.
         ///
         /// You also get this code if you try to resume a lock with a handle that is no longer valid.
         ///
@@ -137,6 +136,17 @@ public struct LockError: Error, Sendable {
     /// It is always `false` for an error that a body has thrown, such as the error of an inner lock, whatever its
     /// ``code`` is. Repeating the outer call would run that body again.
     public var isRetryable: Bool { code.isRetryable && !details.isThrownByBody }
+
+    /// Whether the ``code`` is `leaseLost`, for any reason.
+    ///
+    /// ```swift
+    /// do {
+    ///     try await locks.withLock("job:import") { lease in try await save(fence: lease.fencingToken) }
+    /// } catch let error as LockError where error.isLeaseLost {
+    ///     logger.error("The import may be incomplete: \(error)")
+    /// }
+    /// ```
+    public var isLeaseLost: Bool { code.leaseLossReason != nil }
 
     /// The ``RedisLocks/Configuration/holderName`` of a process that held the lock at this call's last attempt.
     ///

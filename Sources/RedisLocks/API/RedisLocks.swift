@@ -121,10 +121,14 @@ public final class RedisLocks: Service, Sendable {
         return result
     }
 
-    /// Connects to the nodes, and checks their version, role, eviction policy and permissions.
+    /// Connects to the nodes, and checks their version, role and eviction policy.
     ///
     /// You do not have to call this method, but calling it at start-up reveals configuration errors before the first
     /// lock. Under the failover guard, it also counts the replicas.
+    ///
+    /// The method takes no lock. It therefore does not check that your Redis user may run scripts or use your keys,
+    /// that the server has free memory and accepts writes, or that a pause or a quarantine is over. For a readiness
+    /// probe, take a lock as `docs/deploying.md#readiness` shows.
     ///
     /// The method only logs a minority of nodes that cannot serve, or a shard of a Cluster that is unreachable. It also
     /// accepts and logs a server without an append-only file. `docs/guarantees.md` explains the risk of such a server.
@@ -154,6 +158,9 @@ public final class RedisLocks: Service, Sendable {
     /// bodies can finish without being cancelled. The group waits for those services, so wrap long work in
     /// `cancelWhenGracefulShutdown`.
     ///
+    /// If the task is cancelled, a lease from `acquire` is treated like that of a body. It is lost, and its holder has
+    /// ``Configuration/shutdownGrace`` to release it. After that time, the lock is left to expire.
+    ///
     /// - Throws: ``LockError/Code/misconfigured`` if the servers' settings or your credentials cannot work.
     public func run() async throws {
         do {
@@ -164,11 +171,12 @@ public final class RedisLocks: Service, Sendable {
             // The client was shut down before or during `connect()`.
             return
         } catch {
-            await shutdown()
+            await client.shutdown(waitsForAllHolders: Task.isCancelled)
             throw error
         }
         try? await gracefulShutdown()
-        await shutdown()
+        // A group cancels all its services at once, so the others may still be working.
+        await client.shutdown(waitsForAllHolders: Task.isCancelled)
     }
 
     /// Cancels the work that runs under the client's locks, releases the locks, and closes the connections.
@@ -437,12 +445,6 @@ public final class RedisLocks: Service, Sendable {
         try await acquireIfAvailable(Array(names), ttl: ttl)
     }
 
-    /// Gives later leases on these names tokens above `seen`. Call it when a store refuses a valid lease because it has
-    /// seen a greater token.
-    package func raiseTokens(of lease: RedisLockLease, above seen: Int64) async {
-        await Administrator(client: client).raiseTokens(of: lease.handle.grant, above: seen)
-    }
-
     // MARK: For operators
 
     /// Lets newly installed nodes grant locks at once, without an initial quarantine or pause.
@@ -524,8 +526,12 @@ public final class RedisLocks: Service, Sendable {
     /// Makes the last recorded occurrence of a periodic job due again, so that you can repeat a run that failed.
     ///
     /// ```swift
-    /// if let occurrence = try await locks.forgetLastRun(of: "report") {
-    ///     try await locks.runOnce("report", occurrence: occurrence) { lease in
+    /// // Wait for a run that is in progress, and for servers that fail.
+    /// let status = try await locks.withLock("report") { _ in try await locks.status(of: "report") }
+    /// if let failed = status.lastAttempt, failed.result != .succeeded {
+    ///     // With .untilDone, a failed run was never recorded, and the run before it must stay done.
+    ///     if status.lastRun?.occurrence == failed.occurrence { try await locks.forgetLastRun(of: "report") }
+    ///     try await locks.runOnce("report", occurrence: failed.occurrence) { lease in
     ///         try await save(fence: lease.fencingToken)
     ///     }
     /// }

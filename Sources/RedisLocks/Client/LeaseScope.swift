@@ -64,7 +64,7 @@ struct LeaseScope {
     private func unlessDueToLoss(_ error: any Error, of lease: Lease) -> (any Error)? {
         if error is CancellationError { return nil }
         guard let lockError = error as? LockError else { return error }
-        let isLoss = lockError.code.leaseLossReason != nil && lockError.names == lease.names
+        let isLoss = lockError.isLeaseLost && lockError.names == lease.names
         return isLoss || lockError.code == .cancelled ? nil : error
     }
 }

@@ -43,8 +43,8 @@ final class LockClient: Sendable {
 
     var now: Instant { engine.runtime.timers.now }
 
-    func shutdown() async {
-        await engine.close()
+    func shutdown(waitsForAllHolders: Bool = false) async {
+        await engine.close(waitsForAllHolders: waitsForAllHolders)
         isShutDown.store(true, ordering: .relaxed)
         if engine.runtime.endsReactor { await engine.runtime.reactor.stopAndWait() }
         observer.finish()
@@ -100,18 +100,19 @@ final class LockClient: Sendable {
     }
 
     /// Returns `nil` if somebody else holds the lock.
-    func acquireIfAvailable(_ names: [String], as mode: LockMode = .exclusive, ttl: Duration?) async throws(LockError)
+    func acquireIfAvailable(_ names: [String], as mode: LockMode = .exclusive, ttl: Duration?, wait: Wait = .zero)
+        async throws(LockError)
         -> Lease?
     {
         do {
-            return try await acquire(request(names, as: mode, ttl: ttl, wait: .zero, hasBody: false))
+            return try await acquire(request(names, as: mode, ttl: ttl, wait: wait, hasBody: false))
         } catch  where error.code == .waitTimedOut {
             return nil
         }
     }
 
     private func wait(for request: LockRequest) async -> AcquireResult {
-        let mayWaitOut = waitsOutPauses && request.mayQueue && request.handle == nil
+        let mayWaitOut = waitsOutPauses && request.longestWait > .zero && request.handle == nil
         let result: AcquireResult =
             if request.waitsForServers {
                 await findAndResume(request)

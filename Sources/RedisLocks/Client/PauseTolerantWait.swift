@@ -11,12 +11,14 @@ struct PauseTolerantWait {
 
     /// - Parameter wait: waits for one request.
     func run(_ wait: (LockRequest) async -> AcquireResult) async -> AcquireResult {
-        let budget = request.budgetEnd - request.started
+        let budget = request.longestWait
         var onPause = onPause
+        var request: LockRequest = request
         // A wait reveals a pause only when it ends, so make a single attempt first to call `onPause` early.
         if onPause != nil {
             let first = await wait(repeated(waiting: .zero))
             guard case .failed(let error) = first, error.isTransient else { return first }
+            if error.code != .waitTimedOut { request.serversFailed(at: engine.runtime.timers.now) }
             if error.remainingPause != nil { onPause.take()?(error) }
         }
         var result = await wait(request)
@@ -34,6 +36,7 @@ struct PauseTolerantWait {
     private func repeated(waiting budget: Duration) -> LockRequest {
         var next = engine.request(request.terms, wait: budget, hasBody: request.hasBody, holding: request.held)
         next.onPosition = request.onPosition
+        if request.outageWaitEnd != nil { next.waitOnlyForServers() }
         // A prolonged wait must not claim free names for the length of a pause.
         if request.claimPolicy != .standard { next.claimPolicy = .honours }
         return next

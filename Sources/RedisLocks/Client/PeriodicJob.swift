@@ -39,8 +39,9 @@ struct PeriodicJob {
         _ body: LockBody.Closure<Result>, _ guarantee: RunGuarantee, ttl: Duration?, wait: Wait?,
         isolation: isolated (any Actor)?
     ) async throws -> RunOutcome<Result> {
-        let wait = wait ?? (guarantee == .untilDone ? .milliseconds(occurrence.period) : .zero)
-        let request = try client.request([occurrence.name.string], ttl: ttl, wait: wait, hasBody: true)
+        let wait: Wait? = wait ?? (guarantee == .untilDone ? .milliseconds(occurrence.period) : nil)
+        var request: LockRequest = try client.request([occurrence.name.string], ttl: ttl, wait: wait, hasBody: true)
+        if wait == nil { request.waitOnlyForServers() }
         let scope = LeaseScope(client: client, request: request, mode: .confirmed, mayBeHeld: true)
         // This error is thrown after the scope. Inside, it would count as an error of the job, which has not run.
         var recordError: LockError?
@@ -59,7 +60,7 @@ struct PeriodicJob {
         switch outcome {
         case .ran: break
         case .alreadyDone: await reportSkip(afterWaiting: nil, request.terms.times)
-        case .runningElsewhere, nil: await reportSkip(afterWaiting: wait.budget, request.terms.times)
+        case .runningElsewhere, nil: await reportSkip(afterWaiting: wait?.budget ?? .zero, request.terms.times)
         }
         return outcome ?? .runningElsewhere
     }
@@ -83,7 +84,11 @@ struct PeriodicJob {
         }
         // A body that was cancelled may have returned early.
         attempt.result = Task.isCancelled ? .failed : .succeeded
-        if guarantee == .untilDone, attempt.result == .succeeded { await recordSuccess(lease, times) }
+        if guarantee == .untilDone, attempt.result == .succeeded {
+            await recordSuccess(lease, times)
+        } else if guarantee == .untilDone {
+            client.observer.log(.warning, "A run was cancelled, and is still due", ["names": [.string(lease.name)]])
+        }
         await record(attempt, under: lease, times)
         return result
     }
@@ -122,7 +127,7 @@ struct PeriodicJob {
 
     private func reportSkip(afterWaiting wait: Duration?, _ times: LockTimes) async {
         var skip: SkippedRun = await readSkip(afterWaiting: wait, times)
-        if wait != nil, skip.reliesOnAttempt, let attempt = skip.lastAttempt, await hasLostLock(attempt, times) {
+        if wait != nil, skip.seemsToBeRunning, let attempt = skip.lastAttempt, await hasLostLock(attempt, times) {
             // The run may have ended in the meantime.
             skip = await readSkip(afterWaiting: wait, times)
             skip.isAttemptCutOff = skip.lastAttempt == attempt

@@ -14,8 +14,15 @@ struct SkippedRun {
     /// A caller that waits less may have lost the race to one that has not yet recorded its start.
     private static let timeToRecord: Duration = .seconds(1)
 
-    /// Whether the only justification for the skip is an unfinished attempt.
-    var reliesOnAttempt: Bool { lastAttempt?.occurrence == occurrence && lastAttempt?.result == .unfinished && !isDone }
+    /// Whether the only explanation for the skip is an unfinished attempt, of this occurrence or an earlier one.
+    var seemsToBeRunning: Bool {
+        guard let lastAttempt, lastAttempt.occurrence <= occurrence else { return false }
+        return lastAttempt.result == .unfinished && !isDone
+    }
+
+    private var isBehindEarlierRun: Bool {
+        wait != nil && seemsToBeRunning && !isAttemptCutOff && lastAttempt?.occurrence != occurrence
+    }
 
     private var isDone: Bool { lastRun?.occurrence == occurrence && lastRun?.isForgotten == false }
 
@@ -28,7 +35,14 @@ struct SkippedRun {
             return " The last run was started\(holder) for occurrence \(attempt.occurrence)\(schedule)."
         }
         return "The job \([name].quoted) was skipped for occurrence \(occurrence), because \(reason).\(start ?? "") "
-            + "If several schedules share this name, give each its own."
+            + advice
+    }
+
+    private var advice: String {
+        guard isBehindEarlierRun, (lastAttempt?.period ?? period) == period else {
+            return "If several schedules share this name, give each its own."
+        }
+        return "Shorten the job, start it less often, or let it wait longer for the lock."
     }
 
     private var reason: String? {
@@ -38,7 +52,8 @@ struct SkippedRun {
         if let other = attempt?.period, other != period { return "another schedule has the same occurrence" }
         if isDone { return nil }
         if isAttemptCutOff { return "its last run was cut off, and its lock was held for another purpose" }
-        if reliesOnAttempt { return nil }
+        if isBehindEarlierRun { return "the earlier run is not over" }
+        if attempt?.result == .unfinished { return nil }
         guard let wait else { return "a node counts it as done, but its record could not be read" }
         guard wait >= Self.timeToRecord || lastAttempt?.result == .unfinished else { return nil }
         return "it is due, but its lock was held for another purpose"

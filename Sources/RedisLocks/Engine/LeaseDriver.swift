@@ -131,12 +131,13 @@ final class LeaseDriver {
         return lease
     }
 
-    /// Marks all leases as lost. A lease with a body keeps its keys until the body ends.
+    /// Marks all leases as lost. Each keeps its keys until it is released.
     func close() {
-        for (id, lease) in leases.sorted(by: { $0.key < $1.key }) {
-            lose(lease, .shutdown)
-            if !lease.holder.hasBody { _ = release(id) { _ in } }
-        }
+        for (_, lease) in leases.sorted(by: { $0.key < $1.key }) { lose(lease, .shutdown) }
+    }
+
+    func releaseThoseWithoutBody() {
+        for id in leases.filter({ !$0.value.holder.hasBody }).keys.sorted() { _ = release(id) { _ in } }
     }
 
     func whenEmpty(within limit: Duration, _ completion: @escaping () -> Void) {

@@ -206,11 +206,14 @@ package actor LockEngine {
     ///
     /// Bodies are cancelled and given ``RedisLocks/Configuration/shutdownGrace`` to end. The keys of those that do not
     /// are left to expire, because the body may still be working under them.
-    package func close() async {
+    ///
+    /// - Parameter waitsForAllHolders: whether leases without a body get that time, too, instead of being released.
+    package func close(waitsForAllHolders: Bool = false) async {
         if case .closing(let session, let callers) = state {
+            if !waitsForAllHolders { session.leases.releaseThoseWithoutBody() }
             return await withCheckedContinuation { state = .closing(session, callers + [$0]) }
         }
-        if let session = beginClosing() {
+        if let session = beginClosing(waitsForAllHolders: waitsForAllHolders) {
             await withCheckedContinuation { session.leases.whenEmpty(within: configuration.shutdownGrace, $0.resume) }
             let deadline = runtime.timers.now + .seconds(1)
             await withCheckedContinuation { session.context.nodes.close(deadline: deadline, completion: $0.resume) }
@@ -226,10 +229,11 @@ package actor LockEngine {
         state = .closed
     }
 
-    private func beginClosing() -> EngineSession? {
+    private func beginClosing(waitsForAllHolders: Bool = false) -> EngineSession? {
         guard case .running(let session) = state else { return nil }
         state = .closing(session, [])
         session.close()
+        if !waitsForAllHolders { session.leases.releaseThoseWithoutBody() }
         return session
     }
 }

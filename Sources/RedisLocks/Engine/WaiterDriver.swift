@@ -51,7 +51,7 @@ final class WaiterDriver {
 
     func admit(_ request: LockRequest, completion: @escaping (AcquireResult) -> Void) {
         let (names, held) = (request.terms.names, request.held)
-        guard request.mayQueue || queue.isFree(names, holding: held) else {
+        guard request.mayQueue || queue.isFree(names, holding: held) || isBehindOutage(request) else {
             return completion(.failed(errorWithoutAsking(request)))
         }
         if request.mayQueue, !held.isEmpty { begin(queue.advanceHolders(of: names, neededByHolderOf: held)) }
@@ -121,6 +121,11 @@ final class WaiterDriver {
             waiters[id].map { ($0.machine.diagnosis, $0.attempt?.round.firstSent) } ?? tickets.progress(of: id)
         }
         return WaitDiagnosis.error(for: request, behind: heads, nodes: nodes, at: context.now)
+    }
+
+    /// Whether a request that waits only for servers has a reason to stay in line.
+    private func isBehindOutage(_ request: LockRequest) -> Bool {
+        request.outageWaitEnd != nil && errorWithoutAsking(request).code != .waitTimedOut
     }
 
     // MARK: Holders
@@ -236,6 +241,7 @@ final class WaiterDriver {
         var conditions = WaiterStateMachine.Conditions(
             now: context.now, isConnected: nodes.state == .ready, distance: nodes.distance(times),
             timeout: times.nodeTimeout, isContended: policy.isContended(names))
+        conditions.isBehindOutage = isBehindOutage(waiter.request)
         // The rest matters only where others want the names, and most locks are granted at the first attempt.
         if waiter.machine.attempts > 0 || conditions.isContended {
             conditions.timeout = nodes.longestTimeout(times)

@@ -45,6 +45,8 @@ public struct StaleFence: Error, Hashable, Sendable, CustomStringConvertible {
     ///
     /// If it is set, `withFence` asks the lock servers to issue tokens above it.
     public let seen: Int64?
+    /// The token of the last attempt of a `withFence` that has given up on this error.
+    var lastAttemptToken: Int64?
 
     /// Creates the error, for example after a fenced SQL statement has changed no row.
     ///
@@ -54,6 +56,24 @@ public struct StaleFence: Error, Hashable, Sendable, CustomStringConvertible {
     public init(token: Int64, seen: Int64? = nil) {
         self.token = token
         self.seen = seen
+    }
+
+    /// Whether the `withFence` that has `ownToken` should leave this error alone, because it concerns an inner call.
+    func passesThroughCall(with ownToken: Int64) -> Bool {
+        guard let lastAttemptToken else { return false }
+        // Locks on different names may have equal tokens.
+        return token != ownToken || token == lastAttemptToken
+    }
+
+    /// Returns whether two errors have the same ``token`` and the same ``seen``.
+    public static func == (left: StaleFence, right: StaleFence) -> Bool {
+        left.token == right.token && left.seen == right.seen
+    }
+
+    /// Feeds ``token`` and ``seen`` into the hasher.
+    public func hash(into hasher: inout Hasher) {
+        hasher.combine(token)
+        hasher.combine(seen)
     }
 
     /// An English description of the refusal, with both tokens if they are known.

@@ -22,6 +22,9 @@ extension RedisLocks {
     /// it was cancelled or with an error of its own (`LockError.bodyError`). Whatever it had committed by then remains,
     /// and repeating the call may write it twice.
     ///
+    /// If a `withFence` inside `body` gives up, this call throws that ``StaleFence`` without a retry, and raises no
+    /// tokens. It retries only if the error's ``StaleFence/token`` is its own token, and not that of the inner call.
+    ///
     /// - Parameters:
     ///   - name: the name of the lock.
     ///   - ttl: how long the lock stays taken if this process crashes. If it is `nil`, the client's `ttl` applies.
@@ -37,27 +40,61 @@ extension RedisLocks {
         isolation: isolated (any Actor)? = #isolation,
         _ body: nonisolated(nonsending) (Int64) async throws -> Result
     ) async throws -> Result {
+        try await withFence([name], ttl: ttl, wait: wait, attempts: attempts, body)
+    }
+
+    /// Runs `body` under a lock on several names with one fencing token, and retries if your store refuses the token.
+    ///
+    /// ```swift
+    /// try await locks.withFence(["account:7", "account:8"]) { token in
+    ///     // One transaction, which rolls back and throws StaleFence if either row refuses the token.
+    ///     try await accounts.transfer(5, from: 7, to: 8, fence: token)
+    /// }
+    /// ```
+    ///
+    /// A retry repeats the whole body, so write all rows in one transaction. The method takes all names or none. In
+    /// every other respect, it behaves like the form of `withFence` that takes one name.
+    ///
+    /// - Parameters:
+    ///   - names: the names to lock together. Pass at least one, and at most ``Configuration/maximumNamesPerLock``.
+    ///   - ttl: how long the lock stays taken if this process crashes. If it is `nil`, the client's `ttl` applies.
+    ///   - wait: how long each attempt waits for the lock. If it is `nil`, the client's `wait` applies.
+    ///   - attempts: the maximum number of times to run `body`. A value below 1 counts as 1.
+    ///   - isolation: the caller's actor, on which `body` runs.
+    ///   - body: the work to do with the fencing token. If a row refuses the token, it must write nothing, and throw
+    ///     ``StaleFence`` with the greatest fence of the rows.
+    /// - Returns: the value that `body` returns.
+    /// - Throws: ``StaleFence`` if the last attempt was refused as well, or any other error of `withLock` or `body`.
+    public func withFence<Result>(
+        _ names: some Collection<String>, ttl: Duration? = nil, wait: Wait? = nil, attempts: Int = 3,
+        isolation: isolated (any Actor)? = #isolation,
+        _ body: nonisolated(nonsending) (Int64) async throws -> Result
+    ) async throws -> Result {
         var attempt = 1
         while true {
             // The body's result counts even if its lease is lost afterwards.
             var answer: Result?
+            var token: Int64 = 0
             do {
-                return try await withLock(name, ttl: ttl, wait: wait) { lease in
+                return try await withLock(names, ttl: ttl, wait: wait) { lease in
+                    token = lease.fencingToken
                     do {
-                        let result = try await body(lease.fencingToken)
+                        let result = try await body(token)
                         answer = .some(result)
                         return result
-                    } catch let stale as StaleFence {
+                    } catch let stale as StaleFence where !stale.passesThroughCall(with: token) {
                         // If the servers' tokens are behind the fence, every further attempt would be refused, too.
-                        if let seen = stale.seen { await self.raiseTokens(of: lease, above: seen) }
+                        if let seen = stale.seen { await lease.raiseTokens(above: seen) }
                         throw stale
                     }
                 }
             } catch {
                 if let answer { return answer }
-                guard let stale = error as? StaleFence ?? (error as? LockError)?.bodyError as? StaleFence else {
+                guard var stale = error as? StaleFence ?? (error as? LockError)?.bodyError as? StaleFence else {
                     throw error
                 }
+                if stale.passesThroughCall(with: token) { throw stale }
+                stale.lastAttemptToken = token
                 Counter(label: "reservations_stale_fences_total").increment()
                 guard attempt < attempts, await RetryDelay().wait(after: attempt) else { throw stale }
             }

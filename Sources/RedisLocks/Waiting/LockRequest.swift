@@ -5,6 +5,9 @@ package struct LockRequest: Sendable {
     /// Identifies the task while it waits, and while it holds the lease.
     package typealias ID = UInt64
 
+    /// Outlasts the back-off of a failed attempt's release, so that the key it left is not mistaken for a holder.
+    private static let waitAfterFailure: Duration = BackOff.ceiling * 2
+
     package let id: ID
     var terms: LockTerms
     /// The names that the task already holds, and keeps while it waits for the requested ones.
@@ -12,6 +15,8 @@ package struct LockRequest: Sendable {
     var started: Instant
     /// When the wait is over.
     var budgetEnd: Instant
+    /// Set if the request does not wait for a holder, but waits until this instant for servers that fail.
+    var outageWaitEnd: Instant?
     /// Whether a body runs under the lease. At shutdown, a body is given time to end.
     let hasBody: Bool
     /// Whether the request prolongs a wait that began at `started` and ended during a pause.
@@ -36,6 +41,18 @@ package struct LockRequest: Sendable {
 
     /// Whether the request may wait in line. Otherwise it must be answered at once.
     var mayQueue: Bool { budgetEnd > started }
+
+    var longestWait: Duration { (outageWaitEnd ?? budgetEnd) - started }
+
+    mutating func waitOnlyForServers() {
+        outageWaitEnd = budgetEnd
+        budgetEnd = started
+    }
+
+    /// Extends the wait of a request that waits only for servers.
+    mutating func serversFailed(at now: Instant) {
+        if let outageWaitEnd { budgetEnd = min(now + Self.waitAfterFailure, outageWaitEnd) }
+    }
 }
 
 package enum AcquireResult: Sendable {

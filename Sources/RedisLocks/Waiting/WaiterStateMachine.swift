@@ -65,6 +65,8 @@ struct WaiterStateMachine {
         var isContended = false
         var courtesy = 0.0
         var hasSuccessor = false
+        /// Whether the nodes are failing the waiter that is first in line.
+        var isBehindOutage: Bool = false
         var usesClaims: Bool = false
         /// How long this process has lately waited for the names.
         var usualWait: Duration = .zero
@@ -73,7 +75,7 @@ struct WaiterStateMachine {
     /// How long a server may be slow at first before the waiter concludes that it is too far away.
     private static let slowStart: Duration = .seconds(5)
 
-    let request: LockRequest
+    private(set) var request: LockRequest
     private(set) var state = State.queued
     private(set) var attempts = 0
     private(set) var diagnosis: WaitDiagnosis
@@ -105,6 +107,9 @@ struct WaiterStateMachine {
 
     mutating func timerFired(_ conditions: Conditions) -> Action {
         switch state {
+        case .queued where conditions.isBehindOutage:
+            request.serversFailed(at: conditions.now)
+            return conditions.now < request.budgetEnd ? .wait(until: request.budgetEnd) : giveUp()
         case .queued: return giveUp()
         case .yielding, .registering, .parked, .backingOff, .retrying: return ask(conditions)
         case .connecting, .measuring, .attempting, .ticketed, .givingUp: impossible("has a timer")
@@ -119,6 +124,7 @@ struct WaiterStateMachine {
         guard state == .measuring else { return .none }
         guard let distance = conditions.distance else { return ask(conditions) }
         let now = conditions.now
+        request.serversFailed(at: now)
         let isHopeless = now >= request.budgetEnd || distance.isLasting && now >= request.started + Self.slowStart
         return isHopeless ? giveUp() : backOff(hint: nil, at: now, using: &generator)
     }
@@ -190,6 +196,7 @@ struct WaiterStateMachine {
         let now = conditions.now
         guard case .contended(let hint) = diagnosis.refusal else {
             availability = nil
+            request.serversFailed(at: now)
             if diagnosis.refusal == .misconfigured || now >= request.budgetEnd { return giveUp() }
             return backOff(hint: nil, at: now, using: &generator)
         }

@@ -148,7 +148,7 @@ final class LockedStrategy: BuiltInStrategy {
         let fences = results.compactMap {
             if case .success(.staleFence(_, let seen)) = $0.outcome { seen } else { nil }
         }
-        if let seen = fences.max() { await locks.raiseTokens(of: lease, above: seen) }
+        if let seen = fences.max() { await lease.raiseTokens(above: seen) }
         return (results, stallsAt.map { $0 <= .now } ?? false)
     }
 

@@ -109,6 +109,72 @@ struct FenceTests {
         }
     }
 
+    @Test("An outer call neither repeats its body nor raises tokens for an error on which an inner call has given up")
+    func nested() async throws {
+        try await LockTestBed.with { bed in
+            let payer = Row()
+            var refusal: StaleFence?
+            let error = await #expect(throws: StaleFence.self) {
+                try await bed.locks.withFence("payer") { outer in
+                    try payer.add(-5, under: outer)
+                    try await bed.locks.withFence("payee", attempts: 1) { inner in
+                        let stale = StaleFence(token: inner, seen: inner + 3_600_000_000)
+                        refusal = stale
+                        throw stale
+                    }
+                }
+            }
+            #expect(payer.value == -5 && bed.nodes[0].requestCount(.raise) == 1)
+            #expect(Set([error, refusal]).count == 1)
+        }
+    }
+
+    @Test("An outer call retries if its own token is refused inside an inner call")
+    func outerTokenRefused() async throws {
+        try await LockTestBed.with { bed in
+            let payer = Row()
+            try await bed.locks.withFence("payer") { try payer.add(0, under: $0 + 3_600_000_000) }
+            try await bed.locks.withFence("payer") { outer in
+                try await bed.locks.withFence("payee") { _ in try payer.add(-5, under: outer) }
+            }
+            #expect(payer.value == -5)
+        }
+    }
+
+    @Test("If both calls have the same token, a refusal belongs to the inner one")
+    func equalTokens() async throws {
+        try await LockTestBed.with { first in
+            try await LockTestBed.with { second in
+                var tokens: [Int64] = []
+                await #expect(throws: StaleFence.self) {
+                    try await first.locks.withFence("payer") { outer in
+                        try await second.locks.withFence("payee", attempts: 1) { inner in
+                            tokens += [outer, inner]
+                            throw StaleFence(token: inner)
+                        }
+                    }
+                }
+                #expect(tokens.count == 2 && tokens.first == tokens.last)
+            }
+        }
+    }
+
+    @Test("A lease raises tokens only while it is held, and only within the maximum lead", arguments: [1, 3])
+    func raising(nodes: Int) async throws {
+        try await LockTestBed.with(nodes: nodes) { bed in
+            let lease = try await bed.locks.acquire("row")
+            let fence = lease.fencingToken + 3_600_000_000
+            for useless in [.min, lease.fencingToken, .max] { await lease.raiseTokens(above: useless) }
+            try await lease.release()
+            await lease.raiseTokens(above: fence)
+            let next = try await bed.locks.acquire("row")
+            #expect(next.fencingToken < fence)
+            await next.raiseTokens(above: fence)
+            try await next.release()
+            #expect(try await bed.locks.acquire("row").fencingToken > fence)
+        }
+    }
+
     @Test("Other errors of the body are its own")
     func otherErrors() async throws {
         struct Own: Error {}

@@ -147,7 +147,7 @@ struct QuorumTests {
             bed.nodes[2].inject(.loading, into: [.acquire], times: 1)
             let lease = try await bed.locks.acquire("job")
             let seen = lease.fencingToken + 5_000_000
-            await bed.locks.raiseTokens(of: lease, above: seen)
+            await lease.raiseTokens(above: seen)
             #expect(bed.nodes.allSatisfy { ($0.fence(of: "job") ?? 0) > seen })
             #expect(bed.nodes.map { $0.isHeld("job") } == [true, true, false])
             try await lease.release()
@@ -162,7 +162,7 @@ struct QuorumTests {
             let old = try await bed.locks.acquire("job")
             await bed.advance(by: .seconds(1))
             let seen = old.fencingToken + 500_000
-            await bed.locks.raiseTokens(of: old, above: seen)
+            await old.raiseTokens(above: seen)
             await bed.advance(by: .seconds(1))
             try await old.release()
             let next = try await bed.locks.acquire("job")
@@ -177,7 +177,7 @@ struct QuorumTests {
             bed.nodes[2].stepClock(by: .seconds(3600))
             let lease = try await bed.locks.acquire("job")
             let seen = lease.fencingToken + 600_000_000
-            await bed.locks.raiseTokens(of: lease, above: seen)
+            await lease.raiseTokens(above: seen)
             try await lease.release()
             let next = try await bed.locks.acquire("job")
             #expect(next.fencingToken > seen)
@@ -193,7 +193,7 @@ struct QuorumTests {
             let rival = try bed.makeClient()
             let other = try await bed.advanceUntilDone { try await rival.acquire("job") }
             try await bed.advanceUntilDone { try await other.release() }
-            await bed.locks.raiseTokens(of: lease, above: other.fencingToken + 5_000_000_000)
+            await lease.raiseTokens(above: other.fencingToken + 5_000_000_000)
             await bed.advance(by: .seconds(30))
             #expect(!lease.isValid)
             await #expect(throws: LockError.self) { try await bed.advanceUntilDone { try await lease.release() } }

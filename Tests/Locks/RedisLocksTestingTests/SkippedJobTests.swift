@@ -75,6 +75,8 @@ struct SkippedJobTests {
                 #expect(same == .runningElsewhere && warnings.all.count == 1)
                 let next = try await skip(2, .zero)
                 #expect(next == .runningElsewhere && warnings.all.count == 2)
+                #expect(warnings.all.last?.contains("the earlier run is not over") == true)
+                #expect(warnings.all.last?.contains("several schedules") == false)
             }
             // After a contended lock, a client pauses for other processes, so the clock must move.
             let holder = try await bed.advanceUntilDone {

@@ -57,7 +57,7 @@ struct TokenLeadTests {
         try await LockTestBed.with(configuration: configuration) { bed in
             let lease = try await bed.locks.acquire("job")
             let seen = lease.fencingToken + 1_000_000
-            await bed.locks.raiseTokens(of: lease, above: seen)
+            await lease.raiseTokens(above: seen)
             try await lease.release()
             #expect(try await (seen + 1..<seen + 60_000_000).contains(token(bed)))
         }
@@ -71,7 +71,7 @@ struct TokenLeadTests {
         for (days, isRaised) in [(400 as Int64, false), (2, true)] {
             let lease = try await bed.locks.acquire("job")
             let seen = lease.fencingToken + days * day
-            await bed.locks.raiseTokens(of: lease, above: seen)
+            await lease.raiseTokens(above: seen)
             try await lease.release()
             #expect(try await (token(bed) > seen) == isRaised)
         }

@@ -109,9 +109,9 @@ struct TroubleTests {
         }
     }
 
-    // MARK: The manual's retry loop
+    // MARK: A loop that retries
 
-    private static func manualsLoop(_ locks: RedisLocks, _ work: @escaping @Sendable () async throws -> Void)
+    private static func retryLoop(_ locks: RedisLocks, _ work: @escaping @Sendable () async throws -> Void)
         async throws
     {
         @Sendable func save(fence: Int64) async throws { try await work() }
@@ -125,21 +125,12 @@ struct TroubleTests {
         }
     }
 
-    @Test("The loop in this file is the manual's")
-    func sameLoop() throws {
-        let root = #filePath.split(separator: "/", omittingEmptySubsequences: false).dropLast(4).joined(separator: "/")
-        let page = try readText(root + "/docs/locks.md")
-        let block = try #require(page.split(separator: "```").first { $0.contains("error.isRetryable") })
-        let indented = block.split(separator: "\n").dropFirst().map { "        \($0)\n" }.joined()
-        #expect(try readText(#filePath).contains(indented))
-    }
-
     @Test("It repeats a wait that has timed out, and runs the body once")
     func outerTimeout() async throws {
         try await LockTestBed.with { bed in
             let runs = Recorder<Int>()
             bed.hold("seat:A12", for: .seconds(70))
-            try await bed.advanceUntilDone { try await Self.manualsLoop(bed.locks) { runs.record(1) } }
+            try await bed.advanceUntilDone { try await Self.retryLoop(bed.locks) { runs.record(1) } }
             #expect(runs.all == [1])
         }
     }
@@ -151,7 +142,7 @@ struct TroubleTests {
             bed.hold("inner")
             let error = await #expect(throws: LockError.self) {
                 try await bed.advanceUntilDone {
-                    try await Self.manualsLoop(bed.locks) {
+                    try await Self.retryLoop(bed.locks) {
                         runs.record(1)
                         if call == "withLock" { try await bed.locks.withLock("inner") { _ in } }
                         if call == "acquire" { _ = try await bed.locks.acquire("inner") }

@@ -129,7 +129,7 @@ struct PartitionOwner {
             // The lease is valid, but the store has seen a greater token: Redis has lost its tokens. Raise them, and
             // give up: the next owner gets a greater one.
             line.observer.staleToken(partition, token: ownership.token, seen: seen)
-            await line.locks.raiseTokens(of: ownership.lease, above: seen)
+            await ownership.lease.raiseTokens(above: seen)
             try await Task.sleep(for: .seconds(1))
             return false
         case .taken(let position, let served):
@@ -403,6 +403,6 @@ extension LockError {
     /// their presence then. Other errors concern only one lock, and must not stop the other partitions from skipping
     /// absent buyers.
     fileprivate var indicatesOutage: Bool {
-        code == .quorumUnreachable || code == .fencingUnavailable || code.leaseLossReason != nil || isLoginOutage
+        code == .quorumUnreachable || code == .fencingUnavailable || isLeaseLost || isLoginOutage
     }
 }

@@ -96,7 +96,7 @@ struct ClusterRoutingTests {
                 let lease = try await locks.acquire(name)
                 try await cluster.failOver(to: cluster.shards[0][1])
                 let seen = lease.fencingToken + 600_000_000
-                await locks.raiseTokens(of: lease, above: seen)
+                await lease.raiseTokens(above: seen)
                 try await lease.release()
                 #expect(try await locks.withLock(name) { $0.fencingToken } > seen)
             }

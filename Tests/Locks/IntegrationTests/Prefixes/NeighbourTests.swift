@@ -27,7 +27,7 @@ struct NeighbourTests {
             _, shop, blog in
             try await shop.initialize()
             let lease = try await shop.acquire("a")
-            await shop.raiseTokens(of: lease, above: lease.fencingToken + 3_600_000_000)
+            await lease.raiseTokens(above: lease.fencingToken + 3_600_000_000)
             #expect(try await blog.status(of: "a").nodes[0].quarantine ?? .zero > .seconds(3000))
             try await blog.initialize()
             #expect(try await blog.withLock("a") { $0.fencingToken } < lease.fencingToken + 3_600_000_000)

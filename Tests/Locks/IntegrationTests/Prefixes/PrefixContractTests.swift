@@ -49,7 +49,7 @@ struct PrefixContractTests {
         #expect(try await fleet.second.status(of: "a").nodes.allSatisfy { $0.fence ?? 0 >= set.fencingToken })
         #expect(try await fleet.second.initializeNodes().allSatisfy { "\($0.outcome)".contains(prefix) })
         let fence = set.fencingToken + 60_000_000
-        await fleet.first.raiseTokens(of: set, above: fence)
+        await set.raiseTokens(above: fence)
         try await set.release()
 
         let handle = try await fleet.hold("a", as: .exclusive).detach()

@@ -17,7 +17,7 @@ struct QuorumHoldingTests {
         try await withNodes(configuration: configuration) { quorum, locks in
             let lease = try await locks.acquire("x")
             let seen = lease.fencingToken + 5_000_000
-            await locks.raiseTokens(of: lease, above: seen)
+            await lease.raiseTokens(above: seen)
             #expect(try quorum.tokens(of: "x").allSatisfy { $0 > seen })
             try await lease.release()
             let next = try await locks.acquire("x")

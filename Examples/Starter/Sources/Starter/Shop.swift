@@ -40,9 +40,16 @@ struct Shop: Sendable {
         try await locks.withLeadershipUnlessShuttingDown("sales") { lease in
             let bookmark: String = try await documents.load("bookmark") ?? "0"
             let events: EventFeed.Events = reservations.feed.events(after: bookmark)
-            for try await event in events.cancelOnGracefulShutdown() where event.kind == .confirmed {
-                try await handle(event.reservation)
-                try await documents.save(event.bookmark, as: "bookmark", token: lease.fencingToken)
+            do {
+                // Write first, so that a leader whose token is refused handles no sale.
+                try await documents.save(bookmark, as: "bookmark", token: lease.fencingToken)
+                for try await event in events.cancelOnGracefulShutdown() where event.kind == .confirmed {
+                    try await handle(event.reservation)
+                    try await documents.save(event.bookmark, as: "bookmark", token: lease.fencingToken)
+                }
+            } catch let stale as StaleFence where stale.token == lease.fencingToken {
+                if let seen = stale.seen { await lease.raiseTokens(above: seen) }
+                throw stale
             }
         }
     }

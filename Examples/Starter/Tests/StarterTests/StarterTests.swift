@@ -90,6 +90,20 @@ struct StarterTests {
         }
     }
 
+    @Test("A leader whose token is behind the bookmark's fence sends no receipt, and the next leader does")
+    func fenceAhead() async throws {
+        try await withShop { shop, _ in
+            let (receipts, sent) = AsyncStream.makeStream(of: ReservationID.self)
+            let token = try await shop.locks.withLock("sales") { $0.fencingToken }
+            try await shop.documents.save("0", as: "bookmark", token: token + 3_600_000_000)
+            let sale = try await sell(shop, to: "ann")
+
+            await #expect(throws: StaleFence.self) { try await shop.followSales { _ in Issue.record("A receipt") } }
+            async let _ = shop.followSales { sent.yield($0.id) }
+            #expect(await receipts.first { _ in true } == sale)
+        }
+    }
+
     private func withShop(_ test: @Sendable (Shop, LockTestBed) async throws -> Void) async throws {
         try await LockTestBed.with { bed in
             let shop = try Shop(

@@ -1,0 +1,216 @@
+import Foundation
+import RedisLocks
+import ServiceLifecycle
+
+/// Copies of the recipes under `docs`.
+enum GuideRecipes: RecipeContext {
+    static let all: [Recipe] = [
+        Recipe("first locks", waits: .briefly) {
+            // begin: docs/locks.md
+            try await locks.withLock("seat:A12", ttl: .seconds(10), wait: .seconds(2)) { lease in
+                try await save(fence: lease.fencingToken)
+            }
+
+            let report = try await locks.withLockIfAvailable("job:nightly", wait: .seconds(5)) { _ in "done" }
+            print(report ?? "The job is running elsewhere")
+
+            try await locks.withLock(["account:1", "account:2"]) { lease in try lease.checkValid() }
+
+            await locks.shutdown()
+            // end
+        },
+        Recipe("acquire", waits: .briefly) {
+            // begin: docs/locks.md
+            let lease: Lease = try await locks.acquire("seat:A12", ttl: .seconds(10), wait: .seconds(2))
+            try await save(fence: lease.fencingToken)
+            try await lease.release()
+            // end
+        },
+        Recipe("stopping early") {
+            // begin: docs/locks.md
+            struct StoppedEarly: Error {}
+
+            try await locks.withLock("import") { lease in
+                let events = lease.events
+                try await withThrowingTaskGroup { group in
+                    group.addTask { try await save(fence: lease.fencingToken) }
+                    group.addTask {
+                        for await case .atRisk in events { break }
+                        throw StoppedEarly()
+                    }
+                    try await group.next()
+                    group.cancelAll()
+                }
+            }
+            // end
+        },
+        Recipe("retry loop") {
+            // begin: docs/locks.md
+            for attempt in 1...3 {
+                do {
+                    try await locks.withLock("seat:A12") { lease in try await save(fence: lease.fencingToken) }
+                    break
+                } catch let error as LockError where error.isRetryable && attempt < 3 {
+                    logger.warning("Trying again: \(error)")
+                    try await Task.sleep(for: .seconds(1))  // sleep: virtual
+                }
+            }
+            // end
+        },
+        Recipe("detached lock") {
+            // begin: docs/locks.md
+            let handle = try await locks.acquire("order:7", ttl: .seconds(30)).detach(wait: .seconds(2))
+
+            try await locks.withLock("order:7", resuming: handle, wait: .seconds(30)) { lease in
+                try await save(fence: lease.fencingToken)
+            }
+            // end
+        },
+        Recipe("fenced write") {
+            // begin: docs/fencing.md
+            try await locks.withLock("account:7") { lease in
+                let changed = try await accounts.withdraw(5, from: 7, fence: lease.fencingToken)
+                guard changed == 1 else { throw StaleFence(token: lease.fencingToken) }
+            }
+            // end
+        },
+        Recipe("withFence", fence: .writes) {
+            // begin: docs/fencing.md
+            try await locks.withFence("account:7") { token in
+                let changed = try await accounts.withdraw(5, from: 7, fence: token)
+                guard changed == 1 else { throw StaleFence(token: token, seen: try await accounts.fence(of: 7)) }
+            }
+            // end
+        },
+        Recipe("transfer", fence: .writes) {
+            // begin: docs/fencing.md
+            try await locks.withFence(["account:7", "account:8"]) { token in
+                try await accounts.transfer(5, from: 7, to: 8, fence: token)
+            }
+            // end
+        },
+        Recipe("fair lock") {
+            // begin: docs/primitives.md
+            try await locks.withLock("printer", as: .fair, onPosition: { print("Number \($0) in the queue") }) {
+                lease in
+                try await save(fence: lease.fencingToken)
+            }
+            // end
+        },
+        Recipe("reader and writer") {
+            // begin: docs/primitives.md
+            try await locks.withLock("doc:7", as: .shared) { lease in show(lease.fencingToken) }
+            try await locks.withLock("doc:7") { lease in try await save(fence: lease.fencingToken) }
+            // end
+        },
+        Recipe("semaphore", writes: 0) {
+            // begin: docs/primitives.md
+            try await locks.withLock("gpu", as: .permits(2, of: 8)) { lease in try lease.checkValid() }
+            // end
+        },
+        Recipe("leader and observer", isEndless: true) {
+            // begin: docs/primitives.md
+            try await locks.withLeadership("indexer", metadata: "10.0.0.7:8080") { lease in
+                try await save(fence: lease.fencingToken)
+            }
+
+            print(try await locks.leader(of: "indexer")?.metadata ?? "nobody")
+            for try await leader in locks.leaders(of: "indexer") { print(leader?.metadata ?? "nobody") }
+            // end
+        },
+        Recipe("nightly job") {
+            // begin: docs/primitives.md
+            let outcome = try await locks.runOnce("report", every: .seconds(86_400), offset: .seconds(15 * 3600)) {
+                lease in
+                try await save(fence: lease.fencingToken)
+            }
+            if case .ran = outcome { print("It ran here") }
+            // end
+        },
+        Recipe("monthly job") {
+            // begin: docs/primitives.md
+            guard let zone = TimeZone(identifier: "Europe/London") else { fatalError("The time zone is unknown") }
+            let calendar = Calendar(identifier: .gregorian)
+            let today = calendar.dateComponents(in: zone, from: .now)
+            if let month = calendar.date(from: DateComponents(timeZone: .gmt, year: today.year, month: today.month)) {
+                try await locks.runOnce("invoices", occurrence: Int64(month.timeIntervalSince1970) * 1000) { lease in
+                    try await save(fence: lease.fencingToken)
+                }
+            }
+            // end
+        },
+        Recipe("repeated job") {
+            // begin: docs/primitives.md
+            let status = try await locks.withLock("report") { _ in try await locks.status(of: "report") }
+            if let failed = status.lastAttempt, failed.result != .succeeded {
+                if status.lastRun?.occurrence == failed.occurrence { try await locks.forgetLastRun(of: "report") }
+                try await locks.runOnce("report", occurrence: failed.occurrence) { lease in
+                    try await save(fence: lease.fencingToken)
+                }
+            }
+            // end
+        },
+        Recipe("leader that stands again", fence: .writes, isEndless: true) {
+            // begin: docs/deploying.md
+            while !Task.isShuttingDownGracefully {
+                do {
+                    try await locks.withLeadershipUnlessShuttingDown("indexer") { lease in
+                        do {
+                            while !Task.isShuttingDownGracefully {
+                                try await save(fence: lease.fencingToken)
+                                try await Task.sleep(for: .seconds(1))  // sleep: virtual
+                            }
+                        } catch let stale as StaleFence {
+                            logger.warning("Resigning: \(stale)")
+                            if let seen = stale.seen { await lease.raiseTokens(above: seen) }
+                        }
+                    }
+                } catch let error as LockError where error.isLeaseLost || error.isRetryable {
+                    logger.warning("Standing for election again: \(error)")
+                }
+                if !Task.isShuttingDownGracefully { try await Task.sleep(for: .seconds(1)) }  // sleep: virtual
+            }
+            // end
+        },
+    ]
+
+    static var deployedConfiguration: RedisLocks.Configuration {
+        // begin: docs/deploying.md
+        var configuration = RedisLocks.Configuration()
+        configuration.failoverGuard = .on(replicas: 1)
+        configuration.ttl = .seconds(30)
+        configuration.maximumTTL = .seconds(30)
+        configuration.wait = .seconds(35)
+        configuration.waitsOutPauses = true
+        // end
+        return configuration
+    }
+
+    static func probeReadiness() async -> Bool {
+        // begin: docs/deploying.md
+        let probe = "ready:\(UUID())"
+
+        func isReady() async -> Bool {
+            do {
+                return try await locks.withLock(probe, wait: .seconds(2)) { _ in true }
+            } catch {
+                logger.warning("Not ready: \(error)")
+                return false
+            }
+        }
+        // end
+        return await isReady()
+    }
+
+    static func runAsServer(_ worker: some Service) async throws {
+        // begin: docs/deploying.md
+        func serve(_ worker: some Service) async throws {
+            var group = ServiceGroupConfiguration(
+                services: [locks, worker], gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
+            group.maximumGracefulShutdownDuration = .seconds(20)
+            try await ServiceGroup(configuration: group).run()
+        }
+        // end
+        try await serve(worker)
+    }
+}

@@ -1,0 +1,136 @@
+import Logging
+import Reactor
+import RedisLocks
+import RedisLocksTesting
+import ServiceLifecycle
+import Synchronization
+import Testing
+
+/// A copy of an example in the manual, and what a reader may expect of it.
+struct Recipe: Sendable, CustomTestStringConvertible {
+    enum Patience { case never, briefly, throughRestart }
+    /// What the recipe does when the store's fence is ahead of the tokens.
+    enum BehindFence { case throwsError, writesNextTime, writes }
+
+    static let all = GuideRecipes.all + ReferenceRecipes.all
+
+    let testDescription: String
+    let writes: Int
+    let waits: Patience
+    let fence: BehindFence
+    let isEndless: Bool
+    let code: @Sendable () async throws -> Void
+
+    init(
+        _ name: String, writes: Int = 1, waits: Patience = .throughRestart, fence: BehindFence = .throwsError,
+        isEndless: Bool = false, _ code: @escaping @Sendable () async throws -> Void
+    ) {
+        testDescription = name
+        self.writes = writes
+        self.waits = waits
+        self.fence = fence
+        self.isEndless = isEndless
+        self.code = code
+    }
+}
+
+/// The application's own database.
+final class RecipeStore: Sendable {
+    let rowFence = Mutex(Fence())
+    let beforeWrite = Mutex<@Sendable () async -> Void>({})
+    let changes = ChangeSignal()
+    private let counts = Mutex((attempts: 0, writes: 0))
+
+    var attempts: Int { counts.withLock { $0.attempts } }
+    var writes: Int { counts.withLock { $0.writes } }
+
+    func save(fence token: Int64) async throws {
+        counts.withLock { $0.attempts += 1 }
+        changes.notify()
+        await beforeWrite.withLock { $0 }()
+        try rowFence.withLock { try $0.admit(token) }
+        counts.withLock { $0.writes += 1 }
+        changes.notify()
+    }
+
+    func withdraw(_ amount: Int, from account: Int, fence: Int64) async throws -> Int {
+        (try? await save(fence: fence)) == nil ? 0 : 1
+    }
+
+    func transfer(_ amount: Int, from payer: Int, to payee: Int, fence: Int64) async throws {
+        try await save(fence: fence)
+    }
+
+    func fence(of account: Int) async throws -> Int64 { rowFence.withLock { $0.seen } }
+}
+
+/// A process into which a reader has copied the recipes.
+struct RecipeProcess: Sendable {
+    @TaskLocal private static var local: RecipeProcess?
+
+    static var current: RecipeProcess {
+        guard let local else { preconditionFailure("A recipe runs outside a process.") }
+        return local
+    }
+
+    var locks: RedisLocks
+    var store = RecipeStore()
+    var logger = Logger(label: "recipe") { _ in SwiftLogNoOpLogHandler() }
+    var time: ManualTime?
+
+    func run<Result>(_ code: () async throws -> Result) async rethrows -> Result {
+        try await Self.$local.withValue(self, operation: code)
+    }
+
+    /// Runs a recipe to its end, or an endless one until it has written.
+    func run(_ recipe: Recipe) async throws {
+        try await withThrowingTaskGroup { group in
+            group.addTask { try await run(recipe.code) }
+            if recipe.isEndless { group.addTask { _ = await store.changes.wait { store.writes > 0 } } }
+            try await group.next()
+            group.cancelAll()
+        }
+    }
+}
+
+/// The names that the recipes take for granted.
+protocol RecipeContext {}
+
+extension RecipeContext {
+    typealias Task = VirtualTask
+    typealias ServiceGroup = HurriedServiceGroup
+
+    static var locks: RedisLocks { RecipeProcess.current.locks }
+    static var logger: Logger { RecipeProcess.current.logger }
+    static var accounts: RecipeStore { RecipeProcess.current.store }
+
+    static func save(fence: Int64) async throws { try await accounts.save(fence: fence) }
+    static func print(_ values: Any...) {}
+    static func show(_ values: Any...) {}
+}
+
+/// Replaces `Task` in the recipes, so that they pause in virtual time.
+enum VirtualTask {
+    static var isShuttingDownGracefully: Bool { Task.isShuttingDownGracefully }
+    static func checkCancellation() throws { try Task.checkCancellation() }
+
+    static func sleep(for duration: Duration) async throws {  // sleep: virtual
+        let time = try #require(RecipeProcess.current.time)
+        let end = time.now + duration
+        time.reactor.execute { _ = time.schedule(at: end) {} }
+        _ = await time.changes.wait { time.now >= end }
+        try Task.checkCancellation()
+    }
+}
+
+/// A real group whose limit on a graceful shutdown passes at once, and which leaves the test's signals alone.
+struct HurriedServiceGroup {
+    let configuration: ServiceGroupConfiguration
+
+    func run() async throws {
+        var hurried = configuration
+        hurried.gracefulShutdownSignals = []
+        hurried.maximumGracefulShutdownDuration? = .zero
+        try await ServiceGroup(configuration: hurried).run()
+    }
+}

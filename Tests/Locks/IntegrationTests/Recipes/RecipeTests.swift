@@ -1,0 +1,254 @@
+import Foundation
+import InMemoryLogging
+import Logging
+import Reactor
+import RedisLocks
+import RedisLocksTesting
+import ServiceLifecycle
+import TestSupport
+import Testing
+
+@Suite("The manual's recipes in ordinary trouble", .timeLimit(.minutes(5)))
+struct RecipeTests {
+    private static let writers = Recipe.all.filter { $0.writes > 0 }
+    private static let hourInMicroseconds: Int64 = 3_600_000_000
+
+    @Test("Each copy of a recipe has the same code as its page")
+    func copies() throws {
+        let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
+        let read = { try String(contentsOf: folder.appendingPathComponent($0), encoding: .utf8) }
+        // The tests supply the client.
+        let code = { (text: String) in
+            text.split(separator: "\n").filter { !$0.hasPrefix("let locks = try RedisLocks(") }
+                .map { $0.components(separatedBy: "// ")[0] }.joined().filter { !$0.isWhitespace }
+        }
+        let copies = try (read("GuideRecipes.swift") + read("ReferenceRecipes.swift"))
+            .components(separatedBy: "// begin: ").dropFirst()
+        #expect(copies.count > Recipe.all.count)
+        for copy in copies {
+            let page = copy.prefix { !$0.isNewline }
+            let text = copy.dropFirst(page.count).components(separatedBy: "// end")[0]
+            let blocks = try read("../../../../\(page)").replacingOccurrences(of: "///", with: "")
+                .components(separatedBy: "```swift").dropFirst().map { $0.components(separatedBy: "```")[0] }
+            let isOnPage = blocks.contains { code($0) == code(text) }
+            #expect(isOnPage, "\(page) has no such recipe: \(text)")
+        }
+    }
+
+    @Test("A recipe writes once after a restart of 3 s, unless its own wait is shorter", arguments: Recipe.all)
+    func restart(_ recipe: Recipe) async throws {
+        try await withProcess { bed, process in
+            bed.nodes[0].restart()
+            fail(bed, with: .unreachable, for: .seconds(3))
+            await expect(recipe, in: process, on: bed, succeeds: recipe.waits == .throughRestart)
+        }
+    }
+
+    @Test("A recipe finishes its work if a restart of 3 s begins in the middle of it", arguments: writers)
+    func restartDuringWork(_ recipe: Recipe) async throws {
+        try await withProcess { bed, process in
+            process.store.beforeWrite.withLock {
+                $0 = { [weak store = process.store] in
+                    guard store?.attempts == 1 else { return }
+                    await bed.advance(by: .seconds(2))
+                    bed.nodes[0].restart()
+                    fail(bed, with: .unreachable, for: .seconds(3))
+                    await bed.advance(by: .seconds(10))
+                }
+            }
+            await expect(recipe, in: process, on: bed, succeeds: true)
+        }
+    }
+
+    @Test(
+        "With the deployment's settings, a recipe that waits writes once after a failover and its pause",
+        arguments: Recipe.all)
+    func failover(_ recipe: Recipe) async throws {
+        // In the test bed, the restart guard provides the pause.
+        try await withProcess(GuideRecipes.deployedConfiguration.with { $0.restartGuard = .on }) { bed, process in
+            let start = bed.now
+            bed.nodes[0].restart()
+            fail(bed, with: .refuse("READONLY You can't write against a read only replica."), for: .seconds(1))
+            await expect(recipe, in: process, on: bed, succeeds: recipe.waits != .never)
+            #expect(recipe.waits == .never || bed.now - start > .seconds(30))
+        }
+    }
+
+    @Test("A recipe whose work outlasts the shutdown keeps its lock", arguments: writers)
+    func slowShutdown(_ recipe: Recipe) async throws {
+        try await withProcess { bed, process in
+            let store = process.store
+            let mayFinish = Flag()
+            let isCancelled = Flag()
+            store.beforeWrite.withLock {
+                $0 = {
+                    _ = await store.changes.wait { false }
+                    isCancelled.set()
+                    await store.changes.waitInAnyCase { mayFinish.isSet }
+                }
+            }
+            let server = Worker {
+                try await process.run { try await GuideRecipes.runAsServer(Worker(work: recipe.code)) }
+            }
+            let platform = ServiceGroup(services: [server], logger: process.logger)
+            async let _ = platform.run()
+            defer {
+                mayFinish.set()
+                store.changes.notify()
+            }
+            _ = try await bed.advanceUntilDone { await store.changes.wait { store.attempts > 0 } }
+            await platform.triggerGracefulShutdown()
+            try await waitUntil("the work is cancelled") { isCancelled.isSet }
+            try await waitUntil("the client is closing") { (try? await process.locks.status(of: "x")) == nil }
+            await bed.advance(by: .seconds(6))
+            #expect(try await !bed.locks.heldLocks().locks.isEmpty)
+        }
+    }
+
+    @Test("A recipe whose token is refused gets past the fence or reports it", arguments: writers, [1, 3])
+    func refusedToken(_ recipe: Recipe, nodes: Int) async throws {
+        try await withProcess(nodes: nodes) { bed, process in
+            try await moveFence(of: process, aheadBy: Self.hourInMicroseconds)
+            if recipe.fence != .writes {
+                await #expect(throws: StaleFence.self) {
+                    try await bed.advanceUntilDone { try await process.run(recipe) }
+                }
+                #expect(process.store.attempts == 1)
+            }
+            guard recipe.fence != .throwsError else { return }
+            await expect(recipe, in: process, on: bed, succeeds: true)
+            #expect(process.store.attempts == 2)
+        }
+    }
+
+    @Test(
+        "A leader behind a damaged fence tries at most once a second, and logs each refusal",
+        arguments: writers.filter { $0.isEndless && $0.fence == .writes })
+    func damagedFence(_ recipe: Recipe) async throws {
+        try await withProcess { bed, process in
+            let log = InMemoryLogHandler()
+            var logging = process
+            logging.logger = Logger(label: "leader") { _ in log }
+            try await moveFence(of: process, aheadBy: Self.hourInMicroseconds * 24 * 8)
+            let start = bed.now
+            async let _ = { [logging] in try await logging.run(recipe) }()
+            _ = try await bed.advanceUntilDone { await process.store.changes.wait { process.store.attempts > 5 } }
+            #expect(bed.now - start >= .seconds(5) && process.store.writes == 0 && log.entries.count >= 5)
+        }
+    }
+
+    @Test(
+        "A leader and its standby go on writing after the server has lost its data behind a fence",
+        arguments: writers.filter { $0.isEndless && $0.fence == .writes })
+    func leaderLosesLease(_ recipe: Recipe) async throws {
+        try await withProcess { bed, process in
+            let standby = RecipeProcess(locks: bed.locks, store: process.store, time: bed.time)
+            async let _ = process.run(recipe.code)
+            async let _ = standby.run(recipe.code)
+            let store = process.store
+            _ = try await bed.advanceUntilDone { await store.changes.wait { store.writes > 1 } }
+            bed.nodes[0].forgetEverything()
+            try await moveFence(of: process, aheadBy: Self.hourInMicroseconds)
+            let before = store.writes
+            _ = try await bed.advanceUntilDone { await store.changes.wait { store.writes > before + 5 } }
+            #expect((1...2).contains(store.attempts - store.writes))
+        }
+    }
+
+    @Test(
+        "The readiness probe fails on a real server that responds but grants no lock",
+        arguments: ["ACL SETUSER default -@scripting", "CONFIG SET maxmemory 1", "CONFIG SET min-replicas-to-write 1"])
+    func readiness(trouble: String) async throws {
+        try await RedisTestServer.with { server in
+            try await RedisLocks.with(.node(server.url), configuration: .patient) { locks in
+                let process = RecipeProcess(locks: locks)
+                #expect(await process.run(GuideRecipes.probeReadiness))
+                _ = try server.send(trouble.components(separatedBy: " "))
+                #expect(await !process.run(GuideRecipes.probeReadiness))
+                try await locks.connect()
+            }
+        }
+    }
+
+    @Test(
+        "The nightly job runs once if its timers meet a real server that is demoted, restarts, and pauses beyond their wait"
+    )
+    func nightlyInRealTime() async throws {
+        let recipe = try #require(Recipe.all.first { $0.testDescription == "nightly job" })
+        try await RedisTestServer.with { server in
+            let store = RecipeStore()
+            let configuration = GuideRecipes.deployedConfiguration.lasting(.seconds(4)).with {
+                $0.failoverGuard = .unsafePauseOnly
+                $0.wait = .seconds(4)
+            }
+            let clients = try (1...3).map { _ in try RedisLocks(.node(server.url), configuration: configuration) }
+            try await clients[0].initialize()
+            for locks in clients { try await locks.withLock("warm-up") { _ in } }
+            try server.command("REPLICAOF", "127.0.0.1", "\(server.port)")
+            try await withThrowingDiscardingTaskGroup { group in
+                for locks in clients {
+                    group.addTask { try await RecipeProcess(locks: locks, store: store).run(recipe) }
+                }
+                try await waitUntil("all are waiting") { clients.allSatisfy { $0.engine.waiterCount == 1 } }
+                try await RedisTestServer.blocking { try server.restartEmpty() }
+            }
+            #expect(store.writes == 1)
+            for locks in clients { await locks.shutdown() }
+        }
+    }
+
+    @Test("The recipe for a failed run does not repeat the success before it")
+    func failedUntilDone() async throws {
+        let recipe = try #require(Recipe.all.first { $0.testDescription == "repeated job" })
+        try await withProcess { bed, process in
+            try await bed.advanceUntilDone {
+                try await process.locks.runOnce("report", occurrence: 2, guarantee: .untilDone) { _ in }
+                _ = try? await process.locks.runOnce("report", occurrence: 3, guarantee: .untilDone) { _ in
+                    throw CancellationError()
+                }
+                try await process.run(recipe)
+            }
+            #expect(try await bed.locks.status(of: "report").lastRun?.occurrence == 3)
+        }
+    }
+
+    private struct Worker: Service {
+        let work: @Sendable () async throws -> Void
+
+        func run() async throws { try await work() }
+    }
+
+    private func withProcess(
+        _ configuration: RedisLocks.Configuration = RedisLocks.Configuration(), nodes: Int = 1,
+        _ body: @escaping @Sendable (LockTestBed, RecipeProcess) async throws -> Void
+    ) async throws {
+        try await LockTestBed.with(nodes: nodes, configuration: configuration) { bed in
+            // The monthly job reads the real calendar, and the repeated job needs a failed run.
+            await bed.advance(by: .seconds(Date.now.timeIntervalSince1970 - 1_767_225_600))
+            let process = try RecipeProcess(locks: bed.makeClient(), time: bed.time)
+            _ = try? await process.locks.runOnce("report", occurrence: 1) { _ in throw CancellationError() }
+            await bed.advance(by: .seconds(1))
+            try await body(bed, process)
+        }
+    }
+
+    private func fail(_ bed: LockTestBed, with fault: Fault, for duration: Duration) {
+        let end = bed.time.now + duration
+        bed.nodes[0].inject(fault)
+        bed.time.reactor.execute { _ = bed.time.schedule(at: end) { bed.nodes[0].heal() } }
+    }
+
+    private func moveFence(of process: RecipeProcess, aheadBy lead: Int64) async throws {
+        let token = try await process.locks.withLock("other") { $0.fencingToken }
+        try process.store.rowFence.withLock { try $0.admit(token + lead) }
+    }
+
+    private func expect(_ recipe: Recipe, in process: RecipeProcess, on bed: LockTestBed, succeeds: Bool) async {
+        do {
+            try await bed.advanceUntilDone { try await process.run(recipe) }
+            #expect(succeeds && process.store.writes == recipe.writes)
+        } catch {
+            #expect(!succeeds && (error as? LockError)?.isRetryable == true && process.store.attempts == 0, "\(error)")
+        }
+    }
+}

@@ -18,7 +18,7 @@ protocol LinkDelegate: AnyObject {
 
 /// One hiredis context and its socket.
 ///
-/// hiredis encodes commands, buffers them, and parses replies, but this class decides when. The asynchronous API of
+/// hiredis buffers commands and parses replies, but this class decides when. The asynchronous API of
 /// hiredis would check each command for subscriptions, and trust the server's replies more than its parser does.
 ///
 /// The memory rules, which the whole of `Hiredis` rests on:
@@ -102,7 +102,10 @@ final class Link: ReadinessHandler {
     /// Returns false when the link is gone.
     func send(_ command: RedisCommand) -> Bool {
         guard let context, !isClosed, !isBroken else { return false }
-        guard command.withArgv({ redisAppendCommandArgv(context, $0, $1, $2) }) == REDIS_OK else {
+        let header: String = command.header
+        guard header.withCString({ redisAppendFormattedCommand(context, $0, header.utf8.count) }) == REDIS_OK,
+            redisAppendFormattedCommand(context, command.bytes, command.bytes.count) == REDIS_OK
+        else {
             isBroken = true
             reactor.atEndOfTurn {
                 if !self.isClosed { self.fail(self.lossOfConnection("there was no memory for a command")) }

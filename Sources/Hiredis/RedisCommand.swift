@@ -2,15 +2,16 @@
 ///
 /// Its description is the verb alone: arguments hold owner values and passwords.
 package struct RedisCommand: Sendable, Equatable, CustomStringConvertible, CustomReflectable {
-    private var bytes: [UInt8] = []
-    /// Where each argument ends in `bytes`.
-    private var ends: [Int] = []
+    /// The arguments as RESP bulk strings. hiredis would copy each argument again to encode it, with a format string.
+    private(set) var bytes: [UInt8] = []
+    /// Where each argument lies in `bytes`.
+    private var ranges: [Range<Int>] = []
 
     /// - Parameter verb: the command's name, such as `GET`.
     package init(verb: String) {
         // Reserve room for a lock's script call, which would otherwise take ten allocations.
-        bytes.reserveCapacity(256)
-        ends.reserveCapacity(16)
+        bytes.reserveCapacity(512)
+        ranges.reserveCapacity(16)
         append(verb)
     }
 
@@ -26,8 +27,8 @@ package struct RedisCommand: Sendable, Equatable, CustomStringConvertible, Custo
     }
 
     package mutating func append(_ argument: String) {
-        bytes.append(contentsOf: argument.utf8)
-        ends.append(bytes.count)
+        var argument: String = argument
+        argument.withUTF8 { appendBulk($0) }
     }
 
     package mutating func append(_ argument: Int) { append(argument.description) }
@@ -35,31 +36,37 @@ package struct RedisCommand: Sendable, Equatable, CustomStringConvertible, Custo
     package mutating func append(_ argument: Int64) { append(argument.description) }
 
     package mutating func append(bytes argument: [UInt8]) {
-        bytes += argument
-        ends.append(bytes.count)
+        argument.withUnsafeBufferPointer { appendBulk($0) }
+    }
+
+    private mutating func appendBulk(_ argument: UnsafeBufferPointer<UInt8>) {
+        bytes.append(UInt8(ascii: "$"))
+        appendDigits(of: argument.count)
+        endLine()
+        ranges.append(bytes.count..<bytes.count + argument.count)
+        bytes.append(contentsOf: argument)
+        endLine()
+    }
+
+    private mutating func appendDigits(of number: Int) {
+        if number >= 10 { appendDigits(of: number / 10) }
+        bytes.append(UInt8(ascii: "0") + UInt8(number % 10))
+    }
+
+    private mutating func endLine() {
+        bytes.append(UInt8(ascii: "\r"))
+        bytes.append(UInt8(ascii: "\n"))
     }
 
     /// How many arguments there are, the verb included.
-    package var count: Int { ends.count }
+    package var count: Int { ranges.count }
 
     package func argument(_ index: Int) -> ArraySlice<UInt8> {
-        bytes[start(of: index)..<ends[index]]
+        bytes[ranges[index]]
     }
 
-    /// The arguments as hiredis' `...Argv` functions take them. The pointers must not escape.
-    func withArgv<Result>(
-        _ body: (_ count: CInt, _ starts: UnsafeMutablePointer<UnsafePointer<CChar>?>, _ lengths: UnsafePointer<Int>) ->
-            Result
-    ) -> Result {
-        let lengths = ends.indices.map { ends[$0] - start(of: $0) }
-        return bytes.withUnsafeBytes { bytes in
-            let first = bytes.baseAddress?.assumingMemoryBound(to: CChar.self)
-            var starts = ends.indices.map { first?.advanced(by: start(of: $0)) }
-            return body(CInt(count), &starts, lengths)
-        }
-    }
-
-    private func start(of index: Int) -> Int { index == 0 ? 0 : ends[index - 1] }
+    /// What precedes ``bytes`` on the wire.
+    var header: String { "*" + count.description + "\r\n" }
 
     /// The verb, as it was given.
     package var name: String { String(decoding: argument(0), as: UTF8.self) }
@@ -85,7 +92,7 @@ package struct RedisCommand: Sendable, Equatable, CustomStringConvertible, Custo
 
     /// Whether this command must not run on a shared connection: replies would no longer come one per command.
     var changesReplies: Bool {
-        guard let first = bytes.first else { return false }
+        guard let first = argument(0).first else { return false }
         switch first & 0xDF {
         case UInt8(ascii: "S"), UInt8(ascii: "P"), UInt8(ascii: "U"), UInt8(ascii: "M"), UInt8(ascii: "H"),
             UInt8(ascii: "Q"), UInt8(ascii: "R"):

@@ -63,7 +63,9 @@ struct RequestBatch {
     init(_ first: Member, at now: Instant) {
         let tolerance = Duration(nanoseconds: max(first.deadline.nanoseconds(since: now), 0) / 16)
         kind = first.kind
-        members = [first]
+        members = []
+        members.reserveCapacity(Self.capacity)
+        members.append(first)
         deadline = first.deadline
         deadlines = first.deadline - tolerance...first.deadline + tolerance
     }

@@ -28,7 +28,7 @@ final class LeaseHandle: Sendable {
     }
 
     /// Returns `nil` if another call has already released the lease.
-    func release(_ mode: ReleaseMode) async -> ReleaseResult? {
+    nonisolated(nonsending) func release(_ mode: ReleaseMode) async -> ReleaseResult? {
         if isReleased.exchange(true, ordering: .relaxed) { return nil }
         return await client.release(grant, mode)
     }

@@ -85,7 +85,7 @@ final class LockClient: Sendable {
         try await suspend(as: request.id) { engine.find(request, releases: releases, completion: $0) }.get()
     }
 
-    func acquire(_ request: LockRequest) async throws(LockError) -> Lease {
+    nonisolated(nonsending) func acquire(_ request: LockRequest) async throws(LockError) -> Lease {
         let result =
             observer.isTracing ? await observer.trace(request) { await wait(for: request) } : await wait(for: request)
         switch result {
@@ -111,7 +111,7 @@ final class LockClient: Sendable {
         }
     }
 
-    private func wait(for request: LockRequest) async -> AcquireResult {
+    private nonisolated(nonsending) func wait(for request: LockRequest) async -> AcquireResult {
         let mayWaitOut = waitsOutPauses && request.longestWait > .zero && request.handle == nil
         let result: AcquireResult =
             if request.waitsForServers {
@@ -144,7 +144,7 @@ final class LockClient: Sendable {
         await PauseTolerantWait(request: request, engine: engine, onPause: configuration.onPause).run(waitOnce)
     }
 
-    private func waitOnce(for request: LockRequest) async -> AcquireResult {
+    private nonisolated(nonsending) func waitOnce(for request: LockRequest) async -> AcquireResult {
         if Task.isCancelled { return .failed(.cancelledWait(request.terms.nameStrings)) }
         if let onPosition = request.onPosition { return await wait(for: request, telling: onPosition) }
         return await suspend(as: request.id) { engine.acquire(request, completion: $0) }
@@ -171,7 +171,7 @@ final class LockClient: Sendable {
     }
 
     /// Suspends until the request is answered, and cancels the request if the task is cancelled.
-    private func suspend<Answer: Sendable>(
+    private nonisolated(nonsending) func suspend<Answer: Sendable>(
         as id: LockRequest.ID, _ ask: (@escaping @Sendable (Answer) -> Void) -> Void
     ) async -> Answer {
         await withTaskCancellationHandler {
@@ -190,7 +190,7 @@ final class LockClient: Sendable {
     }
 
     /// A release cannot be cancelled, and takes a bounded time.
-    func release(_ grant: Grant, _ mode: ReleaseMode) async -> ReleaseResult {
+    nonisolated(nonsending) func release(_ grant: Grant, _ mode: ReleaseMode) async -> ReleaseResult {
         // The engine itself reports the result of a pipelined release.
         guard let answer = await suspend({ engine.release(grant, mode, completion: $0) }) else { return .released }
         return observe(answer, of: grant)
@@ -205,7 +205,9 @@ final class LockClient: Sendable {
         return result
     }
 
-    private func suspend<Answer: Sendable>(_ ask: (@escaping @Sendable (Answer) -> Void) -> Void) async -> Answer {
+    private nonisolated(nonsending) func suspend<Answer: Sendable>(
+        _ ask: (@escaping @Sendable (Answer) -> Void) -> Void
+    ) async -> Answer {
         defer { _ = hasAnswered.load(ordering: .acquiring) }
         return await withUnsafeContinuation { continuation in
             ask { answer in

@@ -14,10 +14,10 @@ final class LeaseDriver {
         var onRepaired: (() -> Void)?
 
         init(_ machine: LeaseStateMachine, request: AcquireRequest, holder: LockRequest) {
+            shared = machine.stateForHolder()
             self.machine = machine
             self.request = request
             self.holder = holder
-            shared = machine.stateForHolder()
         }
     }
 

@@ -1,12 +1,12 @@
 /// What a node can be asked.
 package enum NodeRequest: Sendable, Equatable {
-    case acquire(AcquireRequest)
+    indirect case acquire(AcquireRequest)
     case extend(names: [LockName], owner: OwnerID, ttl: Int64, kind: LeaseKind = .exclusive)
     case release(names: [LockName], owner: OwnerID, kind: LeaseKind = .exclusive)
     /// Advances a single node's token sequence, which this name may share with others, past `top`. Uses no script.
     case raise(LockName, top: Int64)
     /// Raises tokens on a Redlock node: an ACQUIRE that locks nothing, and advances the lanes of these names.
-    case propose(AcquireRequest, for: [LockName])
+    indirect case propose(AcquireRequest, for: [LockName])
     /// Advances the sequence of these names, which share a Cluster hash tag, past `top`. Replies as `extend` does.
     case align(names: [LockName], owner: OwnerID, top: Int64)
     /// Reads a name's state and, unless `tokens` is `nil`, the last token. Uses no script.

@@ -6,15 +6,18 @@ package struct OwnerID: Hashable, Sendable {
     package let bytes: [UInt8]
 
     package static let length: Int = 40
+    private static let hexadecimalDigits: StaticString = "0123456789abcdef"
 
     package init(using generator: inout some RandomNumberGenerator, holderName: String? = nil) {
-        var random: UInt64 = 0
-        let digits: [UInt8] = (0..<Self.length).map { place in
-            // Each random number supplies 16 hexadecimal digits.
-            if place.isMultiple(of: 16) { random = generator.next() }
-            let digit = UInt8(random % 16)
-            random /= 16
-            return digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10
+        let digits: [UInt8] = Array(unsafeUninitializedCapacity: Self.length) { digits, count in
+            var random: UInt64 = 0
+            for place in 0..<Self.length {
+                // Each random number supplies 16 hexadecimal digits.
+                if place.isMultiple(of: 16) { random = generator.next() }
+                digits[place] = Self.hexadecimalDigits.utf8Start[Int(random % 16)]
+                random /= 16
+            }
+            count = Self.length
         }
         bytes = holderName == nil ? digits : digits + HolderName.suffix(for: holderName)
     }

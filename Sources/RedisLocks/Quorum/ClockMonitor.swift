@@ -109,7 +109,7 @@ struct ClockMonitor {
     ///
     /// Returns `nil` if a majority seems to have jumped, because it is then just as likely that our own clock did.
     func step(of node: Int, beyond drift: Duration, at now: Instant) -> Duration? {
-        guard let own = step(of: node, beyond: drift, since: now - memory) else { return nil }
+        guard steps[node] != nil, let own = step(of: node, beyond: drift, since: now - memory) else { return nil }
         let jumped = offsets.indices.count { step(of: $0, beyond: drift, since: now - memory) != nil }
         return quorum.isReached(by: jumped) ? nil : own
     }

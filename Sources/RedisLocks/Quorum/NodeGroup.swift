@@ -87,7 +87,7 @@ final class NodeGroup {
 
     private func adapted(_ request: NodeRequest, to node: any LockNode) -> NodeRequest {
         switch request {
-        case .acquire(var request):
+        case .acquire(var request) where request.isTracked || request.isDurable != node.isDurable:
             request.isDurable = node.isDurable
             request.isTracked = request.isTracked && request.names.allSatisfy(node.isWatching)
             return .acquire(request)
@@ -213,7 +213,7 @@ final class NodeGroup {
     /// `nil` if a majority may answer in time.
     func distance(_ times: LockTimes) -> Distance? {
         let far = quorum.nodes.filter { nodes[$0].roundTrip.map { times.isTooLong(roundTrip: $0.recent) } ?? false }
-        guard let roundTrip = far.compactMap({ nodes[$0].roundTrip?.recent }).min() else { return nil }
+        guard !far.isEmpty, let roundTrip = far.compactMap({ nodes[$0].roundTrip?.recent }).min() else { return nil }
         let away = zip(nodes, health.absences).count { $0.roundTrip == nil && $1 != nil }
         guard quorum.isPrevented(by: far.count + away) else { return nil }
         let lasting = nodes.count { $0.roundTrip?.hasAlwaysExceeded(times.longestNodeTimeout) == true }

@@ -57,7 +57,7 @@ struct ReleaseRound: Equatable {
     }
 
     /// The first requests to send.
-    var requests: [Action] { quorum.nodes.filter(isPending).map(Action.send) }
+    var requests: [Action] { quorum.nodes.compactMap { isPending($0) ? .send(to: $0) : nil } }
 
     mutating func answered(by node: Int, with response: NodeResponse) -> [Action] {
         guard case .pending(let retries) = votes[node] else { return [] }

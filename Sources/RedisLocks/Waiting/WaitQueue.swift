@@ -141,12 +141,13 @@ struct WaitQueue {
         for name in names {
             if let first = remove(id, from: name), !next.contains(first) { next.append(first) }
         }
-        return next.filter(isUp).sorted()
+        return next.isEmpty ? [] : next.filter(isUp).sorted()
     }
 
     /// Removes `id` from one line. If it was first, returns the id that is first now.
     private mutating func remove(_ id: ID, from name: LockName) -> ID? {
         guard var line = lines.removeValue(forKey: name) else { return nil }
+        guard line.ids.count > 1 else { return nil }
         let wasFirst = line.ids.first == id
         line.gone += 1
         while let first = line.ids.first, members[first] == nil {

@@ -120,7 +120,7 @@ def charts(workload: str, rows: list[Row]) -> Iterator[tuple[str, Figure]]:
     if sales := [row for row in rows if "buyers" in row]:
         yield "buyers", buyers(workload, sales)
     # The baselines of a workload with curves have no point on them, and say nothing by themselves.
-    if any("curve" in row for row in rows):
+    if workload != "fairness" and any("curve" in row for row in rows):
         return
     for field, name, axis in BARS:
         if own := [row for row in rows if row.get(field) is not None and "buyers" not in row]:

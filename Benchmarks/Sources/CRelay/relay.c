@@ -13,6 +13,7 @@
 #include <time.h>
 #include <unistd.h>
 #if defined(__linux__)
+#include <sys/epoll.h>
 #include <sys/prctl.h>
 #endif
 
@@ -26,13 +27,50 @@ typedef struct chunk {
 
 // A socket, with what was read from it and is on its way to its peer.
 typedef struct side {
-    int is_open, has_ended, peer;
+    int is_open, peer;
     chunk *first, *last;
 } side;
 
 // By descriptor. pselect() is used because poll() cannot wait for less than a millisecond, and macOS has no ppoll().
 static side sides[FD_SETSIZE];
 static int highest;
+
+#if defined(__linux__)
+
+// pselect() takes time for each socket, which would slow a large crowd down. So it watches one epoll set in their place.
+static int readers;
+
+static int begin_reading(void) { return readers = epoll_create1(0); }
+
+static void set_reading(int descriptor, int is_on) {
+    struct epoll_event event = {.events = EPOLLIN, .data.fd = descriptor};
+    epoll_ctl(readers, is_on ? EPOLL_CTL_ADD : EPOLL_CTL_DEL, descriptor, &event);
+}
+
+static void watch_readers(fd_set *readable) { FD_SET(readers, readable); }
+
+static void collect_readers(fd_set *readable) {
+    static struct epoll_event events[FD_SETSIZE];
+    int count = FD_ISSET(readers, readable) ? epoll_wait(readers, events, FD_SETSIZE, 0) : 0;
+    for (int index = 0; index < count; index++) FD_SET(events[index].data.fd, readable);
+}
+
+#else
+
+static fd_set readers;
+
+static int begin_reading(void) { return 0; }
+
+static void set_reading(int descriptor, int is_on) {
+    if (is_on) FD_SET(descriptor, &readers);
+    else FD_CLR(descriptor, &readers);
+}
+
+static void watch_readers(fd_set *readable) { *readable = readers; }
+
+static void collect_readers(fd_set *readable) { (void)readable; }
+
+#endif
 
 static uint64_t now_ns(void) {
     struct timespec now;
@@ -67,6 +105,7 @@ static void open_side(int descriptor, int peer) {
     // A server that was stopped must not stop the relay for the others.
     fcntl(descriptor, F_SETFL, O_NONBLOCK);
     sides[descriptor] = (side){.is_open = 1, .peer = peer};
+    set_reading(descriptor, 1);
     if (descriptor > highest) highest = descriptor;
 }
 
@@ -79,6 +118,7 @@ static void drop_first(side *from) {
 static void close_side(int descriptor) {
     while (sides[descriptor].first != NULL) drop_first(&sides[descriptor]);
     sides[descriptor].is_open = 0;
+    set_reading(descriptor, 0);
     close(descriptor);
 }
 
@@ -110,7 +150,7 @@ static int receive(int descriptor, uint64_t delay_ns) {
     memcpy(added->bytes, buffer, length);
     *(from->first == NULL ? &from->first : &from->last->next) = added;
     from->last = added;
-    from->has_ended = length == 0;
+    if (length == 0) set_reading(descriptor, 0);
     return 0;
 }
 
@@ -132,13 +172,11 @@ static void deliver(int descriptor, uint64_t now) {
     }
 }
 
-// Adds the sockets to wait for, and answers for how many nanoseconds at most.
-static uint64_t watch(fd_set *readable, fd_set *writable, uint64_t now) {
+// Adds the sockets that must become writable, and answers for how many nanoseconds at most.
+static uint64_t watch(fd_set *writable, uint64_t now) {
     uint64_t wait = 60000000000u;
     for (int descriptor = 0; descriptor <= highest; descriptor++) {
         const side *from = &sides[descriptor];
-        if (!from->is_open) continue;
-        if (!from->has_ended) FD_SET(descriptor, readable);
         if (from->first == NULL) continue;
         if (from->first->due_ns <= now) FD_SET(from->peer, writable);
         else if (from->first->due_ns - now < wait) wait = from->first->due_ns - now;
@@ -152,17 +190,20 @@ void relay_run(const relay_route *routes, int count, uint64_t delay_ns) {
     // By default a timer may be 50 microseconds late.
     prctl(PR_SET_TIMERSLACK, 1UL);
 #endif
+    if (begin_reading() < 0) return;
     for (;;) {
         fd_set readable, writable;
         FD_ZERO(&readable);
         FD_ZERO(&writable);
+        watch_readers(&readable);
         for (int index = 0; index < count; index++) FD_SET(routes[index].listener, &readable);
-        uint64_t wait = watch(&readable, &writable, now_ns());
+        uint64_t wait = watch(&writable, now_ns());
         struct timespec timeout = {(time_t)(wait / 1000000000u), (long)(wait % 1000000000u)};
         if (pselect(highest + 1, &readable, &writable, NULL, &timeout, NULL) < 0) {
             if (errno == EINTR) continue;
             return;
         }
+        collect_readers(&readable);
         for (int descriptor = 0; descriptor <= highest; descriptor++)
             if (sides[descriptor].is_open && FD_ISSET(descriptor, &readable) && receive(descriptor, delay_ns) != 0) return;
         for (int descriptor = 0; descriptor <= highest; descriptor++)

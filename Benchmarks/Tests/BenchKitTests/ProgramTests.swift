@@ -28,7 +28,8 @@ import Testing
     @Test func `the fair lock is measured beside the plain one, and behind queues of two lengths`() async throws {
         let rows = try await Self.rows(["--only", "fairness"])
         func figures(_ name: String) -> [Double] { rows.map { $0[name] as? Double ?? 0 } }
-        try #require(rows.map { $0["workers"] as? Int } == [2, 4, 2, 4, 10, 100])
+        try #require(rows.map { $0["workers"] as? Int } == [2, 4, 2, 4, 16, 10, 100])
+        #expect(figures("least_share")[4] == 1 && figures("scripts_per_hold")[4] >= 4)
         #expect(figures("far_round_trip_us").prefix(4).allSatisfy { $0 > 1300 })
         #expect(figures("longest_wait_in_queue_rounds").prefix(4).allSatisfy { $0 > 0 })
         let (speeds, ratios) = (figures("ops_per_s"), figures("ratio_to_fewer_processes"))

@@ -15,14 +15,20 @@ struct Contest: Sendable, Equatable, Codable {
     var hasOwnNames = false
     /// Whether by `withLock` in the mode `.fair`.
     var isFair = false
+    /// Whether each has a client of its own, and so behaves like a process.
+    var hasOwnClients: Bool = false
+    /// Whether each takes the lock only once.
+    var arrivesOnce: Bool = false
 
     static let ttl: Duration = .seconds(10)
 
     /// The holds of all of them, unordered.
-    func run(on locks: RedisLocks, seconds: Double) async throws -> [Hold] {
+    func run(on clients: [RedisLocks], seconds: Double) async throws -> [Hold] {
         let end = raw_now_ns() + UInt64(seconds * 1e9)
         return try await withThrowingTaskGroup(of: [Hold].self) { group in
-            for worker in 0..<workers { group.addTask { try await work(firstWorker + worker, on: locks, until: end) } }
+            for worker in 0..<workers {
+                group.addTask { try await work(firstWorker + worker, on: clients[worker % clients.count], until: end) }
+            }
             return try await group.reduce(into: []) { $0 += $1 }
         }
     }
@@ -49,6 +55,7 @@ struct Contest: Sendable, Equatable, Codable {
             }
             (hold.asked, hold.released) = (asked, raw_now_ns())
             holds.append(hold)
+            if arrivesOnce { break }
         }
         return holds
     }
@@ -66,18 +73,19 @@ struct Contest: Sendable, Equatable, Codable {
     /// In a process of its own: runs whenever the harness says so.
     func serve(_ urls: [String], isPrivate: Bool) async throws {
         let nodes: LockNodes = urls.count == 1 ? .node(urls[0]) : .redlock(urls)
-        try await RedisLocks.with(nodes, configuration: .benchmark.guarded(if: isPrivate)) { locks in
-            try await locks.connect()
-            Harness.say("ready")
-            for await line in Harness.lines() {
-                let words = line.split(separator: " ", maxSplits: 2)
-                guard words.count == 3, words[0] == "go", let seconds = Double(words[1]) else { continue }
-                let before = raw_process_cpu_us()
-                let holds = try await run(on: locks, seconds: seconds)
-                let spent = raw_process_cpu_us() - before
-                try holds.write(to: String(words[2]))
-                Harness.say("done \(spent)")
-            }
+        let clients: [RedisLocks] = try (0..<(hasOwnClients ? workers : 1)).map { _ in
+            try RedisLocks(nodes, configuration: .benchmark.guarded(if: isPrivate))
+        }
+        for locks in clients { try await locks.connect() }
+        Harness.say("ready")
+        for await line in Harness.lines() {
+            let words = line.split(separator: " ", maxSplits: 2)
+            guard words.count == 3, words[0] == "go", let seconds = Double(words[1]) else { continue }
+            let before = raw_process_cpu_us()
+            let holds = try await run(on: clients, seconds: seconds)
+            let spent = raw_process_cpu_us() - before
+            try holds.write(to: String(words[2]))
+            Harness.say("done \(spent)")
         }
     }
 }

@@ -27,7 +27,7 @@ final class LocalContest: ContestContender {
 
     func run(seconds: Double) async throws -> Sample {
         let before = raw_process_cpu_us()
-        let holds = try await contest.run(on: locks, seconds: seconds)
+        let holds = try await contest.run(on: [locks], seconds: seconds)
         let spent = raw_process_cpu_us() - before
         let history = try HoldHistory(holds, workersPerProcess: contest.workers)
         past.withLock { $0.append(history) }
@@ -92,7 +92,7 @@ extension OpenedLibrary {
 }
 
 extension Sample {
-    fileprivate init(_ history: HoldHistory, workers: Int, clientMicroseconds: Double) {
+    init(_ history: HoldHistory, workers: Int, clientMicroseconds: Double) {
         self.init()
         operations = history.count
         seconds = history.seconds

@@ -56,7 +56,9 @@ struct Report: Sendable {
         """
 
     private static let fairness = """
-        In fairness, processes hold one name for 2 ms, and half of them are 1 ms further away. A queue round is the mean \
+        In fairness, processes hold one name, for 2 ms unless a row says otherwise, and half of them are 1 ms further away. \
+        A process here is a client with its own thread and connections. At most eight programs run them, and start anew \
+        for each round. Scripts and the servers' time are summed over the nodes. A queue round is the mean \
         time of as many holds as there are processes. The waiters of the last rows are tasks of one process; script time \
         is from INFO commandstats.
         """

@@ -25,7 +25,8 @@ struct ResultTable {
     private var figures: [String] {
         guard isSale else {
             return [
-                "least_share", "longest_wait_ms", "near_holds_per_s", "far_holds_per_s", "failed_percent", "peak_mib",
+                "least_share", "longest_wait_ms", "near_holds_per_s", "far_holds_per_s", "scripts_per_hold",
+                "failed_percent", "peak_mib",
             ]
         }
         return ["buyers"] + FlashSale.outcomes + [

@@ -167,7 +167,8 @@ let package = Package(
             ]),
         tests("HistoryTests", in: "Locks", ["HistoryChecking", "Reactor", "TestSupport"]),
         tests(
-            "SimulationTests", in: "Locks", ["HistoryChecking", "Reactor", "RedisLocks", "Simulator", "TestSupport"],
+            "SimulationTests", in: "Locks",
+            ["HistoryChecking", "Reactor", "RedisLocks", "RedisLocksTesting", "Simulator", "TestSupport"],
             exclude: ["corpus.txt"]),
         tests(
             "IntegrationTests", in: "Locks",

@@ -229,7 +229,8 @@ extension RedisLocks {
         /// waiters leave the lock to that waiter for 10 ms plus two round trips.
         ///
         /// Set it to `false` if this client should compete for every release instead. It then neither leaves nor
-        /// respects claims, which favours processes near the server. See `docs/locks.md#waiting`.
+        /// respects claims, which favours processes near the server, and is expensive in a crowd.
+        /// See `docs/locks.md#waiting`.
         public var usesClaims: Bool = true
 
         /// The limits for passing a released lease to the next waiting task of this process, without a request to

@@ -194,8 +194,7 @@ final class WaiterDriver {
         case (.granted(let tokens, let deadline), let waiter?, let attempt?):
             let attempts = waiter.machine.attempts
             policy.granted(
-                waiter.request, waiter.turn, atOnce: attempts == 1, waited: waiter.machine.claims.age(at: now),
-                latency: now - attempt.round.sent, at: now)
+                waiter.request, waiter.turn, atOnce: attempts == 1, latency: now - attempt.round.sent, at: now)
             var grant = leases.add(for: waiter.request, wonBy: attempt, tokens: tokens, deadline: deadline)
             grant.attempts = attempts
             answer(waiter, .granted(grant))
@@ -247,7 +246,6 @@ final class WaiterDriver {
             conditions.timeout = nodes.longestTimeout(times)
             conditions.watching = nodes.watching(names)
             conditions.courtesy = policy.courtesy(for: names)
-            conditions.usualWait = policy.usualWait(for: names)
             conditions.usesClaims = context.configuration.usesClaims && policy.hasRivals
             conditions.hasSuccessor = queue.successor(of: waiter.id) != nil
         }

@@ -95,6 +95,9 @@ package final class Keyspace: Sendable, Equatable {
     /// The claim of the oldest waiter for a plain lock.
     package static func claimKey(of name: LockName) -> String { key("next", of: name) }
 
+    /// The clients that wait for a plain lock, oldest first.
+    package static func waitersKey(of name: LockName) -> String { key("waiters", of: name) }
+
     /// The last occurrence of a periodic job that has run.
     package static func occurrenceKey(of name: LockName) -> String { key("done", of: name) }
 

@@ -1,18 +1,23 @@
 -- TURN: the ACQUIRE of a waiter, which leaves a free name to an older waiter. ACQUIRE stands before it as the function `acquire`.
 --
 -- KEYS  those of ACQUIRE, then the key of each name's claim: "client since grace passes holder". `since` is when the claimant
---       began to wait (server us), and `passes` counts how often the name has changed hands since it was claimed
+--       began to wait (server us), and `passes` counts how often the name has changed hands since it was claimed.
+--       Then each name's waiters: a sorted set of clients by `since`. Its first member is the times of the last four grants
 -- ARGV  those of ACQUIRE, then the client's id, how long it has waited (us), its grace (ms), and the rest of its wait (ms).
 --       If that is 0, it honours the claims of others and leaves none
 -- Reply as ACQUIRE. Before the server's time, a refusal also says for how many us the waiter should not ask again
 --
--- Why it is safe: only ACQUIRE grants, and this script writes nothing but claims. It skips a write that the server refuses.
+-- Why it is safe: only ACQUIRE grants, and this script writes nothing but claims and waiters. It skips a write that the server refuses.
 -- luacheck: read globals acquire
-local LONGEST_QUIET = 50000
+
+-- Times in us. The limit on the pace bounds what a wrong estimate costs.
+local LONGEST_QUIET, SLOWEST_PACE, FIRST_PACE, LONG_HOLD = 1000000, 10000, 2000, 100000
+local WAITERS_TTL_MS = 2000
 
 local client, age, grace, budget = unpack(ARGV, #ARGV - 3)
 for _ = 1, 4 do table.remove(ARGV) end
-local n, keys = (#KEYS - 2) / 2, {}
+local n, keys, lists = (#KEYS - 2) / 3, {}, {}
+for i = n, 1, -1 do lists[i] = table.remove(KEYS) end
 for i = n, 1, -1 do keys[i] = table.remove(KEYS) end
 local time = redis.call('TIME')
 local us = time[1] * 1000000 + time[2]
@@ -28,19 +33,67 @@ local function write(key, claim, holder, ms)
   redis.pcall('SET', key, string.format('%s %.0f %d %d ', claim.client, claim.since, claim.grace, passes) .. holder, 'PX', ms)
 end
 
-local values, held = {}, 0
-for i = 1, n do
-  values[i] = redis.call('GET', KEYS[i])
-  if values[i] and values[i] ~= ARGV[1] then held = held + 1 end
+-- Returns the first members, and this client's index if it is among them. ZRANK would need another permission.
+local function find(list)
+  local members
+  for _, last in ipairs({7, 63, 1023}) do
+    members = redis.pcall('ZRANGE', list, 0, last)
+    for i, member in ipairs(members) do
+      if member == client then return members, i end
+    end
+    if #members <= last then break end
+  end
+  return members
 end
 
-local reserved, quiet, spent = nil, 0, {}
+-- Registers the waiter, and returns most of the time that those ahead of it will take. `older` is the claim of one of them.
+local function advise(list, older)
+  local added = redis.pcall('ZADD', list, 'NX', string.format('%.0f', since), client)
+  if type(added) ~= 'number' then return 0 end
+  if added == 1 and redis.call('PTTL', list) < 0 then redis.pcall('PEXPIRE', list, WAITERS_TTL_MS) end
+  local members, index = find(list)
+  local ahead = (index or #members) - 1
+  local pace = FIRST_PACE
+  local a, b, c, d = string.match(members[1] or '', '^(%d+) (%d+) (%d+) (%d+)$')
+  if a then
+    ahead = ahead - 1
+    -- One long hold does not count.
+    pace = math.min((a - d - math.max(a - b, b - c, c - d)) / 2, SLOWEST_PACE)
+  end
+  -- Those ahead have left, or one of them would have claimed the name by now.
+  if not older and us - (a or 0) > LONG_HOLD then return 0 end
+  -- More waiters must race if the claimant is being passed.
+  if ahead < (older and older.passes > 0 and 8 or 2) then return 0 end
+  -- Those ahead may time out first, so the waiter must ask again before its own wait ends.
+  return math.min(math.floor(ahead * math.max(pace, 0) * 3 / 4), budget * 750, LONGEST_QUIET)
+end
+
+-- Removes this client and all older ones, which forgets those that have left. The others return with their next request.
+local function record_grant(list)
+  local members, index = find(list)
+  if not index or redis.pcall('ZREM', list, unpack(members, 1, index)) ~= index then return end
+  if redis.pcall('PEXPIRE', list, WAITERS_TTL_MS) ~= 1 then return end
+  local before = string.match(members[1], '^%d+ %d+ %d+') or string.format('%.0f %.0f 0', us - FIRST_PACE, us - 2 * FIRST_PACE)
+  redis.pcall('ZADD', list, 0, string.format('%.0f ', us) .. before)
+end
+
+-- A set waits among the waiters of one name, its obstacle. Behind several holders, it cannot tell which.
+local values, held, obstacle, has_one_holder = {}, 0, nil, true
+for i = 1, n do
+  values[i] = redis.call('GET', KEYS[i])
+  if values[i] and values[i] ~= ARGV[1] then
+    held = held + 1
+    obstacle = obstacle or i
+    has_one_holder = has_one_holder and values[i] == values[obstacle]
+  end
+end
+
+local reserved, older, spent = nil, {}, {}
 for i = 1, n do
   local key, claim, value = keys[i], read(keys[i]), values[i]
   local holder = value and value ~= ARGV[1] and string.sub(value, 1, 8)
   if claim and claim.client ~= client and claim.since <= since then
-    -- In a steady stream of waiters, the difference in age is about the time until this one's turn.
-    if claim.passes == 0 then quiet = math.max(quiet, math.min(math.floor((since - claim.since) * 3 / 4), LONGEST_QUIET)) end
+    older[i] = claim
     if holder and holder ~= claim.holder then
       write(key, claim, holder, math.max(redis.call('PTTL', key), 1))
     -- Clients that ignore claims may keep passing the claimant. Most releases are then a race, so that we do not starve.
@@ -51,6 +104,7 @@ for i = 1, n do
         redis.pcall('PEXPIRE', key, rest)
       end
       reserved = math.max(reserved or 0, rest)
+      obstacle = obstacle or i
     end
   else
     if claim then spent[#spent + 1] = key end
@@ -58,7 +112,7 @@ for i = 1, n do
     local left = holder and budget ~= '0' and (n > 1 or holder ~= 'tickets:') and redis.call('PTTL', KEYS[i]) or -1
     if left >= 0 then
       if not claim or claim.client ~= client then
-        -- A set that waits for several names may not be able to take this one. It counts as passed, so nobody is quiet for it.
+        -- A set that waits for several names may not be able to take this one. It counts as passed, so that more waiters ask.
         claim = {client = client, since = since, passes = held > 1 and 1 or 0, holder = holder}
       end
       claim.since, claim.grace = math.min(claim.since, since), grace
@@ -68,6 +122,12 @@ for i = 1, n do
 end
 
 local reply = reserved and held == 0 and {0, '', reserved, us} or acquire(KEYS, ARGV)
-if reply[1] == 0 then table.insert(reply, 4, quiet) end
-if reply[1] == 1 and #spent > 0 then redis.pcall('DEL', unpack(spent)) end
+if reply[1] == 0 then
+  -- A waiter whose claims keep free names for its whole wait must not leave them idle.
+  local waits = has_one_holder and grace ~= budget and reply[2] ~= 'queue' and reply[3] >= 0
+  table.insert(reply, 4, waits and advise(lists[obstacle], older[obstacle]) or 0)
+elseif reply[1] == 1 then
+  if #spent > 0 then redis.pcall('DEL', unpack(spent)) end
+  for i = 1, n do record_grant(lists[i]) end
+end
 return reply

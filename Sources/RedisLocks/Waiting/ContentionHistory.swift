@@ -17,8 +17,6 @@ struct ContentionHistory {
         var unopposed = 0
         /// How often we have given way since another process last held the name.
         var offered = 0
-        /// How long the last two grants took.
-        var waits: (last: Duration, before: Duration) = (.zero, .zero)
     }
 
     private var recent: [LockName: Turns] = [:]
@@ -47,13 +45,11 @@ struct ContentionHistory {
     /// - Parameters:
     ///   - names: what was granted.
     ///   - atOnce: whether the first attempt succeeded.
-    ///   - waited: the time since the first attempt.
-    mutating func granted(_ names: [LockName], atOnce: Bool, waited: Duration = .zero) {
+    mutating func granted(_ names: [LockName], atOnce: Bool) {
         for name in names {
             guard var turns = self[name] else { continue }
             if atOnce { turns.unopposed += 1 } else { turns.usual = (turns.usual + Double(turns.ofOthers)) / 2 }
             turns.ofOthers = 0
-            turns.waits = (waited, turns.waits.last)
             if turns.unopposed < Self.mostUnopposed { set(turns, for: name) } else { forget(name) }
         }
     }
@@ -64,13 +60,6 @@ struct ContentionHistory {
         names.reduce(0) { most, name in
             guard let turns = self[name], turns.usual > Self.oneRival else { return most }
             return max(most, 1 - Double(turns.ofOthers) / turns.usual)
-        }
-    }
-
-    /// How long a wait for these names usually takes. One long hold does not change that.
-    func usualWait(for names: [LockName]) -> Duration {
-        names.reduce(.zero) { longest, name in
-            max(longest, self[name].map { min($0.waits.last, $0.waits.before) } ?? .zero)
         }
     }
 

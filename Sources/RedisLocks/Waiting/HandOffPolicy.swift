@@ -82,14 +82,10 @@ struct HandOffPolicy {
     /// How strongly to defer to processes that have waited longer, from 0 to 1.
     func courtesy(for names: [LockName]) -> Double { hasRivals ? contention.courtesy(for: names) : 0 }
 
-    func usualWait(for names: [LockName]) -> Duration { contention.usualWait(for: names) }
-
     mutating func refused(_ names: [LockName]) { contention.refused(names) }
 
-    mutating func granted(
-        _ request: LockRequest, _ turn: Turn, atOnce: Bool, waited: Duration, latency: Duration, at now: Instant
-    ) {
-        contention.granted(request.terms.names, atOnce: atOnce, waited: waited)
+    mutating func granted(_ request: LockRequest, _ turn: Turn, atOnce: Bool, latency: Duration, at now: Instant) {
+        contention.granted(request.terms.names, atOnce: atOnce)
         var cohort = Cohort(own: Streak(began: now), streak: Streak(began: now), latency: latency)
         if atOnce, let before = turn.streak {
             cohort.streak = Streak(began: before.began, handOffs: before.handOffs, isContinued: true)

@@ -68,8 +68,6 @@ struct WaiterStateMachine {
         /// Whether the nodes are failing the waiter that is first in line.
         var isBehindOutage: Bool = false
         var usesClaims: Bool = false
-        /// How long this process has lately waited for the names.
-        var usualWait: Duration = .zero
     }
 
     /// How long a server may be slow at first before the waiter concludes that it is too far away.
@@ -260,7 +258,7 @@ struct WaiterStateMachine {
     private mutating func retry(_ conditions: Conditions, using generator: inout some RandomNumberGenerator) -> Action {
         state = .retrying
         let now = conditions.now
-        if let end = claims.endOfQuiet(usualWait: conditions.usualWait), end > now {
+        if let end = claims.endOfQuiet(quorum), end > now {
             return .wait(until: min(end, request.budgetEnd))
         }
         if let earliest = retries.throttle.earliest(at: now, isOneHolder: isOneKey) {

@@ -40,7 +40,7 @@ extension InMemoryRedis {
         switch entry(lanesKey, at: now)?.value {
         case .lanes(let lanes): return lanes
         case nil: return nil
-        case .string, .hash, .stream, .queue: throw .wrongType
+        case .string, .hash, .stream, .queue, .waiters: throw .wrongType
         }
     }
 

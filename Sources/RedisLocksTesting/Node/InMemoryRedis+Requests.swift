@@ -116,7 +116,7 @@ extension InMemoryRedis {
         switch entry(isLone ? sequenceKey : lanesKey, at: now)?.value {
         case .stream(let last): last.token
         case .lanes(let lanes): lanes.isOf(runID) ? lanes[name.lane] : nil
-        case .string, .hash, .queue, nil: nil
+        case .string, .hash, .queue, .waiters, nil: nil
         }
     }
 

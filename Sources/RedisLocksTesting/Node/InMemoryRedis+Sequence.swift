@@ -60,7 +60,7 @@ extension InMemoryRedis {
         switch entry(key, at: now)?.value {
         case .stream(let last): return last
         case nil: return nil
-        case .string, .hash, .lanes, .queue: throw .wrongType
+        case .string, .hash, .lanes, .queue, .waiters: throw .wrongType
         }
     }
 

@@ -11,6 +11,7 @@ package struct InMemoryRedis: Sendable, Equatable {
         case stream(last: StreamID)
         case lanes(Lanes)
         case queue(TicketQueue)
+        case waiters(WaiterList)
     }
 
     package struct Entry: Sendable, Equatable {
@@ -90,7 +91,7 @@ package struct InMemoryRedis: Sendable, Equatable {
             switch entry.value {
             case .stream(let last) where key.suffix(6) == Array(":fence".utf8)[...]: last.token - Self.sequenceLead
             case .lanes(let lanes): lanes.last
-            case .string, .hash, .stream, .queue: nil
+            case .string, .hash, .stream, .queue, .waiters: nil
             }
         }
         return (tokens.max() ?? -1) + 1
@@ -138,7 +139,7 @@ extension InMemoryRedis {
     package func get(_ key: [UInt8], at now: WallTime) throws(ScriptError) -> [UInt8]? {
         switch entry(key, at: now)?.value {
         case .string(let bytes): return bytes
-        case .hash, .stream, .lanes, .queue: throw .wrongType
+        case .hash, .stream, .lanes, .queue, .waiters: throw .wrongType
         case nil: return nil
         }
     }
@@ -146,7 +147,7 @@ extension InMemoryRedis {
     func hash(_ key: [UInt8], at now: WallTime) throws(ScriptError) -> [[UInt8]: [UInt8]] {
         switch entry(key, at: now)?.value {
         case .hash(let fields): return fields
-        case .string, .stream, .lanes, .queue: throw .wrongType
+        case .string, .stream, .lanes, .queue, .waiters: throw .wrongType
         case nil: return [:]
         }
     }

@@ -10,7 +10,6 @@ struct TurnScript {
         var holder: ArraySlice<UInt8>
     }
 
-    private static let longestQuiet: Int64 = 50_000
     private static let space: UInt8 = UInt8(ascii: " ")
 
     private let request: AcquireRequest
@@ -20,7 +19,10 @@ struct TurnScript {
     private var held: Int = 0
     /// For how many ms a free name is still kept for another waiter.
     private var reserved: Int64?
-    private var quiet: Int64 = 0
+    private var holders: Set<[UInt8]> = []
+    /// The name among whose waiters the request waits.
+    private var obstacle: LockName?
+    private var older: [LockName: Claim] = [:]
     /// The claims that a grant deletes.
     private var spent: [[UInt8]] = []
 
@@ -34,17 +36,25 @@ struct TurnScript {
 
     consuming func run(on redis: inout InMemoryRedis) throws(ScriptError) -> NodeResponse {
         for name in request.names {
-            if let value = try redis.get(name.bytes, at: now), value != request.owner.bytes { held += 1 }
+            guard let value = try redis.get(name.bytes, at: now), value != request.owner.bytes else { continue }
+            held += 1
+            holders.insert(value)
+            obstacle = obstacle ?? name
         }
-        for name in request.names { try visit(name, on: &redis) }
-        if let reserved, held == 0 { return .reply(.held(remaining: reserved, quiet: Int32(quiet))) }
+        for name in request.names {
+            try visit(name, on: &redis)
+            if reserved != nil { obstacle = obstacle ?? name }
+        }
+        if let reserved, held == 0 { return .reply(.held(remaining: reserved, quiet: advise(on: &redis))) }
         var plain = request
         plain.claim = nil
         let response = redis.execute(.acquire(plain), at: now)
         switch response {
-        case .reply(.held(let remaining, _, let holder)):
-            return .reply(.held(remaining: remaining, quiet: Int32(quiet), by: holder))
-        case .reply(.granted): for key in spent { redis.delete(key, at: now) }
+        case .reply(.held(let remaining?, _, let holder)):
+            return .reply(.held(remaining: remaining, quiet: advise(on: &redis), by: holder))
+        case .reply(.granted):
+            for key in spent { redis.delete(key, at: now) }
+            for name in request.names { recordGrant(of: name, on: &redis) }
         default: break
         }
         return response
@@ -56,6 +66,7 @@ struct TurnScript {
         let value = try redis.get(name.bytes, at: now)
         let holder = value == request.owner.bytes ? nil : value?.prefix(8)
         if let found, found.client != waiter.client, found.since <= since {
+            older[name] = found
             return respect(found, at: key, holder: holder, isFree: value == nil, on: &redis)
         }
         if found != nil { spent.append(key) }
@@ -75,7 +86,6 @@ struct TurnScript {
     private mutating func respect(
         _ claim: Claim, at key: [UInt8], holder: ArraySlice<UInt8>?, isFree: Bool, on redis: inout InMemoryRedis
     ) {
-        if claim.passes == 0 { quiet = max(quiet, min((since - claim.since) * 3 / 4, Self.longestQuiet)) }
         let left = redis.remaining(key, at: now)
         if let holder, holder != claim.holder {
             write(claim, to: key, holder: holder, lasting: max(left, 1), on: &redis)
@@ -83,6 +93,30 @@ struct TurnScript {
             let rest = left < 0 ? claim.grace : min(left, claim.grace)
             redis.expire(key, in: rest, at: now)
             reserved = max(reserved ?? 0, rest)
+        }
+    }
+
+    private func advise(on redis: inout InMemoryRedis) -> Int32 {
+        guard let obstacle, holders.count <= 1, waiter.grace != waiter.budget else { return 0 }
+        let key: [UInt8] = Array(Keyspace.waitersKey(of: obstacle).utf8)
+        let entry: InMemoryRedis.Entry? = redis.entry(key, at: now)
+        guard case .waiters(var list) = entry?.value ?? .waiters(WaiterList()) else { return 0 }
+        list.add(waiter.client, since: since)
+        redis.set(
+            key, to: InMemoryRedis.Entry(.waiters(list), expiry: entry?.expiry ?? now.milliseconds + WaiterList.ttl))
+        let quiet: Int64 = list.quietPeriod(of: waiter.client, passes: older[obstacle]?.passes, at: now.microseconds)
+        return Int32(min(quiet, waiter.budget * 750))
+    }
+
+    private func recordGrant(of name: LockName, on redis: inout InMemoryRedis) {
+        let key: [UInt8] = Array(Keyspace.waitersKey(of: name).utf8)
+        guard case .waiters(var list)? = redis.entry(key, at: now)?.value,
+            list.recordGrant(to: waiter.client, at: now.microseconds)
+        else { return }
+        if list.isEmpty {
+            redis.delete(key, at: now)
+        } else {
+            redis.set(key, to: InMemoryRedis.Entry(.waiters(list), expiry: now.milliseconds + WaiterList.ttl))
         }
     }
 

@@ -35,6 +35,7 @@ struct StoredFormatTests {
         let key = { (purpose: String) in layout.replacing("PURPOSE", with: purpose) }
         #expect(Keyspace.queueKeys(of: name) == [prefix + text, key("tickets"), key("order"), key("expiries")])
         #expect(Keyspace.claimKey(of: name) == key("next"))
+        #expect(Keyspace.waitersKey(of: name) == key("waiters"))
         #expect(Keyspace.occurrenceKey(of: name) == key("done"))
         #expect(Keyspace.attemptKey(of: name) == key("attempt"))
         #expect(Keyspace.fenceKey(of: name) == clusterTokens)

@@ -50,18 +50,6 @@ struct ContentionHistoryTests {
         #expect(names.courtesy(for: uncontended) == 0)
     }
 
-    @Test("The usual wait grows only after two long ones in a row")
-    func usualWait() throws {
-        let name = [try LockName("a")]
-        var names = ContentionHistory()
-        let usual = [5, 900, 5, 200, 210].map { (wait: Int) in
-            names.refused(name)
-            names.granted(name, atOnce: false, waited: .milliseconds(wait))
-            return names.usualWait(for: name).milliseconds
-        }
-        #expect(usual == [0, 5, 5, 5, 200])
-    }
-
     @Test("A streak goes on when the name is asked for again at once, and not after others had time, or after a pause")
     func recentReleases() throws {
         let (a, b) = (try LockName("a"), try LockName("b"))

@@ -64,7 +64,10 @@ struct KeyPrefixTests {
             for (purpose, key) in shared.enumerated() { expectOnly("shared \(purpose)", of: key) }
             for name in (0..<200).compactMap({ _ in try? LockName(text(), under: prefix) }) {
                 var keys = Keyspace.queueKeys(of: name)
-                keys += [Keyspace.claimKey(of: name), Keyspace.occurrenceKey(of: name), Keyspace.attemptKey(of: name)]
+                keys += [
+                    Keyspace.claimKey(of: name), Keyspace.waitersKey(of: name), Keyspace.occurrenceKey(of: name),
+                    Keyspace.attemptKey(of: name),
+                ]
                 for (purpose, key) in keys.enumerated() { expectOnly("\(purpose) of \(name.string)", of: key) }
                 expectOnly(prefix.hasTag ? "shared 0" : "tokens of \(name.tag)", of: Keyspace.fenceKey(of: name))
                 keys += prefix.hasTag ? shared : [Keyspace.fenceKey(of: name)]

@@ -20,7 +20,6 @@ struct WaiterStateMachineTests {
         case isConnected(Bool)
         case distance(NodeGroup.Distance?)
         case contended, claims
-        case usualWait(Int64)
     }
 
     struct Row: Sendable, CustomTestStringConvertible {
@@ -44,7 +43,7 @@ struct WaiterStateMachineTests {
     static let parked = registering + [.news(.registration(heldReply, query(2)))]
     static let split = Event.refused(.contended(hint: nil), [.won, heldOutcome, heldOutcome])
 
-    static let claiming: [Event] = [.claims, .usualWait(200), .watching([0]), .first(), .time(7), held]
+    static let claiming: [Event] = [.claims, .watching([0]), .first(), .time(7), held]
     static let quiet: [Event] =
         claiming + [.news(.vote(.reply(.held(remaining: 2000, quiet: 30_000)), node: 0, query(2))), held]
 
@@ -147,8 +146,9 @@ struct WaiterStateMachineTests {
             testDescription: "But only until its turn is near", events: quiet + [.time(37), .news(.changed(node: 0))],
             state: .attempting, action: .attempt(query(3), isTracked: true, claimAge: .milliseconds(37))),
         Row(
-            testDescription: "And no longer than its waits usually take",
-            events: quiet + [.usualWait(20), .news(.changed(node: 0))], state: .retrying, action: .wait(until: at(20))),
+            testDescription: "A quiet period ends with the wait",
+            events: claiming + [.time(4990)] + quiet.suffix(2) + [.news(.changed(node: 0))], state: .retrying,
+            action: .wait(until: at(5000))),
         Row(
             testDescription: "An attempt that respects claims is never the last",
             events: claiming + [.time(5000), held], state: .attempting, action: .attempt(query(3), isTracked: false)),
@@ -187,7 +187,6 @@ struct WaiterStateMachineTests {
             case .isConnected(let isConnected): conditions.isConnected = isConnected
             case .distance(let distance): conditions.distance = distance
             case .contended: conditions.isContended = true
-            case .usualWait(let wait): conditions.usualWait = .milliseconds(wait)
             case .claims: conditions.usesClaims = true
             }
         }

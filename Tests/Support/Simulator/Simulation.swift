@@ -131,6 +131,10 @@ package final class Simulation: @unchecked Sendable {
         if violations.isEmpty, plan.hasLine { SimulationLine(world: self)?.run() }
         if violations.isEmpty, plan.hasTurns { SimulationTurns(world: self)?.run() }
         checkEnd()
+        dismantle()
+    }
+
+    func dismantle() {
         for client in clients { client.dismantle() }
         clients = []
         // Names that are still registered refer to their clients.

@@ -24,6 +24,9 @@ package struct SimulationOptions: Sendable, Hashable {
     package var maximumOperations = Int.max
     /// Whether tasks also take fair, shared and counted locks, and detach leases. A seed then means another schedule.
     package var hasModes: Bool
+    /// For scripted tests: this many servers, and clients that have no tasks of their own.
+    var servers: Int?
+    var idleClients: Int?
 
     package init(regime: SimulationRegime? = nil, hasModes: Bool = false) {
         self.hasModes = hasModes
@@ -101,7 +104,9 @@ struct SimulationPlan {
         world = regime == .inside ? .sound : random.chance(700) ? .brokenClocks : .lostCounters
         isTokenStorm = world == .brokenClocks && random.chance(450)
         hasModes = options.hasModes
-        let count = isTokenStorm ? 3 : hasModes && random.chance(350) ? 1 : random.pick([1, 2, 3, 3, 3, 3, 3, 3, 4, 5])
+        let drawnCount =
+            isTokenStorm ? 3 : hasModes && random.chance(350) ? 1 : random.pick([1, 2, 3, 3, 3, 3, 3, 3, 4, 5])
+        let count: Int = options.servers ?? drawnCount
         let isGuarded = world == .lostCounters ? false : random.chance(650)
         var drawn = Self.drawFaults(&random, world: world, isGuarded: isGuarded)
         if isTokenStorm {
@@ -110,7 +115,7 @@ struct SimulationPlan {
         }
         // A stream of their own: a schedule in which nobody tells is what it was before anybody could.
         var telling = SimulationRandom(seed: seed, stream: 5)
-        tellsOfChanges = telling.chance(750)
+        tellsOfChanges = telling.chance(750) || options.idleClients != nil
         hasVigil = tellsOfChanges && world == .sound && telling.chance(500) && !options.hasModes
         if tellsOfChanges { drawn.formUnion(SimulationFaults(Self.telling.filter { _ in telling.chance(250) })) }
         // Likewise: what came later draws for itself.
@@ -147,6 +152,9 @@ struct SimulationPlan {
         if faults.has(.skew), count > 2 { servers[random.below(count)].offset += 200_000_000 }
         clients = (0..<(3 + (random.chance(200) ? 1 + random.below(2) : 0))).map { _ in client(&random) }
         if clients.count > options.maximumClients { clients.removeLast(clients.count - options.maximumClients) }
+        if let idle = options.idleClients {
+            clients = Array(repeating: Client(fastness: 0, tasks: 0, isRaw: false), count: idle)
+        }
         timedFaults = drawTimes(seed)
     }
 

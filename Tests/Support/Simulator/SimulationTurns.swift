@@ -38,7 +38,7 @@ final class SimulationTurns {
             takeAlone(clients[1])
             pass(2 * (world.plan.catalogue.guardTime ?? 0) + 3 * world.plan.catalogue.maximumTTL)
         }
-        // After two long waits in a row, a process may rightly stay quiet for many grants. Only one is to follow.
+        // Each process connects, and learns its new round trip.
         clients.forEach(takeAlone)
         // A process that has never been refused sees no claims, so all of them begin by waiting for a stranger.
         for server in world.servers {

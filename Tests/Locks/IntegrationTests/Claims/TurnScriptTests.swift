@@ -25,34 +25,97 @@
             try server.execute(Self.request(["x"], by: client, age: milliseconds.map { .milliseconds($0) }))
         }
 
-        @Test("A free name is kept for the oldest waiter, and a younger one is told to stay quiet")
+        @Test("A free name is kept for the oldest waiter")
         func oldestGoesNext() throws {
             try ask(0, age: nil)
             try ask(2, age: 10)
             #expect(try ask(4, age: 50) == .reply(.held(remaining: 1000)))
-            #expect(try ask(2, age: 10) == .reply(.held(remaining: 1000, quiet: 30_000)))
+            #expect(try ask(2, age: 10) == .reply(.held(remaining: 1000)))
             try server.execute(.release("x", by: 0))
-            #expect(try ask(2, age: 10) == .reply(.held(remaining: 10, quiet: 30_000)))
+            #expect(try ask(2, age: 10) == .reply(.held(remaining: 10)))
             #expect(try ask(4, age: 50).token != nil)
             #expect(try server.redis.command("EXISTS", "{x}:x:{next}:fence") == "0")
+        }
+
+        private func quiet(of client: Int, age: Int = 0) throws -> Int32? {
+            if case .reply(.held(_, let quiet, _)) = try ask(client, age: age) { quiet } else { nil }
+        }
+
+        /// The client 0 holds the name, and the others wait in the order of their numbers.
+        private func lineUp(_ count: Int) throws -> [Int32?] {
+            try ask(0, age: nil)
+            return try (1...count).map { try quiet(of: $0, age: 5000 - $0) }
+        }
+
+        @Test("The first two waiters are never quiet, and the others for at most a second")
+        func ranks() throws {
+            let periods = try lineUp(1100)
+            #expect(periods.prefix(4) == [0, 0, 3000, 4500] && periods[100] == 150_000 && periods.last == 1_000_000)
+        }
+
+        @Test(
+            "The quiet period follows the pace of the grants up to a limit, and ignores one long hold",
+            arguments: [([4, 4, 4], 4), ([4, 900, 4], 4), ([50, 50, 50], 10)] as [([Int64], Int32)])
+        func pace(holds: [Int64], expected: Int32) throws {
+            _ = try lineUp(15)
+            for (holder, hold) in ([0] + holds).enumerated() {
+                try server.advance(microseconds: hold * 1000)
+                try server.execute(.release("x", by: holder))
+                try ask(holder + 1, age: 9000)
+            }
+            #expect(try quiet(of: 15) == 10 * expected * 750)
+        }
+
+        @Test(
+            "A grant forgets the waiters ahead of it, and the list ends with its last waiter or by itself",
+            arguments: [9, 10])
+        func forgetting(winner: Int) throws {
+            let key = "{x}:x:{waiters}:fence"
+            _ = try lineUp(10)
+            try server.advance(microseconds: 1_100_000)
+            #expect(try ask(winner, age: 0).token != nil)
+            #expect(try server.redis.command("ZRANK", key, "10") == (winner == 9 ? "1" : ""))
+            #expect(try server.redis.command("PTTL", key) == (winner == 9 ? "2000" : "-2"))
+        }
+
+        @Test("A waiter behind a long hold is not quiet for those that have timed out")
+        func alone() throws {
+            try ask(0, age: nil)
+            for client in 1...20 {
+                try server.execute(Self.request(["x"], by: client, age: .zero, budget: .milliseconds(50)))
+            }
+            try server.advance(microseconds: 60_000)
+            #expect(try quiet(of: 21) == 0)
+        }
+
+        @Test(
+            "A list that cannot be written gives no advice, and no error",
+            arguments: ["SET {x}:x:{waiters}:fence text", "CONFIG SET maxmemory 1", "ACL SETUSER default -@sortedset"])
+        func unusableList(trouble: String) throws {
+            try ask(0, age: nil)
+            _ = try server.redis.send(trouble.split(separator: " ").map(String.init))
+            #expect(try (1...5).map { try quiet(of: $0) } == [0, 0, 0, 0, 0])
+            try server.redis.command("CONFIG", "SET", "maxmemory", "0")
+            try server.execute(.release("x", by: 0))
+            #expect(try ask(1, age: 0).token != nil)
         }
 
         @Test("A claim is stored and read in the released format")
         func storedFormat() throws {
             let key = "{x}:x:{next}:fence"
             _ = try server.redis.command("SET", key, "4 1 10 0 01234567", "PX", "1000")
-            #expect(try ask(2, age: 0) == .reply(.held(remaining: 10, quiet: 50_000)))
+            #expect(try ask(2, age: 0) == .reply(.held(remaining: 10)))
             _ = try server.redis.command("SET", "x", "89abcdef89abcdef", "PX", "1000")
             try ask(4, age: 0)
             #expect(try server.redis.command("GET", key) == "4 1 10 1 89abcdef")
         }
 
-        @Test("Nobody stays quiet for a set that is waiting for another name as well")
+        @Test("Behind a set that is waiting for another name as well, the first eight waiters are not quiet")
         func blockedSet() throws {
             try server.execute(Self.request(["x", "y"], by: 0, age: nil))
             try server.execute(Self.request(["x", "y"], by: 4, age: .seconds(9)))
             try server.execute(.release("x", by: 0))
-            #expect(try ask(2, age: 0) == .reply(.held(remaining: 10)))
+            #expect(try (11...18).map { try quiet(of: $0) } == [0, 0, 0, 0, 0, 0, 0, 12_000])
         }
 
         @Test("A claimant that does not come delays the others by one grace, however often they ask")
@@ -113,7 +176,7 @@
         }
 
         private static func randomRequest(using generator: inout SeededGenerator) -> NodeRequest {
-            let client = Int.random(in: 1...4, using: &generator)
+            let client = Int.random(in: 1...(generator.chance(80) ? 4 : 16), using: &generator)
             let names = [["x"], ["x"], ["y"], ["x", "y"]][Int.random(in: 0..<4, using: &generator)]
             if generator.chance(45) { return .release(names[0], by: client) }
             let age = Duration.microseconds(Int.random(in: 0...200_000, using: &generator))

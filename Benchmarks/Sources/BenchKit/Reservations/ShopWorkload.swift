@@ -35,7 +35,8 @@ struct ShopWorkload {
     }
 
     static let workload: Workload = Workload(
-        name: "shop", title: "Confirmed carts per second in several processes", nodes: 1, isDefault: false
+        name: "shop", title: "Confirmed carts per second in several processes", nodes: 1, isDefault: false,
+        isComparable: true
     ) { context in
         guard !context.options.clients.isEmpty else {
             throw BenchmarkError("The workload shop needs its client built; use it through scripts/bench.")
@@ -196,7 +197,7 @@ struct ShopWorkload {
             row.p99 = Spread(rounds[index].map(\.p99))?.median
             row.extra["failed_percent"] = rounds[index].reduce(0) { $0 + $1.failedPercent } / Double(options.rounds)
             row.extra["peak_mib"] = Spread(rounds[index].map(\.mebibytes))?.median
-            if situation.isCharted {
+            if situation.isCharted, index == 0 {
                 row.point = .init(curve: strategy, axis: "processes", x: Double(situation.processes))
             }
             if index == 0, options.isComparison {

@@ -108,7 +108,8 @@ def curves(title: str, rows: list[Row]) -> Figure:
         if 0 < positions[0] * 100 <= positions[-1]:
             panel.set_xscale("log")
         panel.set_xticks(positions, [f"{x:,g}" for x in positions])
-        panel.set(xlabel=own[0]["axis"], ylabel=f"{own[0]['unit']}s per second", ylim=(0, None))
+        unit = "grant" if "longest_wait_ms" in own[0] else own[0]["unit"]
+        panel.set(xlabel=own[0]["axis"], ylabel=f"{unit}s per second", ylim=(0, None))
         panel.legend(loc="upper left", bbox_to_anchor=(1, 1), frameon=False)
     return figure
 

@@ -31,12 +31,12 @@ struct ExclusivePrimitive: LockPrimitive {
 
     /// The same as `acquire`, for a waiter that takes turns with others.
     func acquire(_ request: AcquireRequest, claiming claim: WaiterClaim, on server: FactsCell) -> RedisScriptCall {
-        let call = RedisScriptCall(Self.turn, keys: request.names.count * 3 + 2) { command in
+        let call = RedisScriptCall(Self.turn, keys: request.names.count * (claim.isListed ? 3 : 2) + 2) { command in
             let facts = server.facts
             for name in request.names { command.append(bytes: name.bytes) }
             request.appendTokenKeys(of: request.names, in: server.keyspace, on: facts, to: &command)
             for name in request.names { command.append(Keyspace.claimKey(of: name)) }
-            for name in request.names { command.append(Keyspace.waitersKey(of: name)) }
+            for name in request.names where claim.isListed { command.append(Keyspace.waitersKey(of: name)) }
             request.appendArguments(lanesOf: request.names, on: facts, to: &command)
             for number in [claim.client, claim.age, claim.grace, claim.budget] { command.append(number) }
         }

@@ -15,6 +15,8 @@ package final class WaiterClaim: Sendable, Equatable {
     package let budget: Int64
     /// Whether `grace` lasts for the whole of `budget`.
     let keepsFreeNames: Bool
+    /// Whether the script lists this waiter, and so expects the keys of the lists.
+    package var isListed: Bool { grace != budget }
 
     package init(client: Int64, age: Duration, roundTrip: Duration, budget: Duration) {
         self.client = client

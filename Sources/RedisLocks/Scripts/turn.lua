@@ -16,8 +16,10 @@ local WAITERS_TTL_MS = 2000
 
 local client, age, grace, budget = unpack(ARGV, #ARGV - 3)
 for _ = 1, 4 do table.remove(ARGV) end
-local n, keys, lists = (#KEYS - 2) / 3, {}, {}
-for i = n, 1, -1 do lists[i] = table.remove(KEYS) end
+-- A waiter whose claims keep free names for its whole wait must not leave them idle. It gets no advice, and passes no lists.
+local is_listed = grace ~= budget
+local n, keys, lists = (#KEYS - 2) / (is_listed and 3 or 2), {}, {}
+for i = is_listed and n or 0, 1, -1 do lists[i] = table.remove(KEYS) end
 for i = n, 1, -1 do keys[i] = table.remove(KEYS) end
 local time = redis.call('TIME')
 local us = time[1] * 1000000 + time[2]
@@ -123,11 +125,10 @@ end
 
 local reply = reserved and held == 0 and {0, '', reserved, us} or acquire(KEYS, ARGV)
 if reply[1] == 0 then
-  -- A waiter whose claims keep free names for its whole wait must not leave them idle.
-  local waits = has_one_holder and grace ~= budget and reply[2] ~= 'queue' and reply[3] >= 0
+  local waits = is_listed and has_one_holder and reply[2] ~= 'queue' and reply[3] >= 0
   table.insert(reply, 4, waits and advise(lists[obstacle], older[obstacle]) or 0)
 elseif reply[1] == 1 then
   if #spent > 0 then redis.pcall('DEL', unpack(spent)) end
-  for i = 1, n do record_grant(lists[i]) end
+  for _, list in ipairs(lists) do record_grant(list) end
 end
 return reply

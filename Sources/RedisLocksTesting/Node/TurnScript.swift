@@ -54,7 +54,7 @@ struct TurnScript {
             return .reply(.held(remaining: remaining, quiet: advise(on: &redis), by: holder))
         case .reply(.granted):
             for key in spent { redis.delete(key, at: now) }
-            for name in request.names { recordGrant(of: name, on: &redis) }
+            for name in request.names where waiter.isListed { recordGrant(of: name, on: &redis) }
         default: break
         }
         return response
@@ -97,7 +97,7 @@ struct TurnScript {
     }
 
     private func advise(on redis: inout InMemoryRedis) -> Int32 {
-        guard let obstacle, holders.count <= 1, waiter.grace != waiter.budget else { return 0 }
+        guard let obstacle, holders.count <= 1, waiter.isListed else { return 0 }
         let key: [UInt8] = Array(Keyspace.waitersKey(of: obstacle).utf8)
         let entry: InMemoryRedis.Entry? = redis.entry(key, at: now)
         guard case .waiters(var list) = entry?.value ?? .waiters(WaiterList()) else { return 0 }

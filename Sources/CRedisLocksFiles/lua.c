@@ -68,6 +68,6 @@ redis_locks_file redis_locks_lua_term = (const unsigned char[]){
 #embed "../RedisLocks/Scripts/term.lua"
     , 0};
 
-redis_locks_file redis_locks_lua_turn = (const unsigned char[]){
-#embed "../RedisLocks/Scripts/turn.lua"
+redis_locks_file redis_locks_lua_acquire_waiting = (const unsigned char[]){
+#embed "../RedisLocks/Scripts/acquire_waiting.lua"
     , 0};

@@ -47,8 +47,8 @@ final class Connector: LinkDelegate {
     private var handshakeStart = Instant.now
     /// The latest transient failure since a connection was last ready.
     private var lastFailure: RedisError?
-    /// For how many consecutive turns timeouts have been postponed because of unread input.
-    private var unreadTurns = 0
+    /// For how many consecutive iterations timeouts have been postponed because of unread input.
+    private var unreadIterations = 0
 
     init(
         url: RedisURL, configuration: RedisConfiguration, preamble: RedisPreamble, reactor: Reactor,
@@ -96,11 +96,11 @@ final class Connector: LinkDelegate {
         }
     }
 
-    /// Whether timeouts should wait another turn because there is unread input; a turn reads only 16 KiB. The number of
-    /// turns is limited, so that a server that never stops sending cannot postpone timeouts for ever.
+    /// Whether timeouts should wait another iteration because there is unread input; an iteration reads only 16 KiB. The number of
+    /// iterations is limited, so that a server that never stops sending cannot postpone timeouts for ever.
     func mustReadFirst() -> Bool {
-        unreadTurns = unreadTurns < 64 && readyLink?.hasUnread == true ? unreadTurns + 1 : 0
-        return unreadTurns > 0
+        unreadIterations = unreadIterations < 64 && readyLink?.hasUnread == true ? unreadIterations + 1 : 0
+        return unreadIterations > 0
     }
 
     /// A regular reply has come, so the server is healthy: the next failure starts with a short back-off again.

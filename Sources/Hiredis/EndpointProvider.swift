@@ -20,15 +20,15 @@ package struct FixedEndpoint: EndpointProvider {
 /// Cycles through equivalent servers, one for each attempt. Guard: it is used on the Reactor only.
 final class RotatingEndpoint: EndpointProvider, @unchecked Sendable {
     private let servers: () -> [RedisURL.Endpoint]
-    private var turn = -1
+    private var rotation = -1
 
     /// - Parameter servers: must return at least one endpoint.
     init(_ servers: @escaping () -> [RedisURL.Endpoint]) { self.servers = servers }
 
     func endpoint(completion: @escaping (Result<RedisURL.Endpoint, RedisError>) -> Void) {
         let servers = servers()
-        turn += 1
-        completion(.success(servers[turn % servers.count]))
+        rotation += 1
+        completion(.success(servers[rotation % servers.count]))
     }
 }
 
@@ -42,7 +42,7 @@ final class EndpointRequest {
         completion: @escaping (Result<RedisURL.Endpoint, RedisError>) -> Void
     ) {
         self.completion = completion
-        provider.endpoint { result in reactor.atEndOfTurn { self.completion.take()?(result) } }
+        provider.endpoint { result in reactor.atEndOfIteration { self.completion.take()?(result) } }
     }
 
     func abandon() { completion = nil }

@@ -98,7 +98,7 @@ final class Link: ReadinessHandler {
         reactor.setInterest(.writable, of: watch)
     }
 
-    /// Hands one command to the socket layer; it leaves at the end of this turn, or before it when there are many.
+    /// Hands one command to the socket layer; it leaves at the end of this iteration, or before it when there are many.
     /// Returns false when the link is gone.
     func send(_ command: RedisCommand) -> Bool {
         guard let context, !isClosed, !isBroken else { return false }
@@ -107,7 +107,7 @@ final class Link: ReadinessHandler {
             redisAppendFormattedCommand(context, command.bytes, command.bytes.count) == REDIS_OK
         else {
             isBroken = true
-            reactor.atEndOfTurn {
+            reactor.atEndOfIteration {
                 if !self.isClosed { self.fail(self.lossOfConnection("there was no memory for a command")) }
             }
             return false
@@ -115,20 +115,20 @@ final class Link: ReadinessHandler {
         if !isFlushScheduled {
             guard !isSocketFull else { return true }
             isFlushScheduled = true
-            reactor.atEndOfTurn { self.flush() }
+            reactor.atEndOfIteration { self.flush() }
         } else if redis_locks_unwritten(context) >= earlyWriteSize, !isSocketFull {
             write(context)
         }
         return true
     }
 
-    /// Writes the buffered commands without waiting for the end of the turn, because other clients may be racing us.
+    /// Writes the buffered commands without waiting for the end of the iteration, because other clients may be racing us.
     func hurry() {
         guard isFlushScheduled, !isSocketFull, !isClosed, let context else { return }
         write(context)
     }
 
-    /// Closes the connection: at once for the delegate, and at the end of the turn for the socket.
+    /// Closes the connection: at once for the delegate, and at the end of the iteration for the socket.
     ///
     /// - Parameter forgetsUnsent: discards unsent bytes, for a connection that is abandoned. By default they are still
     ///   delivered if the network allows, because they may be the last releases of an exiting process.
@@ -137,7 +137,7 @@ final class Link: ReadinessHandler {
         isClosed = true
         self.forgetsUnsent = forgetsUnsent
         delegate = nil
-        if context != nil { reactor.atEndOfTurn { self.free() } }
+        if context != nil { reactor.atEndOfIteration { self.free() } }
     }
 
     /// The number of bytes that have been read but not parsed yet.

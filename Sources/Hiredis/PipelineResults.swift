@@ -29,7 +29,7 @@ extension RedisConnection {
         completion: @escaping ([Result<RedisValue, RedisError>]) -> Void
     ) -> [RequestID] {
         guard !commands.isEmpty else {
-            reactor.atEndOfTurn { completion([]) }
+            reactor.atEndOfIteration { completion([]) }
             return []
         }
         let gathered = PipelineResults(count: commands.count, completion: completion)

@@ -105,7 +105,7 @@ package actor RedisClient {
         return try result.get()
     }
 
-    /// No tombstone is needed: the ticket is filled in the same turn in which the handler was installed, and this comes
+    /// No tombstone is needed: the ticket is filled in the same iteration in which the handler was installed, and this comes
     /// to the Reactor in a later one.
     private nonisolated func cancel(_ ticket: Ticket<some Sendable>) {
         reactor.execute {

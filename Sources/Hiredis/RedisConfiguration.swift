@@ -16,7 +16,7 @@ package struct RedisConfiguration: Sendable {
     package var stallBound: Duration = .seconds(2)
     /// How many commands may wait for a connection or for their reply, abandoned ones included.
     package var maximumPending = 16_384
-    /// The commands of a turn are written together, or as soon as this many bytes are buffered, so that the server can
+    /// The commands of an iteration are written together, or as soon as this many bytes are buffered, so that the server can
     /// start on them while we prepare the rest. Each write costs as much as several commands.
     package var earlyWriteSize = 6_000
     /// When the system starts to probe a silent connection, in whole seconds.

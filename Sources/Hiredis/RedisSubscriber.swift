@@ -114,7 +114,7 @@ package final class RedisSubscriber {
             let error = RedisError(
                 isClosed ? .closed : .unsupportedCommand,
                 isClosed ? "The subscriber is closed." : "A channel needs a name.", isPermanent: true)
-            reactor.atEndOfTurn { handler(.interrupted(error)) }
+            reactor.atEndOfIteration { handler(.interrupted(error)) }
             return id
         }
         let known = find(name)
@@ -125,10 +125,10 @@ package final class RedisSubscriber {
             channels.append(channel)
             if connector.isReady { sendSubscribe(name) }
         } else if channel.isConfirmed {
-            reactor.atEndOfTurn { subscription.tell(.subscribed) }
+            reactor.atEndOfIteration { subscription.tell(.subscribed) }
         }
         if let refusal = connector.demand(by: self) {
-            reactor.atEndOfTurn { subscription.tell(.interrupted(refusal)) }
+            reactor.atEndOfIteration { subscription.tell(.interrupted(refusal)) }
         }
         scheduleProbe()
         return id

@@ -117,7 +117,7 @@ final class PollSet {
         events.removeAll(keepingCapacity: true)
     }
 
-    /// The handler to call, and with what. Earlier handlers of this turn may have changed what is of interest, so `nil`
+    /// The handler to call, and with what. Earlier handlers of this iteration may have changed what is of interest, so `nil`
     /// means that nothing is left to report. A broken descriptor is removed, or `poll` would spin on it.
     private func prepareDelivery(of event: Event) -> (handler: any ReadinessHandler, readiness: Readiness)? {
         let watch = event.watch

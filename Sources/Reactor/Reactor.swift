@@ -6,13 +6,13 @@ import Synchronization
 /// An actor pinned to a reactor, its sockets and its timers share the thread, so a command, its write, its read and its
 /// reply never change threads. Nothing that runs here may block.
 ///
-/// - A turn: ready descriptors, due timers, queued jobs, then the actions of ``beforeEndOfTurn(_:)``,
-///   ``atEndOfTurn(_:)`` and ``afterTurn(_:)``; then `poll`.
+/// - An iteration: ready descriptors, due timers, queued jobs, then the actions of ``beforeEndOfIteration(_:)``,
+///   ``atEndOfIteration(_:)`` and ``afterIteration(_:)``; then `poll`.
 /// - Lifetime: the thread starts with the first piece of work and holds the reactor until ``stop()``. Whoever makes a
 ///   reactor stops it. Work enqueued after that is not lost: a thread is started for as long as it takes.
 /// - Threads: ``execute(_:)``, ``enqueue(_:)``, ``stop()`` and ``now`` may be called from anywhere; the rest on the
 ///   reactor only, which is checked.
-package final class Reactor: SerialExecutor, TaskExecutor, TimerScheduler, TurnScheduler {
+package final class Reactor: SerialExecutor, TaskExecutor, TimerScheduler, JobScheduler {
     /// What other threads hand in.
     private struct Inbox {
         var jobs: Deque<ReactorJob> = []
@@ -93,7 +93,7 @@ package final class Reactor: SerialExecutor, TaskExecutor, TimerScheduler, TurnS
         return !loop.hasWork && inbox.withLock { $0.jobs.isEmpty }
     }
 
-    // MARK: Time, descriptors and the end of a turn
+    // MARK: Time, descriptors and the end of an iteration
 
     package var now: Instant { .now }
 
@@ -125,21 +125,21 @@ package final class Reactor: SerialExecutor, TaskExecutor, TimerScheduler, TurnS
         withExtendedLifetime(handler) {}
     }
 
-    /// Runs `action` once after the jobs of this turn. What it submits to a connection is still written in this turn.
-    package func beforeEndOfTurn(_ action: @escaping () -> Void) {
+    /// Runs `action` once after the jobs of this iteration. What it submits to a connection is still written in this iteration.
+    package func beforeEndOfIteration(_ action: @escaping () -> Void) {
         checkIsolated()
-        loop.beforeEndOfTurn.append(ReactorAction(run: action))
+        loop.beforeEndOfIteration.append(ReactorAction(run: action))
     }
 
-    /// Runs `action` once after the jobs of this turn and before the reactor waits: the place to write what they queued.
-    package func atEndOfTurn(_ action: @escaping () -> Void) {
+    /// Runs `action` once after the jobs of this iteration and before the reactor waits: the place to write what they queued.
+    package func atEndOfIteration(_ action: @escaping () -> Void) {
         checkIsolated()
-        loop.endOfTurn.append(ReactorAction(run: action))
+        loop.endOfIteration.append(ReactorAction(run: action))
     }
 
-    package func afterTurn(_ action: @escaping () -> Void) {
+    package func afterIteration(_ action: @escaping () -> Void) {
         checkIsolated()
-        loop.afterTurn.append(ReactorAction(run: action))
+        loop.afterIteration.append(ReactorAction(run: action))
     }
 
     /// How often the thread came out of `poll`, since the beginning. Stands still while nothing happens.
@@ -191,7 +191,7 @@ package final class Reactor: SerialExecutor, TaskExecutor, TimerScheduler, TurnS
     private func run() -> [CheckedContinuation<Void, Never>] {
         thread.store(Platform.currentThread, ordering: .relaxed)
         while true {
-            runTurn()
+            runIteration()
             switch nextStep() {
             case .exit(let waiters): return waiters
             case .poll: poll(timeout: 0)
@@ -200,7 +200,7 @@ package final class Reactor: SerialExecutor, TaskExecutor, TimerScheduler, TurnS
         }
     }
 
-    private func runTurn() {
+    private func runIteration() {
         // Sockets come before timers, or a reply that has arrived in time could time out.
         loop.descriptors.deliverEvents()
         loop.fireDueTimers()
@@ -210,7 +210,7 @@ package final class Reactor: SerialExecutor, TaskExecutor, TimerScheduler, TurnS
             return inbox.isStopping
         }
         loop.runJobs(on: self)
-        loop.endTurn()
+        loop.endIteration()
         if isStopping { loop.fireAllTimers() }
     }
 

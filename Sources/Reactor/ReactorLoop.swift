@@ -5,26 +5,28 @@ enum ReactorJob {
     case closure(@Sendable () -> Void)
 }
 
-/// What belongs to the reactor's thread: its job queue, timers and descriptors, and the steps of a turn.
+/// What belongs to the reactor's thread: its job queue, timers and descriptors, and the steps of an iteration.
 final class ReactorLoop {
     var jobs = Deque<ReactorJob>()
-    var beforeEndOfTurn: Deque<ReactorAction> = []
-    var endOfTurn: [ReactorAction] = []
-    var afterTurn: [ReactorAction] = []
+    var beforeEndOfIteration: Deque<ReactorAction> = []
+    var endOfIteration: [ReactorAction] = []
+    var afterIteration: [ReactorAction] = []
     var timers = TimerHeap()
     let descriptors: PollSet
 
     /// Jobs run before the sockets are looked at again: long enough to gather commands into one write, short enough
     /// that a flood of jobs cannot starve replies and timers.
-    private static let jobsPerTurn = 512
-    private static let timersPerTurn = 512
+    private static let jobsPerIteration = 512
+    private static let timersPerIteration = 512
 
     init(wakeUp: CInt) {
         descriptors = PollSet(wakeUp: wakeUp)
     }
 
-    /// Whether the next turn has something to run. Timers and descriptors do not count.
-    var hasWork: Bool { !jobs.isEmpty || !beforeEndOfTurn.isEmpty || !endOfTurn.isEmpty || !afterTurn.isEmpty }
+    /// Whether the next iteration has something to run. Timers and descriptors do not count.
+    var hasWork: Bool {
+        !jobs.isEmpty || !beforeEndOfIteration.isEmpty || !endOfIteration.isEmpty || !afterIteration.isEmpty
+    }
 
     /// Queues what other threads have handed in.
     func append(_ newJobs: Deque<ReactorJob>) {
@@ -33,7 +35,7 @@ final class ReactorLoop {
     }
 
     func runJobs(on reactor: Reactor) {
-        for _ in 0..<Self.jobsPerTurn {
+        for _ in 0..<Self.jobsPerIteration {
             switch jobs.popFirst() {
             case .swift(let job):
                 job.runSynchronously(
@@ -46,26 +48,26 @@ final class ReactorLoop {
         }
     }
 
-    /// What the last two stages add is for the next turn.
-    func endTurn() {
-        while let action = beforeEndOfTurn.popFirst() { action.run() }
-        let writes = endOfTurn
-        let answers = afterTurn
-        endOfTurn = []
-        afterTurn = []
+    /// What the last two stages add is for the next iteration.
+    func endIteration() {
+        while let action = beforeEndOfIteration.popFirst() { action.run() }
+        let writes = endOfIteration
+        let answers = afterIteration
+        endOfIteration = []
+        afterIteration = []
         for action in writes { action.run() }
         for action in answers { action.run() }
     }
 
     func fireDueTimers() {
         let now = Instant.now
-        for _ in 0..<Self.timersPerTurn {
+        for _ in 0..<Self.timersPerIteration {
             guard let action = timers.popDue(at: now) else { return }
             action.run()
         }
     }
 
-    /// Fires what waits now. What the actions schedule is for the next turn, so that one which always schedules another
+    /// Fires what waits now. What the actions schedule is for the next iteration, so that one which always schedules another
     /// cannot keep the jobs that would stop it from running.
     func fireAllTimers() {
         for timer in timers.waiting { timers.cancel(timer)?.run() }

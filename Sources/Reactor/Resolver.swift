@@ -51,7 +51,7 @@ package final class Resolver {
         guard !isRunning else { return lastQuestion }
         isRunning = true
         if let unclaimed = unclaimed.take(), reactor.now < unclaimed.until {
-            reactor.atEndOfTurn { self.finish(unclaimed.answer) }
+            reactor.atEndOfIteration { self.finish(unclaimed.answer) }
             return lastQuestion
         }
         let (reactor, lookup, receiver) = (reactor, lookup, Receiver(self))
@@ -62,7 +62,7 @@ package final class Resolver {
         if status != 0 {
             let failure = LookupFailure(text: "no thread to ask on")
             let answer: Answer = Dictionary(hosts.map { ($0, .failure(failure)) }) { first, _ in first }
-            reactor.atEndOfTurn { self.finish(answer) }
+            reactor.atEndOfIteration { self.finish(answer) }
         }
         return lastQuestion
     }

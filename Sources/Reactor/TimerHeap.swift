@@ -123,7 +123,7 @@ package struct TimerHeap {
 
     /// Takes the earliest timer out, if it is due at `now`.
     ///
-    /// Timers are taken one at a time, so that an action that cancels a timer due in the same turn is obeyed.
+    /// Timers are taken one at a time, so that an action that cancels a timer due in the same iteration is obeyed.
     package mutating func popDue(at now: Instant) -> ReactorAction? {
         guard let deadline = nextDeadline(), deadline <= now else { return nil }
         let entry = entries.removeMin()

@@ -14,7 +14,7 @@ protocol PendingWrite: Sendable {
 /// while it waits.
 final class WriteQueue: Sendable {
     fileprivate enum WaitOutcome {
-        case turn, finished, full, timedOut, cancelled
+        case admitted, finished, full, timedOut, cancelled
     }
 
     fileprivate struct Waiter {
@@ -66,7 +66,7 @@ final class WriteQueue: Sendable {
         }
         if isFree { return true }
         switch await wait(call, pendingWrite) {
-        case .turn: return true
+        case .admitted: return true
         case .finished: return false
         case .full:
             throw StoreError(
@@ -147,7 +147,7 @@ final class WriteQueue: Sendable {
             state.isTaken = false
             return nil
         }
-        next?.continuation.resume(returning: .turn)
+        next?.continuation.resume(returning: .admitted)
     }
 }
 
@@ -158,7 +158,7 @@ extension WriteQueue.State {
         // With no call ahead of it, even a call that is past its deadline may try once.
         if !isTaken {
             isTaken = true
-            return .turn
+            return .admitted
         }
         // The timeout may have fired before the call was queued.
         if waiter.call.isLate { return .timedOut }

@@ -23,7 +23,7 @@ extern redis_locks_file redis_locks_lua_run_id;
 extern redis_locks_file redis_locks_lua_resume;
 extern redis_locks_file redis_locks_lua_scan;
 extern redis_locks_file redis_locks_lua_term;
-extern redis_locks_file redis_locks_lua_turn;
+extern redis_locks_file redis_locks_lua_acquire_waiting;
 
 extern redis_locks_file redis_locks_sqlite_schema_5;
 extern redis_locks_file redis_locks_sqlite_schema_6;

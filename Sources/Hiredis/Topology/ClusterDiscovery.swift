@@ -27,7 +27,7 @@ package final class ClusterDiscovery {
     private var waiting: [(RedisError?) -> Void]?
     private var timer: TimerID?
     private var earliest: Instant
-    private var turn = 0
+    private var rotation = 0
     private var suspect: RedisURL.Endpoint?
     /// The server that `MOVED` named last. It knows its own slots before the others do.
     private var newOwner: RedisURL.Endpoint?
@@ -97,8 +97,8 @@ package final class ClusterDiscovery {
         for server in (map?.masters ?? []) + (map?.replicas ?? []) + seeds where !servers.contains(server) {
             servers.append(server)
         }
-        let first = turn % servers.count
-        turn += 1
+        let first = rotation % servers.count
+        rotation += 1
         let owner = newOwner.take().map { [$0] } ?? []
         let order = owner + (servers[first...] + servers[..<first]).filter { !owner.contains($0) }
         query = SlotMapQuery(

@@ -37,12 +37,12 @@ package final class RedisQuerier {
             guard !isClosed else { throw RedisError(.closed, "The client is closed.") }
             connection = try RedisConnection(url: url.at(server), configuration: configuration, reactor: reactor)
         } catch {
-            return reactor.atEndOfTurn { completion(.failure(error)) }
+            return reactor.atEndOfIteration { completion(.failure(error)) }
         }
         let id = ObjectIdentifier(connection)
         open[id] = connection
         var failure: RedisError?
-        let close = { [reactor] in reactor.atEndOfTurn { self.open.removeValue(forKey: id)?.closeNow() } }
+        let close = { [reactor] in reactor.atEndOfIteration { self.open.removeValue(forKey: id)?.closeNow() } }
         connection.onHealthChange = { health in
             guard case .backingOff(_, let error) = health else { return }
             failure = error

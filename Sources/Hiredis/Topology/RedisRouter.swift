@@ -10,7 +10,7 @@ package actor RedisRouter {
     private struct Route: Hashable {
         /// `nil` stands for the server that the URL leads to.
         var master: RedisURL.Endpoint?
-        var lane: Int?
+        var reader: Int?
     }
 
     private final class Flag: Sendable {
@@ -52,8 +52,9 @@ package actor RedisRouter {
 
     /// Sends commands in a row, and follows a Cluster's redirections. All their keys must have the hash tag of `key`.
     ///
-    /// - Parameter lane: commands that block have a connection for each lane.
-    package func pipeline(_ commands: [RedisCommand], key: String, lane: Int? = nil, timeout: Duration) async -> Replies
+    /// - Parameter reader: commands that block have a connection for each reader.
+    package func pipeline(_ commands: [RedisCommand], key: String, reader: Int? = nil, timeout: Duration) async
+        -> Replies
     {
         let (slot, deadline) = (HashSlot.of(Array(key.utf8)), reactor.now + timeout)
         if url.topology == .cluster, discovery?.map?.master(of: slot) == nil {
@@ -64,7 +65,7 @@ package actor RedisRouter {
                 return commands.map { _ in .failure(error) }
             }
         }
-        var route = Route(master: discovery?.map?.master(of: slot), lane: lane)
+        var route = Route(master: discovery?.map?.master(of: slot), reader: reader)
         var results = await send(commands, by: route, until: deadline)
         for _ in 0..<Redirection.limit {
             let redirected = results.indices.filter { Self.target(in: results[$0]) != nil }
@@ -207,8 +208,8 @@ package actor RedisRouter {
         cluster?.discovery.close()
         cluster?.querier.closeNow()
         let deadline = reactor.now + timeout
-        for (route, entry) in clients.sorted(by: { $0.key.lane != nil && $1.key.lane == nil }) {
-            await entry.client.close(timeout: route.lane == nil ? max(deadline - reactor.now, .zero) : .zero)
+        for (route, entry) in clients.sorted(by: { $0.key.reader != nil && $1.key.reader == nil }) {
+            await entry.client.close(timeout: route.reader == nil ? max(deadline - reactor.now, .zero) : .zero)
         }
         sentinel?.closeNow()
     }

@@ -1,7 +1,7 @@
 import Hiredis
 import Reactor
 
-/// Sends the acquires and the releases that one turn of the reactor has for a server as one script call each.
+/// Sends the acquires and the releases that one iteration of the reactor has for a server as one script call each.
 ///
 /// Nobody waits for a batch to fill, and each request gets its own response. Requests for one name keep their order, except that one
 /// which is repeated after an error may be overtaken, as after `NOSCRIPT`.
@@ -80,7 +80,7 @@ final class RequestBatcher {
     private func planFlush() {
         guard !isFlushPlanned else { return }
         isFlushPlanned = true
-        node.reactor.beforeEndOfTurn {
+        node.reactor.beforeEndOfIteration {
             self.isFlushPlanned = false
             self.flush()
         }

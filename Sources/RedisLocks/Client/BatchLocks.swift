@@ -2,14 +2,8 @@ import Reactor
 import Synchronization
 
 /// Locks sets of names for callers that batch their work, and whose sets overlap in constantly changing ways.
-///
-/// A waiting set claims its free names, or it could starve. But that would spread the delay of one blocked name to all
-/// the others. So a set waits in short rounds, and stops claiming names when one holder has outlasted a round.
 package final class BatchLocks: Sendable {
     package static let maximumNames: Int = 128
-    /// This exceeds the time for which a live process keeps the lease of a stalled batch.
-    private static let longestFirstRound: Duration = .milliseconds(600)
-    private static let rounds: ClosedRange<Duration> = .milliseconds(100) ... .milliseconds(1_600)
 
     private let client: LockClient
     private let ttl: Duration
@@ -26,7 +20,7 @@ package final class BatchLocks: Sendable {
     /// The indices of the names that were found blocked, and still have the same holder.
     package func indicesOfBlocked(_ names: @autoclosure () -> [String]) async -> [Int] {
         guard !blocked.isEmpty else { return [] }
-        let keys: [LockName] = names().map { LockName(unchecked: $0, under: client.prefix) }
+        let keys: [LockName] = keys(of: names())
         let found: Set<LockName> = Set(await blocked.filter(keys))
         return keys.indices.filter { found.contains(keys[$0]) }
     }
@@ -66,58 +60,58 @@ package final class BatchLocks: Sendable {
     private func acquireInRounds(_ names: [String], wait: Duration, waitsForBlocked: Bool) async throws(LockError)
         -> LeaseScope
     {
-        var end: Instant = client.now + wait
-        var round: Duration = .zero
-        var holders: BlockedNames.Holders = [:]
-        var wasBlocked: Bool = false
-        while true {
-            let roundEnd: Instant = client.now + round
-            do {
-                return try await acquire(names, wait: min(round, end - client.now), .keepsFreeNames)
-            } catch {
-                blocked.add(holders)
-                holders = [:]
-                guard error.isTransient, error.code != .overloaded else { throw error }
-                // A pause of the servers has prolonged the round, and does not count against the wait.
-                if client.configuration.waitsOutPauses, client.now > roundEnd { end = end + (client.now - roundEnd) }
-                guard client.now < end else {
-                    guard waitsForBlocked, error.code == .waitTimedOut else { throw error }
-                    // The names may be free but claimed by another set, so try once more and ignore claims.
-                    guard let scope = try? await acquire(names, wait: .zero, .standard) else { throw error }
-                    return scope
-                }
-                round = nextRound(after: round)
-                guard error.code == .waitTimedOut else { continue }
-                let keys: [LockName] = names.map { LockName(unchecked: $0, under: client.prefix) }
-                while let name = await blocked.filter(keys).first {
-                    guard waitsForBlocked, client.now < end else { throw error }
-                    await release(try await acquire([name.string], wait: end - client.now, .honours).granted)
-                    // Restart the wait once. Many sets may have waited for the names of a killed process, and all need
-                    // time to take their turns now.
-                    if !wasBlocked { end = client.now + wait }
-                    wasBlocked = true
-                }
-                holders = await blocked.holders(of: keys)
+        let limits: RoundPolicy.Limits = RoundPolicy.Limits(
+            wait: wait, waitsForBlocked: waitsForBlocked, waitsOutPauses: client.configuration.waitsOutPauses,
+            usualHoldTime: usualHoldTime())
+        var policy: RoundPolicy = RoundPolicy(limits, at: client.now)
+        var result: Result<LeaseScope, LockError> = await runRound(names, wait: .zero, watchesHolders: false)
+        var finding: RoundPolicy.Event?
+        while case .failure(let error) = result {
+            switch policy.next(after: finding.take() ?? .roundFailed(error), at: client.now) {
+            case .runRound(let time):
+                result = await runRound(names, wait: time, watchesHolders: error.code == .waitTimedOut)
+            case .findBlocked:
+                finding = await indicesOfBlocked(names).first.map { .foundBlocked(names[$0]) } ?? .foundNoneBlocked
+            case .awaitName(let name, let time):
+                await release(try await acquire([name], wait: time, .honours).granted)
+                finding = .unblocked
+            case .barge:
+                guard let scope = try? await acquire(names, wait: .zero, .standard) else { throw error }
+                return scope
+            case .giveUp:
+                throw error
             }
+        }
+        return try result.get()
+    }
+
+    /// - Parameter watchesHolders: whether a name counts as blocked if its holder outlasts this round.
+    private func runRound(_ names: [String], wait: Duration, watchesHolders: Bool) async
+        -> Result<LeaseScope, LockError>
+    {
+        let holders: BlockedNames.Holders = watchesHolders ? await blocked.holders(of: keys(of: names)) : [:]
+        do {
+            return .success(try await acquire(names, wait: wait, .keepsFreeNames))
+        } catch {
+            blocked.add(holders)
+            return .failure(error)
         }
     }
 
-    private func acquire(_ names: [String], wait: Duration, _ claims: ClaimPolicy, hasBody: Bool = true)
+    private func keys(of names: [String]) -> [LockName] { names.map { LockName(unchecked: $0, under: client.prefix) } }
+
+    private func acquire(_ names: [String], wait: Duration, _ policy: WaiterClaimPolicy, hasBody: Bool = true)
         async throws(LockError) -> LeaseScope
     {
         var request: LockRequest = try client.request(
             names, ttl: ttl, wait: .upTo(wait), hasBody: hasBody, maximumNames: Self.maximumNames)
-        request.claimPolicy = claims
+        request.claimPolicy = policy
         return LeaseScope(
             client: client, request: request, mode: .confirmed, granted: try await client.acquire(request))
     }
 
     @inline(never)  // See `TaskCanceller.run`.
-    private func nextRound(after round: Duration) -> Duration {
-        guard round == .zero else { return min(round * 2, Self.rounds.upperBound) }
-        guard let usual = holdTime.withLock({ $0 }) else { return Self.longestFirstRound }
-        return min(max(usual * 2, Self.rounds.lowerBound), Self.longestFirstRound)
-    }
+    private func usualHoldTime() -> Duration? { holdTime.withLock { $0 } }
 
     @inline(never)
     private func record(holdTime latest: Duration) {

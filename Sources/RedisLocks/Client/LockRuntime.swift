@@ -8,7 +8,7 @@ package struct LockRuntime: Sendable {
     /// Whether the reactor stops with the client. This is `false` if several clients share it.
     package var endsReactor = true
     /// Schedules requests to the engine and their answers. It must run them on `reactor`.
-    package var turns: any TurnScheduler
+    package var jobs: any JobScheduler
     /// The clock and timers; must run its actions on `reactor`.
     package var timers: any TimerScheduler
     /// Makes the nodes; called once, on `reactor`.
@@ -38,7 +38,7 @@ package struct LockRuntime: Sendable {
         makeNodes: @escaping @Sendable () -> [any LockNode]
     ) {
         self.reactor = reactor
-        turns = reactor
+        jobs = reactor
         self.timers = timers
         self.cancellationExecutor = cancellationExecutor
         self.makeGenerator = makeGenerator

@@ -147,12 +147,12 @@ struct PeriodicJob {
         }
     }
 
-    /// Retries for up to one ttl. All requests carry the same claim, because one may have succeeded but lost its
+    /// Retries for up to one ttl. All requests carry the same run id, because one may have succeeded but lost its
     /// answer.
     private func isDue(recording: Bool, _ lease: Lease, _ times: LockTimes) async throws(LockError) -> Bool {
         var occurrence = occurrence
         var generator = SystemRandomNumberGenerator()
-        if recording { occurrence.claim = OwnerID(using: &generator) }
+        if recording { occurrence.runID = OwnerID(using: &generator) }
         var (failures, paused) = (0, Duration.zero)
         while true {
             do {

@@ -108,7 +108,7 @@ final class LeaseDriver {
         lease.onRepaired = { [context] in
             context.runtime.timers.cancel(timer)
             // Defer the completion, so that it does not run inside the call that has ended the lease.
-            context.runtime.turns.afterTurn(completion)
+            context.runtime.jobs.afterIteration(completion)
         }
         drive(lease) { $0.repairAll(at: $1) }
     }

@@ -4,7 +4,7 @@ import Synchronization
 /// Passes the tasks' requests to the reactor, and owns the client's life cycle.
 ///
 /// Everything between a request and its answer happens on the reactor: fan-out, replies, timers, renewal. No user code
-/// runs here. A task is answered only after the turn's writes are done, because it may exit the process right after a
+/// runs here. A task is answered only after the iteration's writes are done, because it may exit the process right after a
 /// pipelined release or a cancelled wait.
 package actor LockEngine {
     private enum State {
@@ -114,43 +114,43 @@ package actor LockEngine {
     nonisolated func abandon(_ grant: Grant) { submit(.abandon(grant.id, grant.state)) }
 
     private nonisolated func submit(_ job: Job) {
-        runtime.turns.execute { self.assumeIsolated { $0.run(job) } }
+        runtime.jobs.execute { self.assumeIsolated { $0.run(job) } }
     }
 
     // MARK: On the reactor
 
     private func run(_ job: Job) {
-        let turns = runtime.turns
+        let jobs = runtime.jobs
         switch job {
         case .acquire(let request, let completion):
             let answer = { [waiting] (result: AcquireResult) in
                 waiting.count.wrappingSubtract(1, ordering: .relaxed)
-                turns.afterTurn { completion(result) }
+                jobs.afterIteration { completion(result) }
             }
             guard let session = open() else { return answer(.failed(.closedClient(request.terms.nameStrings))) }
             session.admit(request, completion: answer)
         case .release(let id, _, _, .confirmed, let completion):
-            let answer = { (result: ReleaseResult) in turns.afterTurn { completion(result) } }
+            let answer = { (result: ReleaseResult) in jobs.afterIteration { completion(result) } }
             guard let session else { return answer(.notHeld) }
             if let known = session.release(id, later: answer) { answer(known) }
         case .release(let id, let lease, let began, .pipelined, let completion):
             let known = releaseUnawaited(id, names: lease.names, held: runtime.timers.now - began)
-            turns.afterTurn { completion(known) }
+            jobs.afterIteration { completion(known) }
         case .abandon(let id, let lease):
             if lease.status(at: runtime.timers.now) == .held {
                 report(.leaseAbandoned(names: lease.names.map(\.string)))
             }
             _ = session?.release(id) { _ in }
         case .detach(let id, let wait, let completion):
-            let answer = { (result: DetachResult) in turns.afterTurn { completion(result) } }
+            let answer = { (result: DetachResult) in jobs.afterIteration { completion(result) } }
             guard let session, let wait else { return answer(session?.detach(id) ?? .ended) }
             session.detach(id, repairingUntil: runtime.timers.now + wait, completion: answer)
         case .find(let request, let releases, let completion):
             guard let session = open() else { return completion(.failure(.closedClient(request.terms.nameStrings))) }
-            session.handles.admit(request, releases: releases) { result in turns.afterTurn { completion(result) } }
+            session.handles.admit(request, releases: releases) { result in jobs.afterIteration { completion(result) } }
         case .leader(let name, let question, let id, let completion):
             guard let session = open() else { return completion(.failure(.closedClient([name.string]))) }
-            session.observers.add(id, name, question) { answer in turns.afterTurn { completion(answer) } }
+            session.observers.add(id, name, question) { answer in jobs.afterIteration { completion(answer) } }
         case .cancel(let id): session?.cancel(id)
         }
     }
@@ -222,7 +222,7 @@ package actor LockEngine {
         state = .closed
     }
 
-    /// Like ``close()``, for a caller that cannot wait. It sends what it can in this turn of the reactor.
+    /// Like ``close()``, for a caller that cannot wait. It sends what it can in this iteration of the reactor.
     func closeNow() {
         if case .closing = state { return }
         beginClosing()?.context.nodes.close(deadline: runtime.timers.now + .milliseconds(100)) {}

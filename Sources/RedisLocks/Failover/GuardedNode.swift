@@ -15,12 +15,12 @@ package final class GuardedNode: MasterNode {
     /// - Parameter timeout: for each request that finds out the term.
     package init(
         _ node: any MasterNode, _ master: any ReplicatedMaster, rules: TermRules, timeout: Duration,
-        timers: any TimerScheduler, turns: any TurnScheduler
+        timers: any TimerScheduler, jobs: any JobScheduler
     ) {
         self.node = node
         self.master = master
         self.rules = rules
-        confirmer = Confirmer(master, needed: rules.confirmations, timers: timers, turns: turns)
+        confirmer = Confirmer(master, needed: rules.confirmations, timers: timers, turns: jobs)
         terms = TermKeeper(master, confirmer: confirmer, rules: rules, timers: timers, timeout: timeout)
         terms.onStatus = { [weak self] in self?.onEvent?(.guardStatus($0)) }
         confirmer.onShortage = { [weak self] in
@@ -30,7 +30,7 @@ package final class GuardedNode: MasterNode {
         node.onEvent = { [weak self] event in
             self?.onEvent?(event)
             // The inquiry is deferred, so that requests that waited for the connection are sent first.
-            if event == .connected { turns.afterTurn { self?.terms.inquire() } }
+            if event == .connected { jobs.afterIteration { self?.terms.inquire() } }
         }
     }
 

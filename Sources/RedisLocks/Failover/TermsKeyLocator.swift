@@ -13,9 +13,9 @@ final class TermsKeyLocator {
 
     typealias Completion = (Result<Int, NodeFailure>) -> Void
 
-    /// The search is split into turns, because a master with one slot takes thousands of tries, and leases must be
+    /// The search is split into iterations, because a master with one slot takes thousands of tries, and leases must be
     /// renewed meanwhile.
-    private static let triesInOneTurn: Int = 128
+    private static let triesInOneIteration: Int = 128
     /// A refresh that is under way may have asked a server that does not know the new master yet.
     private static let refreshes: Int = 2
 
@@ -55,7 +55,7 @@ final class TermsKeyLocator {
         }
         if version != shard.discovery.version { number = 0 }
         version = shard.discovery.version
-        for _ in 0..<Self.triesInOneTurn {
+        for _ in 0..<Self.triesInOneIteration {
             let slot = HashSlot.of(Array(keyspace.termsKey(number).utf8))
             if map.master(of: slot) == shard.address { return completion(.success(number)) }
             number += 1

@@ -16,7 +16,7 @@ package protocol LockNode: AnyObject {
     ///   extend, ping and propose do.
     func send(_ request: NodeRequest, deadline: Instant, completion: @escaping (NodeResponse, ClockReading?) -> Void)
 
-    /// Writes this turn's requests now, before other work, because another client may be racing for the same lock.
+    /// Writes this iteration's requests now, before other work, because another client may be racing for the same lock.
     func hurry()
 
     /// Whether a lost connection should be replaced at once, which is so while leases are held or tasks wait.

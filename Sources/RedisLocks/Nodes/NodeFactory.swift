@@ -110,6 +110,6 @@ struct NodeFactory: Sendable {
         let replicated = RedisReplicatedMaster(
             node, needsWait: rules.confirmations > 0 && configuration.takesLocks, shard: shard, reactor: reactor)
         return GuardedNode(
-            node, replicated, rules: rules, timeout: configuration.connectTimeout, timers: reactor, turns: reactor)
+            node, replicated, rules: rules, timeout: configuration.connectTimeout, timers: reactor, jobs: reactor)
     }
 }

@@ -18,7 +18,7 @@ final class ServerProcesses: Sendable {
     private let runIDs = Mutex<[Int: String]>([:])
 
     /// Records the `run_id` from a node's handshake. Returns the index of another node with that `run_id`, if any.
-    func claim(_ runID: String, for index: Int) -> Int? {
+    func register(_ runID: String, for index: Int) -> Int? {
         runIDs.withLock { runIDs in
             let other = runIDs.filter { $0.value == runID && $0.key != index }.keys.min()
             runIDs[index] = other == nil ? runID : nil

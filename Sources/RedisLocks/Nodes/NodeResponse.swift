@@ -36,7 +36,7 @@ package enum NodeReply: Sendable, Equatable {
     case granted(top: Int64)
     /// ACQUIRE 2: the names were granted, but the proposed tokens were refused, because `top` was already given out.
     case passed(top: Int64)
-    /// ACQUIRE 0: the name is held for `remaining` ms (`nil` if unknown), and `by` is a holder's name. TURN asks the
+    /// ACQUIRE 0: the name is held for `remaining` ms (`nil` if unknown), and `by` is a holder's name. ACQUIRE_WAITING asks the
     /// waiter not to try again for `quiet` microseconds.
     case held(remaining: Int64?, quiet: Int32 = 0, by: String? = nil)
     /// Like `held`, but the name has a queue that a plain lock may join.

@@ -58,7 +58,7 @@ struct NodeSetUp: Sendable {
 
     private func flawAmongOthers(_ facts: ServerFacts) -> String? {
         guard !identity.isAlone else { return nil }
-        if let other = identity.processes.claim(facts.runID, for: identity.index) {
+        if let other = identity.processes.register(facts.runID, for: identity.index) {
             return "is the same server as node \(other + 1) of the list; a quorum needs independent ones"
         }
         // Under Redlock all names share one key of tokens, which a Cluster would require to be in each name's slot.

@@ -146,7 +146,7 @@ final class RedisLockNode: MasterNode {
     ) {
         run(
             ExclusivePrimitive().acquire(request, claiming: claim, on: server), deadline: deadline,
-            trackedKeys: request.isTracked ? request.names.map(\.bytes) : [], decode: ScriptReply.turn
+            trackedKeys: request.isTracked ? request.names.map(\.bytes) : [], decode: ScriptReply.acquireWaiting
         ) { [self] response, reading in
             guard let refusal = response.failure, refusal.effect == .permanent else {
                 return completion(response, reading)
@@ -233,7 +233,7 @@ final class RedisLockNode: MasterNode {
         // A shard's successor is found in the slot map. Any other node's address may lead to the new master by now.
         guard !identity.isShard, reactor.now - readySince >= Self.successorInterval else { return }
         let reason = RedisError(.connectionLost, "The replicas of \(connection.location) did not confirm.")
-        reactor.atEndOfTurn {
+        reactor.atEndOfIteration {
             self.connection.replaceConnection(because: reason)
             self.reconnectSubscribers(because: reason)
         }
@@ -275,7 +275,7 @@ final class RedisLockNode: MasterNode {
             return
         }
         watch.onChange = { change in
-            if change == .began { self.loadTurnScript() }
+            if change == .began { self.loadWaitingScript() }
             self.onChange?(change)
         }
         watch.onEvent = { event in self.onEvent?(event) }
@@ -284,8 +284,8 @@ final class RedisLockNode: MasterNode {
     }
 
     /// If this fails, the script is sent with its first call.
-    private func loadTurnScript() {
-        let load = ExclusivePrimitive.turnScript(isGuarded: isGuarded).loadCommand
+    private func loadWaitingScript() {
+        let load = ExclusivePrimitive.waitingScript(isGuarded: isGuarded).loadCommand
         connection.submit(load, deadline: reactor.now + releasePatience) { _ in }
     }
 

@@ -7,8 +7,8 @@ struct ExclusivePrimitive: LockPrimitive {
     private static let release = RedisScript(source: LockScripts.release)
     private static let align = RedisScript(source: LockScripts.align)
     private static let guardedAcquire = RedisScript(source: LockScripts.term + LockScripts.acquire)
-    private static let turn: RedisScript = RedisScript(source: LockScripts.turn)
-    private static let guardedTurn: RedisScript = RedisScript(source: LockScripts.term + LockScripts.turn)
+    private static let waiting: RedisScript = RedisScript(source: LockScripts.acquireWaiting)
+    private static let guardedWaiting: RedisScript = RedisScript(source: LockScripts.term + LockScripts.acquireWaiting)
     private static let resume: RedisScript = RedisScript(source: LockScripts.resume)
     private static let guardedResume: RedisScript = RedisScript(source: LockScripts.term + LockScripts.resume)
 
@@ -16,7 +16,7 @@ struct ExclusivePrimitive: LockPrimitive {
     static var scripts: [RedisScript] { [acquire, extend, release] }
 
     /// Loaded when notifications begin, which is when waiters begin to use it.
-    static func turnScript(isGuarded: Bool) -> RedisScript { isGuarded ? guardedTurn : turn }
+    static func waitingScript(isGuarded: Bool) -> RedisScript { isGuarded ? guardedWaiting : waiting }
 
     var guardedAcquire: RedisScript { Self.guardedAcquire }
 
@@ -29,9 +29,9 @@ struct ExclusivePrimitive: LockPrimitive {
         }
     }
 
-    /// The same as `acquire`, for a waiter that takes turns with others.
+    /// The same as `acquire`, for a waiter that lets older waiters go first.
     func acquire(_ request: AcquireRequest, claiming claim: WaiterClaim, on server: FactsCell) -> RedisScriptCall {
-        let call = RedisScriptCall(Self.turn, keys: request.names.count * (claim.isListed ? 3 : 2) + 2) { command in
+        let call = RedisScriptCall(Self.waiting, keys: request.names.count * (claim.isListed ? 3 : 2) + 2) { command in
             let facts = server.facts
             for name in request.names { command.append(bytes: name.bytes) }
             request.appendTokenKeys(of: request.names, in: server.keyspace, on: facts, to: &command)
@@ -40,7 +40,7 @@ struct ExclusivePrimitive: LockPrimitive {
             request.appendArguments(lanesOf: request.names, on: facts, to: &command)
             for number in [claim.client, claim.age, claim.grace, claim.budget] { command.append(number) }
         }
-        return request.term.map { call.wrapped(in: Self.guardedTurn, adding: $0.arguments) } ?? call
+        return request.term.map { call.wrapped(in: Self.guardedWaiting, adding: $0.arguments) } ?? call
     }
 
     /// The same as `acquire`, but it takes the name only from a detached lease.

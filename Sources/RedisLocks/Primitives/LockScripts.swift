@@ -6,7 +6,7 @@ package enum LockScripts {
     package static let extend = String(cString: redis_locks_lua_extend)
     package static let release = String(cString: redis_locks_lua_release)
     package static let queue: String = acquireFunction + String(cString: redis_locks_lua_queue)
-    package static let turn: String = acquireFunction + String(cString: redis_locks_lua_turn)
+    package static let acquireWaiting: String = acquireFunction + String(cString: redis_locks_lua_acquire_waiting)
     static let resume: String = acquireFunction + String(cString: redis_locks_lua_resume)
     static let scan: String =
         "local function read_holder(KEYS, ARGV)\n\(readHolder)end\n" + String(cString: redis_locks_lua_scan)

@@ -15,13 +15,13 @@ package struct Occurrence: Sendable, Equatable {
     package let period: Int64
     /// A value unique to one run, or `nil` to only read the record. The lease's owner value would not be unique,
     /// because a hand-off passes it on.
-    package var claim: OwnerID?
+    package var runID: OwnerID?
 
-    package init(name: LockName, instant: Int64, period: Int64, claim: OwnerID? = nil) {
+    package init(name: LockName, instant: Int64, period: Int64, runID: OwnerID? = nil) {
         self.name = name
         self.instant = instant
         self.period = period
-        self.claim = claim
+        self.runID = runID
     }
 
     package var retention: Int64 { Self.retention(period: period) }
@@ -33,7 +33,7 @@ package struct Occurrence: Sendable, Equatable {
         RedisScriptCall(Self.script, keys: 1) { command in
             command.append(Keyspace.occurrenceKey(of: name))
             command.append(instant)
-            command.append(bytes: claim?.bytes ?? [])
+            command.append(bytes: runID?.bytes ?? [])
             command.append(period)
             command.append(retention)
         }

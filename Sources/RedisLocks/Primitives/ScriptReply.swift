@@ -19,7 +19,7 @@ enum ScriptReply {
         }
     }
 
-    static func turn(_ value: RedisValue) -> NodeReply? {
+    static func acquireWaiting(_ value: RedisValue) -> NodeReply? {
         guard var elements = value.array, elements.count == 5 else { return acquire(value) }
         guard let quiet = elements.remove(at: 3).integer, (0...1_000_000).contains(quiet) else { return nil }
         let reply = acquire(.array(elements))

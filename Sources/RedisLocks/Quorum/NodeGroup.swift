@@ -241,6 +241,6 @@ final class NodeGroup {
         for node in nodes { node.checkSilence(within: wait, until: end) }
     }
 
-    /// Writes the node's pending requests now, instead of at the end of the reactor's turn.
+    /// Writes the node's pending requests now, instead of at the end of the reactor's iteration.
     func hurry(_ node: Int) { nodes[node].hurry() }
 }

@@ -1,11 +1,11 @@
 -- OCCURRENCE: keeps the last occurrence of a periodic job that has run.
 --
--- KEYS  1 the record: the occurrence, a space, and the claim that wrote it
+-- KEYS  1 the record: the occurrence, a space, and the id of the run that wrote it
 -- ARGV  1 the occurrence (ms since 1970), 2 a value unique to this run, or '' to read only, 3 how far it may be ahead of this
 --       server's clock (ms), 4 how long the record is kept (ms)
--- Reply 1 it is due (and recorded, with a claim); 0 it, or a later one, has run; -1 it is too far ahead
+-- Reply 1 it is due (and recorded, with a run's id); 0 it, or a later one, has run; -1 it is too far ahead
 --
--- Why it is safe: the record only grows, and of all claims of one occurrence only the first hears 1, however often it asks.
+-- Why it is safe: the record only grows, and of all runs of one occurrence only the first hears 1, however often it asks.
 local time = redis.call('TIME')
 if ARGV[1] - ARGV[3] > time[1] * 1000 + math.floor(time[2] / 1000) then return -1 end
 local kept, mine = redis.call('GET', KEYS[1]), ARGV[1] .. ' ' .. ARGV[2]

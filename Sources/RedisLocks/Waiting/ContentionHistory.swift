@@ -1,15 +1,15 @@
 /// Names that were refused lately because another process had them. The next request for one of them will probably have
 /// to wait, and should let those processes go first that have waited for longer.
 ///
-/// Claims order the processes that use them, and the turn counts are for those that do not. Earlier releases of this
+/// Claims order the processes that use them, and the grant counts are for those that do not. Earlier releases of this
 /// client delay their attempts out of courtesy, and would get only a quarter of their share beside a client that did
 /// not.
 ///
 /// The history is bounded. When it has too many names, the older half is forgotten.
 struct ContentionHistory {
-    /// How this process and the others take turns with a name.
-    private struct Turns {
-        /// How often we were refused since we last held the name, which estimates how many turns others have had.
+    /// How often this process and the others were granted a name.
+    private struct GrantCounts {
+        /// How often we were refused since we last held the name, which estimates how many grants others have had.
         var ofOthers = 0
         /// A moving average of `ofOthers` at the times when we get the name.
         var usual = 0.0
@@ -19,24 +19,24 @@ struct ContentionHistory {
         var offered = 0
     }
 
-    private var recent: [LockName: Turns] = [:]
-    private var older: [LockName: Turns] = [:]
+    private var recent: [LockName: GrantCounts] = [:]
+    private var older: [LockName: GrantCounts] = [:]
     private static let generationSize = 1_024
     /// After this many unopposed grants, we assume that no other process wants the name. One is not enough, because a
     /// task that comes back at once beats waiters that a loaded machine has yet to wake.
     private static let mostUnopposed = 8
     /// Giving way wastes time if nobody takes the lock. We try twice, because a waiter may have been slow to wake.
     private static let mostOffered = 2
-    /// The greatest `usual` that a single rival explains. It holds a name once between our turns, and sometimes twice.
+    /// The greatest `usual` that a single rival explains. It holds a name once between our grants, and sometimes twice.
     private static let oneRival = 1.5
 
     /// Records that another process holds the names.
     mutating func refused(_ names: [LockName]) {
         for name in names {
-            var turns = self[name] ?? Turns()
-            turns.ofOthers += 1
-            (turns.unopposed, turns.offered) = (0, 0)
-            set(turns, for: name)
+            var counts = self[name] ?? GrantCounts()
+            counts.ofOthers += 1
+            (counts.unopposed, counts.offered) = (0, 0)
+            set(counts, for: name)
         }
     }
 
@@ -47,10 +47,10 @@ struct ContentionHistory {
     ///   - atOnce: whether the first attempt succeeded.
     mutating func granted(_ names: [LockName], atOnce: Bool) {
         for name in names {
-            guard var turns = self[name] else { continue }
-            if atOnce { turns.unopposed += 1 } else { turns.usual = (turns.usual + Double(turns.ofOthers)) / 2 }
-            turns.ofOthers = 0
-            if turns.unopposed < Self.mostUnopposed { set(turns, for: name) } else { forget(name) }
+            guard var counts = self[name] else { continue }
+            if atOnce { counts.unopposed += 1 } else { counts.usual = (counts.usual + Double(counts.ofOthers)) / 2 }
+            counts.ofOthers = 0
+            if counts.unopposed < Self.mostUnopposed { set(counts, for: name) } else { forget(name) }
         }
     }
 
@@ -58,8 +58,8 @@ struct ContentionHistory {
     /// right after its turn. With a single rival, the result is always 0, because nobody has waited longer.
     func courtesy(for names: [LockName]) -> Double {
         names.reduce(0) { most, name in
-            guard let turns = self[name], turns.usual > Self.oneRival else { return most }
-            return max(most, 1 - Double(turns.ofOthers) / turns.usual)
+            guard let counts = self[name], counts.usual > Self.oneRival else { return most }
+            return max(most, 1 - Double(counts.ofOthers) / counts.usual)
         }
     }
 
@@ -68,9 +68,9 @@ struct ContentionHistory {
     mutating func givesWay(_ names: [LockName]) -> Bool {
         var isWanted = false
         for name in names {
-            guard var turns = self[name], turns.offered < Self.mostOffered else { continue }
-            turns.offered += 1
-            set(turns, for: name)
+            guard var counts = self[name], counts.offered < Self.mostOffered else { continue }
+            counts.offered += 1
+            set(counts, for: name)
             isWanted = true
         }
         return isWanted
@@ -80,14 +80,14 @@ struct ContentionHistory {
         names.contains { self[$0] != nil }
     }
 
-    private subscript(name: LockName) -> Turns? { recent[name] ?? older[name] }
+    private subscript(name: LockName) -> GrantCounts? { recent[name] ?? older[name] }
 
-    private mutating func set(_ turns: Turns, for name: LockName) {
+    private mutating func set(_ counts: GrantCounts, for name: LockName) {
         if recent.count >= Self.generationSize, recent[name] == nil {
             older = recent
             recent = [:]
         }
-        recent[name] = turns
+        recent[name] = counts
     }
 
     private mutating func forget(_ name: LockName) {

@@ -21,7 +21,7 @@ package struct LockRequest: Sendable {
     let hasBody: Bool
     /// Whether the request prolongs a wait that began at `started` and ended during a pause.
     var isProlonged: Bool = false
-    var claimPolicy: ClaimPolicy = .standard
+    var claimPolicy: WaiterClaimPolicy = .standard
     /// Called with each new position in the server's queue.
     var onPosition: (@Sendable (Int) -> Void)?
     /// Set if the request takes over a detached lease, instead of waiting for the name.

@@ -84,7 +84,7 @@ struct WaiterStateMachine {
     private var retries = RetryPolicy()
     /// The number of the attempt that follows a declined ticket. That attempt must not take a ticket again.
     private var attemptWithoutTicket: Int?
-    private(set) var claims: ClaimTracker = ClaimTracker()
+    private(set) var claims: WaiterClaimTracker = WaiterClaimTracker()
 
     init(_ request: LockRequest, _ quorum: Quorum) {
         self.request = request

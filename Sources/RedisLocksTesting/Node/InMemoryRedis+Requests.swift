@@ -24,7 +24,7 @@ extension InMemoryRedis {
             switch (arguments.kind, arguments.claim) {
             case (.exclusive, _) where arguments.handle != nil: decode(try resume(arguments, at: now), Self.acquired)
             case (.exclusive, nil): decode(acquire(arguments, runID: runID, at: now), Self.acquired)
-            case (.exclusive, let claim?): try TurnScript(arguments, claim, at: now).run(on: &self)
+            case (.exclusive, let claim?): try WaitingScript(arguments, claim, at: now).run(on: &self)
             case (.ticket(let ticket), _): try take(ticket, arguments, at: now)
             }
         case .extend(let names, let owner, let ttl, .ticket(let ticket)):

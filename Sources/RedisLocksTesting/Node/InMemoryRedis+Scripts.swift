@@ -59,14 +59,14 @@ extension InMemoryRedis {
     mutating func record(_ occurrence: Occurrence, at now: WallTime) throws(ScriptError) -> Occurrence.Verdict {
         guard occurrence.instant - occurrence.period <= now.milliseconds else { return .tooEarly }
         let key = Array(Keyspace.occurrenceKey(of: occurrence.name).utf8)
-        let mine = Array("\(occurrence.instant) ".utf8) + (occurrence.claim?.bytes ?? [])
+        let mine = Array("\(occurrence.instant) ".utf8) + (occurrence.runID?.bytes ?? [])
         if let kept = try get(key, at: now), kept != mine,
             Lua.number(Array(kept.prefix { $0 != UInt8(ascii: " ") })) ?? -1 >= Double(occurrence.instant)
         {
             return .done
         }
         let retention = max(occurrence.retention, remaining(key, at: now))
-        if occurrence.claim != nil { set(key, mine, expiringIn: retention, at: now) }
+        if occurrence.runID != nil { set(key, mine, expiringIn: retention, at: now) }
         return .due
     }
 

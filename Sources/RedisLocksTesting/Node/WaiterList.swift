@@ -1,4 +1,4 @@
-/// The sorted set in which TURN keeps the clients that wait for a plain lock.
+/// The sorted set in which ACQUIRE_WAITING keeps the clients that wait for a plain lock.
 package struct WaiterList: Sendable, Equatable {
     private struct Waiter: Equatable {
         let client: Int64

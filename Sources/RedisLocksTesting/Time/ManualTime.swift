@@ -3,7 +3,7 @@ import Synchronization
 
 /// A clock that advances only on request, together with its timers.
 ///
-/// Between two timers, the clock waits until the reactor has *settled*: no job, closure or end-of-turn action is
+/// Between two timers, the clock waits until the reactor has *settled*: no job, closure or end-of-iteration action is
 /// queued. That covers the lock engine, the nodes, and tasks whose preferred executor is the reactor. It does not cover
 /// tasks on the global pool or actors with their own executors. Wait for those with ``ChangeSignal`` or an `await`.
 package final class ManualTime: TimerScheduler {
@@ -80,7 +80,7 @@ package final class ManualTime: TimerScheduler {
         }
     }
 
-    /// Fires one overdue timer in each turn of the reactor, because its effects may cancel the next timer.
+    /// Fires one overdue timer in each iteration of the reactor, because its effects may cancel the next timer.
     private func fireLate() {
         let now = now
         guard let next = timers.nextDeadline(), next <= now else { return }

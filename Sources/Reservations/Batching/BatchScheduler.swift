@@ -1,6 +1,6 @@
 import DequeModule
 
-/// How a lane forms batches. The first member of a batch always fits.
+/// How a queue forms batches. The first member of a batch always fits.
 struct BatchLimits: Sendable {
     /// How many batches may run at once. Each running batch occupies one place.
     var places: Int = 1
@@ -14,16 +14,16 @@ struct BatchLimits: Sendable {
     /// The time after which a batch counts as stalled and gives up its place. Such a batch is probably waiting for a
     /// lock or on an unresponsive connection, and must not hold up other calls.
     var stallTime: Duration?
-    /// Whether the lane follows the scheduler's ``TurnPolicy``.
+    /// Whether the queue follows the scheduler's ``TurnPolicy``.
     var mayTakeTurns: Bool = false
 }
 
-/// How a batch relates to the other batches of its lane when it starts.
+/// How a batch relates to the other batches of its queue when it starts.
 enum BatchRole: Equatable, Sendable {
     /// No other batch is under way. Only such a batch may wait for a row and still have a place.
     case only
     case parallel
-    /// The batch takes turns with other lanes and processes. No other batch of its lane starts until it has ended or
+    /// The batch takes turns with other queues and processes. No other batch of its queue starts until it has ended or
     /// stalled.
     case turn(wait: Duration)
 
@@ -32,7 +32,7 @@ enum BatchRole: Equatable, Sendable {
 
 /// Decides which calls go next, and which go together. It has no tasks and no clock: ``Batcher`` performs its actions.
 ///
-/// Each key has its own queue, called a lane. A call starts at once, as a batch of one, if the lane has a free place
+/// Each key has its own queue. A call starts at once, as a batch of one, if the queue has a free place
 /// and the call's buckets are not in use. When a place becomes free, the waiting calls whose buckets are free form the
 /// next batch, in order. Buckets are identified by their hash values, which are cheap to compare: a collision only
 /// makes a call wait for another batch.
@@ -53,7 +53,7 @@ struct BatchScheduler<Key: Hashable, Call> {
     private typealias Waiter = (call: Call, buckets: [Int])
     private typealias Running = (number: Int, buckets: Set<Int>, role: BatchRole, stallsAt: ContinuousClock.Instant?)
 
-    private struct Lane {
+    private struct Queue {
         let limits: BatchLimits
         var waiting: Deque<Waiter> = []
         var running: [Running] = []
@@ -127,90 +127,90 @@ struct BatchScheduler<Key: Hashable, Call> {
     private static var maximumMembers: Int { 1_024 }
     private static var smallBatch: Int { 16 }
 
-    private var lanes: [Key: Lane] = [:]
-    /// The policy is kept outside the lanes, because a lane is discarded whenever it becomes idle.
+    private var queues: [Key: Queue] = [:]
+    /// The policy is kept outside the queues, because a queue is discarded whenever it becomes idle.
     private(set) var turns: TurnPolicy = TurnPolicy()
     private var latestBatch: Int = 0
     private var membersUnderWay: Int = 0
 
-    var waitingCount: Int { lanes.values.reduce(0) { $0 + $1.waiting.count } }
+    var waitingCount: Int { queues.values.reduce(0) { $0 + $1.waiting.count } }
 
-    func isActive(_ key: Key) -> Bool { lanes[key] != nil }
+    func isActive(_ key: Key) -> Bool { queues[key] != nil }
 
-    /// - Parameter limits: the limits to use if the key has no lane yet.
+    /// - Parameter limits: the limits to use if the key has no queue yet.
     mutating func add(
         _ call: Call, buckets: [Int], to key: Key, limits: @autoclosure () -> BatchLimits,
         at now: ContinuousClock.Instant
     ) -> Actions {
-        var lane = lanes.removeValue(forKey: key) ?? Lane(limits: limits())
-        guard lane.hasFreePlace, !lane.holdsBack(buckets) else {
-            lane.waiting.append((call, buckets))
-            return store(&lane, as: key, starting: [])
+        var queue = queues.removeValue(forKey: key) ?? Queue(limits: limits())
+        guard queue.hasFreePlace, !queue.holdsBack(buckets) else {
+            queue.waiting.append((call, buckets))
+            return store(&queue, as: key, starting: [])
         }
-        return store(&lane, as: key, starting: [start([(call, buckets)], in: &lane, at: now)])
+        return store(&queue, as: key, starting: [start([(call, buckets)], in: &queue, at: now)])
     }
 
     mutating func finish(_ batch: Batch, in key: Key, skipped: Int = 0, at now: ContinuousClock.Instant) -> Actions {
-        guard var lane = lanes.removeValue(forKey: key) else { return Actions() }
+        guard var queue = queues.removeValue(forKey: key) else { return Actions() }
         membersUnderWay -= batch.calls.count
         if case .turn = batch.role { turns.record(duration: now - batch.startedAt) }
-        if lane.limits.mayTakeTurns { turns.record(members: batch.calls.count, skipped: skipped, at: now) }
-        if let index = lane.running.firstIndex(where: { $0.number == batch.number }) {
-            lane.vacate(at: index)
+        if queue.limits.mayTakeTurns { turns.record(members: batch.calls.count, skipped: skipped, at: now) }
+        if let index = queue.running.firstIndex(where: { $0.number == batch.number }) {
+            queue.vacate(at: index)
         } else {
-            lane.stalled -= 1
+            queue.stalled -= 1
         }
-        return fillPlaces(of: &lane, key, at: now)
+        return fillPlaces(of: &queue, key, at: now)
     }
 
     mutating func tick(_ key: Key, at now: ContinuousClock.Instant) -> Actions {
-        guard var lane = lanes.removeValue(forKey: key) else { return Actions() }
-        lane.tickAt = lane.tickAt.flatMap { $0 > now ? $0 : nil }
-        while let index = lane.running.firstIndex(where: { $0.stallsAt.map { $0 <= now } ?? false }) {
-            lane.vacate(at: index)
-            lane.stalled += 1
+        guard var queue = queues.removeValue(forKey: key) else { return Actions() }
+        queue.tickAt = queue.tickAt.flatMap { $0 > now ? $0 : nil }
+        while let index = queue.running.firstIndex(where: { $0.stallsAt.map { $0 <= now } ?? false }) {
+            queue.vacate(at: index)
+            queue.stalled += 1
         }
-        return fillPlaces(of: &lane, key, at: now)
+        return fillPlaces(of: &queue, key, at: now)
     }
 
     /// Removes a waiting call whose caller was cancelled.
     mutating func removeFirst(from key: Key, where isLeaving: (Call) -> Bool) {
-        guard let index = lanes[key]?.waiting.firstIndex(where: { isLeaving($0.call) }) else { return }
-        lanes[key]?.waiting.remove(at: index)
+        guard let index = queues[key]?.waiting.firstIndex(where: { isLeaving($0.call) }) else { return }
+        queues[key]?.waiting.remove(at: index)
     }
 
     /// Takes out waiting calls that want one of these buckets.
     mutating func removeAll(from key: Key, wanting buckets: Set<Int>, where isAnswered: (Call) -> Bool) {
-        lanes[key]?.waiting.removeAll { !buckets.isDisjoint(with: $0.buckets) && isAnswered($0.call) }
+        queues[key]?.waiting.removeAll { !buckets.isDisjoint(with: $0.buckets) && isAnswered($0.call) }
     }
 
-    private mutating func fillPlaces(of lane: inout Lane, _ key: Key, at now: ContinuousClock.Instant) -> Actions {
+    private mutating func fillPlaces(of queue: inout Queue, _ key: Key, at now: ContinuousClock.Instant) -> Actions {
         var batches: [Batch] = []
-        while lane.hasFreePlace {
+        while queue.hasFreePlace {
             let room = max(Self.maximumMembers - membersUnderWay, Self.smallBatch)
-            let waiters = lane.takeWaiters(upTo: min(lane.limits.members, room))
+            let waiters = queue.takeWaiters(upTo: min(queue.limits.members, room))
             if waiters.isEmpty { break }
-            batches.append(start(waiters, in: &lane, at: now))
+            batches.append(start(waiters, in: &queue, at: now))
         }
-        return store(&lane, as: key, starting: batches)
+        return store(&queue, as: key, starting: batches)
     }
 
-    private mutating func start(_ waiters: [Waiter], in lane: inout Lane, at now: ContinuousClock.Instant) -> Batch {
+    private mutating func start(_ waiters: [Waiter], in queue: inout Queue, at now: ContinuousClock.Instant) -> Batch {
         latestBatch += 1
         membersUnderWay += waiters.count
-        return lane.start(waiters, as: latestBatch, turns: turns, at: now)
+        return queue.start(waiters, as: latestBatch, turns: turns, at: now)
     }
 
-    /// Keeps the lane while it has batches, and asks for a tick while calls wait behind one that may stall.
-    private mutating func store(_ lane: inout Lane, as key: Key, starting batches: [Batch]) -> Actions {
+    /// Keeps the queue while it has batches, and asks for a tick while calls wait behind one that may stall.
+    private mutating func store(_ queue: inout Queue, as key: Key, starting batches: [Batch]) -> Actions {
         var actions = Actions(start: batches)
-        if !lane.waiting.isEmpty, let next = lane.running.lazy.compactMap(\.stallsAt).min(),
-            lane.tickAt.map({ next < $0 }) ?? true
+        if !queue.waiting.isEmpty, let next = queue.running.lazy.compactMap(\.stallsAt).min(),
+            queue.tickAt.map({ next < $0 }) ?? true
         {
-            lane.tickAt = next
+            queue.tickAt = next
             actions.tickAt = next
         }
-        if lane.running.count + lane.stalled > 0 { lanes[key] = lane }
+        if queue.running.count + queue.stalled > 0 { queues[key] = queue }
         return actions
     }
 }

@@ -2,9 +2,9 @@
 final class GroupCommit<Kind: Hashable & Sendable, Request: Sendable, Answer: Attempt & Sendable>: Sendable {
     typealias Work = @Sendable (Kind, [BatchMember<Request>], BatchMode) async -> [Answer]
 
-    private struct Lane: Hashable {
+    private struct QueueKey: Hashable {
         let kind: Kind
-        /// The items or the cart that this lane's writes share. It is empty in the lane for mixed items.
+        /// The items or the cart that this queue's writes share. It is empty in the queue for mixed items.
         let buckets: [Bucket]
     }
 
@@ -13,7 +13,7 @@ final class GroupCommit<Kind: Hashable & Sendable, Request: Sendable, Answer: At
     private let store: any BatchingStore
     private let bucketsOf: @Sendable (Request) -> [Bucket]
     private let mayTakeTurns: @Sendable (Kind) -> Bool
-    private let batcher: Batcher<Lane, Request, Reply>
+    private let batcher: Batcher<QueueKey, Request, Reply>
 
     /// - Parameters:
     ///   - buckets: returns the sorted buckets of a request.
@@ -27,30 +27,30 @@ final class GroupCommit<Kind: Hashable & Sendable, Request: Sendable, Answer: At
         bucketsOf = buckets
         let mayTakeTurns = mayTakeTurns ?? { _ in store.canTakeTurns }
         self.mayTakeTurns = mayTakeTurns
-        batcher = Batcher { lane in
-            // An item's lane runs several batches at once, so that other carts can overtake those with a blocked
+        batcher = Batcher { queue in
+            // An item's queue runs several batches at once, so that other carts can overtake those with a blocked
             // bucket.
             BatchLimits(
-                places: lane.buckets.isEmpty ? max(store.concurrentBatches, 2) : 3, members: store.maximumBatchSize,
-                buckets: maximumBuckets(lane.kind) ?? .max, stallTime: stallTime,
-                mayTakeTurns: lane.buckets.isEmpty && mayTakeTurns(lane.kind))
+                places: queue.buckets.isEmpty ? max(store.concurrentBatches, 2) : 3, members: store.maximumBatchSize,
+                buckets: maximumBuckets(queue.kind) ?? .max, stallTime: stallTime,
+                mayTakeTurns: queue.buckets.isEmpty && mayTakeTurns(queue.kind))
         } broadcast: { reply in
             reply.answer.isOutage ? { _ in Reply(answer: reply.answer) } : nil
         } isSkipped: { reply in
             reply.error?.detail == .leftOut && reply.batch?.didWait == false
-        } work: { lane, members, role in
+        } work: { queue, members, role in
             let cart = buckets(members[0].request)
             let isMixed = members.dropFirst().contains { buckets($0.request) != cart }
             let mode: BatchMode =
                 switch role {
-                case _ where !lane.buckets.isEmpty: .wait
+                case _ where !queue.buckets.isEmpty: .wait
                 // A single call, or a batch of identical carts for one item, delays nobody else if it waits.
                 case .only where !isMixed && Self.items(of: cart).count <= 1: .wait
                 case .only, .parallel: .skip
                 case .turn(let wait): .takeTurn(wait: wait)
                 }
             let answers = await CallSpan.share(among: members.compactMap(\.span)) {
-                await work(lane.kind, members, mode)
+                await work(queue.kind, members, mode)
             }
             let batch = BatchSummary(didWait: mode == .wait, isShared: members.count > 1, isMixed: isMixed)
             return answers.map { Reply(answer: $0, batch: batch) }
@@ -65,16 +65,16 @@ final class GroupCommit<Kind: Hashable & Sendable, Request: Sendable, Answer: At
     /// - Parameter mixesItems: whether writes of this kind may share a batch with those for other items.
     func submit(_ request: Request, as kind: Kind, grouping: Grouping, mixesItems: Bool = true) async -> Reply {
         let buckets = bucketsOf(request)
-        var lane = Lane(kind: kind, buckets: buckets)
+        var queue = QueueKey(kind: kind, buckets: buckets)
         // While a cart has batches that wait, any other batch would find its rows locked.
-        if grouping != .sameCart, !batcher.isActive(lane) {
+        if grouping != .sameCart, !batcher.isActive(queue) {
             let isAnyItem = mixesItems && grouping != .sameItems && store.concurrentBatches > 0
-            lane = Lane(kind: kind, buckets: isAnyItem ? [] : Self.items(of: buckets))
+            queue = QueueKey(kind: kind, buckets: isAnyItem ? [] : Self.items(of: buckets))
         }
-        guard var reply = await batcher.submit(request, key: lane, buckets: buckets) else {
+        guard var reply = await batcher.submit(request, key: queue, buckets: buckets) else {
             return Reply(.failure(.cancelledBeforeSending), attempts: 0)
         }
-        if reply.error != nil { reply.batch?.laneTakesTurns = mayTakeTurns(kind) && takesTurns }
+        if reply.error != nil { reply.batch?.queueTakesTurns = mayTakeTurns(kind) && takesTurns }
         return reply
     }
 

@@ -33,7 +33,7 @@ enum Grouping: Equatable, Sendable {
             case _ where error.detail == .leftOut || error.detail == .unfit:
                 if batch.didWait { return .regroup(.alone) }
                 let limit =
-                    batch.laneTakesTurns && error.detail == .leftOut ? Self.maximumSkipsInTurns : Self.maximumSkips
+                    batch.queueTakesTurns && error.detail == .leftOut ? Self.maximumSkipsInTurns : Self.maximumSkips
                 guard case .anyItem(let skips) = self, skips + 1 < limit else { return .regroup(.sameItems) }
                 return .regroup(.anyItem(skips: skips + 1))
             case .busy:
@@ -60,6 +60,6 @@ struct BatchSummary: Sendable {
     var isShared: Bool = false
     /// Whether its members wanted different buckets.
     var isMixed: Bool = false
-    /// Whether the next batches of its lane take turns.
-    var laneTakesTurns: Bool = false
+    /// Whether the next batches of its queue take turns.
+    var queueTakesTurns: Bool = false
 }

@@ -1,4 +1,4 @@
-/// Decides whether batches take turns with those of other lanes and processes, or run side by side.
+/// Decides whether batches take turns with those of other queues and processes, or run side by side.
 ///
 /// Batches begin to take turns when about a quarter of their members are skipped. While they do, there is no way to
 /// tell whether they would still conflict, so they stop after a fixed period.

@@ -30,9 +30,9 @@ final class BestSeatReserver: Sendable {
         let start = ContinuousClock.now
         let hall = self.hall(of: request.item, in: try caller.store(as: (any SeatingStore).self))
         var attempts = 0
-        for turn in 1...Self.maximumTries {
+        for round in 1...Self.maximumTries {
             // Repeatedly losing the race suggests that the cached hall has missed a change.
-            if turn.isMultiple(of: 6) { hall.invalidate() }
+            if round.isMultiple(of: 6) { hall.invalidate() }
             switch try await choose(request, in: hall) {
             case .seats(let labels):
                 let decision = try await claim(labels, in: hall, as: probe, by: strategy)
@@ -41,7 +41,7 @@ final class BestSeatReserver: Sendable {
                 return try await reserver.answer(
                     decision.outcome, to: probe, by: strategy, attempts: attempts, since: start)
             case .claimed:
-                guard await RetryDelay().wait(after: turn) else {
+                guard await RetryDelay().wait(after: round) else {
                     throw ReservationError(.cancelledBeforeSending, attempts: attempts)
                 }
             case .refused(let error):

@@ -5,8 +5,8 @@ protocol BuiltInStrategy: ReservationStrategy, AnyObject {
     var maximumTries: Int { get }
     /// Whether a batch may have claims for different items.
     var mixesItems: Bool { get }
-    /// The queue in which unbatched claims take turns, or `nil` if they need not.
-    var turns: ClaimQueue? { get }
+    /// Limits the unbatched claims that compete for a bucket. `nil` means no limit.
+    var limiter: ConcurrencyLimiter? { get }
     /// How many distinct buckets a batch may have.
     var maximumBatchBuckets: Int? { get }
     /// How long a claim waits for a locked row, or `nil` for the store's limit.
@@ -22,7 +22,7 @@ protocol BuiltInStrategy: ReservationStrategy, AnyObject {
 extension BuiltInStrategy {
     var maximumTries: Int { 3 }
     var mixesItems: Bool { true }
-    var turns: ClaimQueue? { nil }
+    var limiter: ConcurrencyLimiter? { nil }
     var maximumBatchBuckets: Int? { nil }
     var lockTimeout: Duration? { nil }
 
@@ -39,7 +39,7 @@ extension BuiltInStrategy {
         -> StrategyResult
     {
         let batch = ClaimBatch(members: [BatchMember(claim)], store: store, stallTime: stallTime, isAlone: true)
-        if let turns { return await turns.attempt(batch, by: self) }
+        if let limiter { return await limiter.attempt(batch, by: self) }
         return await attempt(batch)[0]
     }
 }

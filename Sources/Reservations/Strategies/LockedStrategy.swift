@@ -13,7 +13,7 @@ final class LockedStrategy: BuiltInStrategy {
     private let breaker = CircuitBreaker()
     private let known = KnownBuckets()
     /// This many claims keep the lock busy. Those behind them learn that a bucket is sold out without taking the lock.
-    let turns: ClaimQueue? = ClaimQueue(width: 32)
+    let limiter: ConcurrencyLimiter? = ConcurrencyLimiter(width: 32)
 
     init(locks: RedisLocks, options: Strategy.LockOptions) {
         self.locks = locks
@@ -30,129 +30,124 @@ final class LockedStrategy: BuiltInStrategy {
     func mayTakeTurns(in store: any BatchingStore) -> Bool { true }
 
     func attempt(_ batch: ClaimBatch) async -> [StrategyResult] {
-        guard batch.mode != .wait else { return await attemptAll(batch) }
-        let indices = await batchLocks.indicesOfBlocked(names(of: batch))
-        guard !indices.isEmpty else { return await attemptAll(batch) }
-        let buckets = batch.buckets
-        let blocked = Set(indices.map { buckets[$0] })
+        let blocked: Set<Bucket> = await blockedBuckets(of: batch)
+        guard !blocked.isEmpty else { return await decide(batch) }
         let free = batch.members.indices.filter { blocked.isDisjoint(with: batch.members[$0].request.cart.buckets) }
-        var results = batch.fail(with: .unfitForBatch)
-        guard !free.isEmpty else { return results }
-        for (index, result) in zip(free, await attemptAll(batch.keeping(free))) { results[index] = result }
-        return results
+        return await decide(free, of: batch, replacing: batch.fail(with: .unfitForBatch))
     }
 
-    private func names(of batch: ClaimBatch) -> [String] { batch.buckets.map { options.prefix + $0.lockName } }
-
-    private func attemptAll(_ batch: ClaimBatch) async -> [StrategyResult] {
-        guard await known.contains(batch.buckets, in: batch.store) else {
-            // No lock is needed to refuse an unknown bucket. If the bucket is being created, its row still prevents
-            // overselling.
-            return batch.members.count == 1 ? await batch.send(by: .atomic) : batch.fail(with: .unfitForBatch)
-        }
-        // A cart that waited for a row under its lease would delay the buyers of its other items.
-        if batch.mode == .wait, let store = batch.store as? any BatchingStore, case let buckets = batch.buckets,
-            buckets.first?.item != buckets.last?.item
-        {
-            do throws(StoreError) {
-                try await store.awaitBuckets(buckets)
-            } catch {
-                return batch.members.map { _ in StrategyResult(error) }
-            }
-        }
-        switch await tryOnce(batch) {
-        case .success(let write): return await repeatOvertaken(of: batch, after: write)
-        case .failure(let error) where mayFallBack && error.code == .unavailable:
-            var results = await batch.send(by: .atomic)
-            for index in results.indices { results[index].fellBack = true }
-            return results
-        case .failure(let error): return batch.fail(with: error)
-        }
-    }
-
-    /// Resends the claims that met a stale fence because their stalled write released its lease early. This does not
-    /// count as a try. The new write keeps its lease longer, so that slow writes eventually succeed.
-    private func repeatOvertaken(of batch: ClaimBatch, after write: Write) async -> [StrategyResult] {
-        var results = write.results
-        let stale = results.indices.filter { results[$0].staleFences > 0 }
-        guard write.didStall, !stale.isEmpty else { return results }
-        var rest = batch.keeping(stale)
-        rest.stallTime = batch.stallTime.map { $0 * 4 }
-        for (index, result) in zip(stale, await attemptAll(rest)) { results[index] = result.following(results[index]) }
-        return results
-    }
-
-    private var mayFallBack: Bool { options.whenUnavailable == .fallback }
-
-    private typealias Write = (results: [StrategyResult], didStall: Bool)
-    /// A failure means that the lock was not acquired: `busy` if another holder has it, `unavailable` if Redis is
-    /// unreachable.
-    private typealias Try = Result<Write, StoreError>
-
-    private func tryOnce(_ batch: ClaimBatch) async -> Try {
-        // Without a fallback, every claim must wait for Redis.
-        guard mayFallBack else { return await tryWithLock(batch) }
-        return await breaker.run { await tryWithLock(batch) }
-            ?? .failure(StoreError(.unavailable, "The lock's Redis servers were unreachable on the last attempt."))
-    }
-
-    /// Unless the write stalls, it commits before `withLock` releases the lock, so the next holder sees it.
-    private func tryWithLock(_ batch: ClaimBatch) async -> Try {
-        let names = names(of: batch)
-        var wait: Wait = batch.mode == .wait ? options.wait : .zero
-        var turn: Lease?
-        // During an outage, a batch that waited would hold up those behind it, which may fall back at once.
-        if case .takeTurn(let limit) = batch.mode, !breaker.isOpen {
-            // Wait long enough for a stalled write to give up its lease.
-            wait = .upTo(min(options.wait.budget, limit * 3 / 2))
-            // This name cannot collide, because no bucket's lock name begins with a single slash.
-            turn = await batchLocks.takeTurn(options.prefix + "/turn", wait: wait)
-        }
-        // The store's answers count even if the lease was lost meanwhile: the rows have checked the token.
-        var write: Write?
+    /// Locks, writes with the token, and releases. Fails with `busy` if another holder has the lock, and with
+    /// `unavailable` if Redis is unreachable.
+    private func writeUnderLock(_ batch: ClaimBatch) async -> Result<FencedWrite, StoreError> {
+        let (turn, wait) = await turnAndWait(for: batch)
+        var write: FencedWrite?
         var lockError: (any Error)?
         do {
-            try await batchLocks.withLock(names, wait: wait, waitsForBlocked: batch.mode == .wait) { lease in
+            try await batchLocks.withLock(names(of: batch), wait: wait, waitsForBlocked: batch.mode == .wait) { lease in
                 breaker.close()
-                write = await send(batch, under: lease, turn: turn)
+                write = await FencedWrite(batch, under: lease) { [batchLocks] in
+                    await batchLocks.release(lease)
+                    await batchLocks.release(turn)
+                }
             }
         } catch {
             lockError = error
         }
         await batchLocks.release(turn)
-        guard let write else { return .failure(withoutLock(lockError, didWait: batch.mode == .wait)) }
-        let results = zip(batch.members, write.results).map { member, result in
-            guard let error = result.error, error.code == .cancelled, !Task.isCancelled, !member.isCancelled else {
-                return result
-            }
-            // The loss of the lease cancelled the statement. The caller did not cancel, so report `busy`.
-            let lost = StoreError(.busy, "The lock was lost before the store responded.", effect: error.effect)
-            return StrategyResult(.failure(lost), attempts: result.attempts)
-        }
-        return .success((results, write.didStall))
+        // The store's answers count even if the lease was lost meanwhile: the rows have checked the token.
+        if let write { return .success(write) }
+        return .failure(storeError(for: lockError, didWait: batch.mode == .wait))
     }
 
-    /// A write that stalls gives up its lease and goes on. That is safe, because the rows refuse it once a later holder has written.
-    private func send(_ batch: ClaimBatch, under lease: Lease, turn: Lease?) async -> Write {
-        let stallsAt: ContinuousClock.Instant? = batch.stallTime.map { .now + $0 }
-        let watchdog = stallsAt.map { [batchLocks] instant in
-            Task.detached(priority: .high) {
-                try await Task.sleep(until: instant, clock: .continuous)
-                await batchLocks.release(lease)
-                await batchLocks.release(turn)
-            }
+    /// Chooses between the write under the lock, its repetition, and the fallback.
+    private func decide(_ batch: ClaimBatch) async -> [StrategyResult] {
+        if let results = await resultsBeforeLocking(batch) { return results }
+        // Without a fallback, every claim must wait for Redis.
+        switch await mayFallBack ? breaker.run({ await writeUnderLock(batch) }) : writeUnderLock(batch) {
+        case .success(let write):
+            // The repetition does not count as a try. It keeps its lease longer, so that slow writes eventually succeed.
+            var repetition: ClaimBatch = batch
+            repetition.stallTime = batch.stallTime.map { $0 * 4 }
+            let results: [StrategyResult] = zip(write.results, batch.members).map(Self.reportingLostLease)
+            return await decide(write.overtaken, of: repetition, replacing: results)
+        case .failure(let error) where !mayFallBack || error.code != .unavailable:
+            return batch.fail(with: error)
+        case .failure, nil:
+            var results = await batch.send(by: .atomic)
+            for index in results.indices { results[index].fellBack = true }
+            return results
         }
-        let results = await batch.send(by: .fenced(token: lease.fencingToken))
-        watchdog?.cancel()
-        // Redis has lost its tokens: unless they are raised, every further try is refused.
-        let fences = results.compactMap {
-            if case .success(.staleFence(_, let seen)) = $0.outcome { seen } else { nil }
-        }
-        if let seen = fences.max() { await lease.raiseTokens(above: seen) }
-        return (results, stallsAt.map { $0 <= .now } ?? false)
     }
 
-    private func withoutLock(_ error: (any Error)?, didWait: Bool) -> StoreError {
+    /// Decides only the claims at these indices. The others keep their earlier results.
+    private func decide(_ indices: [Int], of batch: ClaimBatch, replacing earlier: [StrategyResult]) async
+        -> [StrategyResult]
+    {
+        guard !indices.isEmpty else { return earlier }
+        var results: [StrategyResult] = earlier
+        for (index, result) in zip(indices, await decide(batch.keeping(indices))) {
+            results[index] = result.following(earlier[index])
+        }
+        return results
+    }
+
+    /// The buckets whose carts a batch that does not wait must leave out.
+    private func blockedBuckets(of batch: ClaimBatch) async -> Set<Bucket> {
+        guard batch.mode != .wait else { return [] }
+        let indices: [Int] = await batchLocks.indicesOfBlocked(names(of: batch))
+        guard !indices.isEmpty else { return [] }
+        let buckets: [Bucket] = batch.buckets
+        return Set(indices.map { buckets[$0] })
+    }
+
+    /// Returns `nil` if the batch should go on to take its lock.
+    private func resultsBeforeLocking(_ batch: ClaimBatch) async -> [StrategyResult]? {
+        let buckets: [Bucket] = batch.buckets
+        guard await known.contains(buckets, in: batch.store) else {
+            // No lock is needed to refuse an unknown bucket. If the bucket is being created, its row still prevents
+            // overselling.
+            return batch.members.count == 1 ? await batch.send(by: .atomic) : batch.fail(with: .unfitForBatch)
+        }
+        // A cart that waited for a row under its lease would delay the buyers of its other items.
+        guard batch.mode == .wait, buckets.first?.item != buckets.last?.item else { return nil }
+        do throws(StoreError) {
+            try await (batch.store as? any BatchingStore)?.awaitBuckets(buckets)
+            return nil
+        } catch {
+            return batch.members.map { _ in StrategyResult(error) }
+        }
+    }
+
+    /// Takes the turn if the batch needs it, and returns how long the batch may wait for its lock.
+    private func turnAndWait(for batch: ClaimBatch) async -> (turn: Lease?, wait: Wait) {
+        switch batch.mode {
+        case .wait:
+            return (nil, options.wait)
+        // During an outage, a batch that waited would hold up those behind it, which may fall back at once.
+        case .takeTurn(let limit) where !breaker.isOpen:
+            // Wait long enough for a stalled write to give up its lease.
+            let wait: Wait = .upTo(min(options.wait.budget, limit * 3 / 2))
+            // This name cannot collide, because no bucket's lock name begins with a single slash.
+            return (await batchLocks.takeTurn(options.prefix + "/turn", wait: wait), wait)
+        case .skip, .takeTurn:
+            return (nil, .zero)
+        }
+    }
+
+    private func names(of batch: ClaimBatch) -> [String] { batch.buckets.map { options.prefix + $0.lockName } }
+
+    private var mayFallBack: Bool { options.whenUnavailable == .fallback }
+
+    /// The loss of a lease cancels its statement. A caller who did not cancel gets `busy` instead.
+    private static func reportingLostLease(_ result: StrategyResult, to member: BatchMember<Claim>) -> StrategyResult {
+        guard let error = result.error, error.code == .cancelled, !Task.isCancelled, !member.isCancelled else {
+            return result
+        }
+        let lost = StoreError(.busy, "The lock was lost before the store responded.", effect: error.effect)
+        return StrategyResult(.failure(lost), attempts: result.attempts)
+    }
+
+    private func storeError(for error: (any Error)?, didWait: Bool) -> StoreError {
         guard let error = error as? LockError, error.code != .cancelled, !Task.isCancelled else {
             return StoreError(.cancelled, "The task was cancelled while it waited for the lock.")
         }

@@ -25,7 +25,7 @@ final class OptimisticStrategy: BuiltInStrategy {
     let name = "optimistic"
     let maximumTries: Int
     /// Claims for a bucket run one at a time, because only one of those that read the same version could succeed.
-    let turns: ClaimQueue? = ClaimQueue(width: 1)
+    let limiter: ConcurrencyLimiter? = ConcurrencyLimiter(width: 1)
 
     init(maximumTries: Int) {
         self.maximumTries = maximumTries
@@ -34,7 +34,7 @@ final class OptimisticStrategy: BuiltInStrategy {
     /// The versions that a batch has read would be outdated by the time of its turn.
     func mayTakeTurns(in store: any BatchingStore) -> Bool { false }
 
-    /// Retries conflicts without giving up the turn. A claim that queued again would run after another new hold, whose
+    /// Retries conflicts without giving up the batch's place. A claim that queued again would run after another new hold, whose
     /// confirmation would cause the next conflict.
     func attempt(_ batch: ClaimBatch) async -> [StrategyResult] {
         var results = await compareAndWrite(batch)

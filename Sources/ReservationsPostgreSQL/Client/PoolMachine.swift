@@ -226,7 +226,7 @@ struct PoolMachine {
     }
 
     /// The earliest time at which a call that may wait for rows can get a connection.
-    private func rowWaitersTurn(after now: Instant) -> Instant {
+    private func nextRowWait(after now: Instant) -> Instant {
         guard !hasRoomForRowWait(isReserved: false), let oldest = rowWaits.values.map(\.since).min() else { return now }
         return max(oldest, lastProgress ?? oldest) + Self.blockedTime
     }
@@ -242,9 +242,9 @@ struct PoolMachine {
     /// The index of the parked call that can go now.
     private func nextParked(at now: Instant) -> Int? {
         guard !parked.isEmpty else { return nil }
-        let isTurn = rowWaitersTurn(after: now) <= now
-        if isTurn, freeForAll > 0 { return 0 }
-        return isTurn || hasRoomForRowWait(isReserved: true) ? parked.firstIndex(where: \.isUrgent) : nil
+        let mayWait = nextRowWait(after: now) <= now
+        if mayWait, freeForAll > 0 { return 0 }
+        return mayWait || hasRoomForRowWait(isReserved: true) ? parked.firstIndex(where: \.isUrgent) : nil
     }
 
     private mutating func serve(at now: Instant) -> [Action] {
@@ -261,13 +261,13 @@ struct PoolMachine {
             guard let waiter = isUrgent ? urgent.popFirst() : waiters.popFirst() else { break }
             urgentStreak = isUrgent && mayServeOthers ? urgentStreak + 1 : 0
             let waitsForRows = rowWaiters.remove(waiter) != nil
-            if waitsForRows, rowWaitersTurn(after: now) > now, !(isUrgent && hasRoomForRowWait(isReserved: true)) {
+            if waitsForRows, nextRowWait(after: now) > now, !(isUrgent && hasRoomForRowWait(isReserved: true)) {
                 parked.append((waiter, isUrgent))
             } else {
                 actions.append(lend(to: waiter, isUrgent: isUrgent, waitsForRows: waitsForRows, at: now))
             }
         }
-        if !parked.isEmpty, rowWaitersTurn(after: now) > now { actions.append(.tick(at: rowWaitersTurn(after: now))) }
+        if !parked.isEmpty, nextRowWait(after: now) > now { actions.append(.tick(at: nextRowWait(after: now))) }
         return actions + openMore(at: now)
     }
 

@@ -183,7 +183,7 @@ struct TimeoutTests {
                         connection.submit(RedisCommand("GET", "x"), deadline: deadline) { errors.append($0.error) }
                     }
                     // After the commands were written.
-                    connection.reactor.atEndOfTurn {
+                    connection.reactor.atEndOfIteration {
                         areSent.waitBlocking()
                         while Instant.now < deadline { usleep(10_000) }  // sleep: a process that stands still
                     }

@@ -166,7 +166,7 @@ struct ReactorDescriptorTests {
                     let handler = Handler { _ in
                         for watch in watches.value { reactor.unwatch(watch) }
                         log.append(number)
-                        reactor.atEndOfTurn { log.append(-1) }
+                        reactor.atEndOfIteration { log.append(-1) }
                     }
                     watches.value.append(reactor.watch(pipe.readEnd, handler: handler))
                 }
@@ -190,7 +190,7 @@ struct ReactorDescriptorTests {
                         pipe.read()
                         for watch in watches.value { reactor.setInterest([], of: watch) }
                         log.append(number)
-                        reactor.atEndOfTurn { log.append(-1) }
+                        reactor.atEndOfIteration { log.append(-1) }
                     }
                     watches.value.append(reactor.watch(pipe.readEnd, handler: handler))
                 }

@@ -135,7 +135,7 @@ struct ReactorJobTests {
     }
 
     @Test("the end of a turn comes once, after the jobs of the turn")
-    func endOfTurn() async throws {
+    func endOfIteration() async throws {
         try await withReactor { reactor in
             let log = Record<String>()
             await reactor.perform {
@@ -143,7 +143,7 @@ struct ReactorJobTests {
                 for name in ["a", "b", "c"] {
                     reactor.execute {
                         log.append(name)
-                        if !isAsked.value { reactor.atEndOfTurn { log.append("write") } }
+                        if !isAsked.value { reactor.atEndOfIteration { log.append("write") } }
                         isAsked.value = true
                     }
                 }
@@ -157,9 +157,9 @@ struct ReactorJobTests {
         try await withReactor { reactor in
             let log = Record<Int>()
             await reactor.perform {
-                reactor.atEndOfTurn {
+                reactor.atEndOfIteration {
                     log.append(1)
-                    reactor.atEndOfTurn {
+                    reactor.atEndOfIteration {
                         log.append(2)
                         reactor.execute { log.append(3) }
                     }

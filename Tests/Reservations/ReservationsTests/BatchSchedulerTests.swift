@@ -68,7 +68,7 @@ struct BatchSchedulerTests {
             "In a long queue, a batch waits longer for its turn, and stalls later", turns,
             "?8 >", "+ann:a > ann/400", "@400 >", "-ann >", "+bob:b > bob/800", "+cid:c > @1400", "@1400 > cid/800",
             "-cid >", "+dan:d > dan/400"),
-        Case("Other lanes take no turns", BatchLimits(places: 2), "?8 >", "+ann:a > ann", "+bob:b > bob"),
+        Case("Other queues take no turns", BatchLimits(places: 2), "?8 >", "+ann:a > ann", "+bob:b > bob"),
     ]
 
     private static let turns = BatchLimits(places: 4, stallTime: .milliseconds(500), mayTakeTurns: true)
@@ -88,18 +88,19 @@ struct BatchSchedulerTests {
             switch event.first {
             case "+":
                 let buckets = event.drop { $0 != ":" }.dropFirst().utf8.map(Int.init)
-                actions = scheduler.add(name, buckets: buckets, to: "lane", limits: test.limits, at: now)
+                actions = scheduler.add(name, buckets: buckets, to: "queue", limits: test.limits, at: now)
             case "-":
-                actions = scheduler.finish(try #require(batches.first { $0.calls.contains(name) }), in: "lane", at: now)
+                actions = scheduler.finish(
+                    try #require(batches.first { $0.calls.contains(name) }), in: "queue", at: now)
             case "?":
                 for _ in 0..<(try #require(Int(name))) {
-                    let lone = scheduler.add("", buckets: [0], to: "lane", limits: test.limits, at: now).start[0]
-                    _ = scheduler.finish(lone, in: "lane", skipped: 1, at: now)
+                    let lone = scheduler.add("", buckets: [0], to: "queue", limits: test.limits, at: now).start[0]
+                    _ = scheduler.finish(lone, in: "queue", skipped: 1, at: now)
                 }
-            case "!": scheduler.removeFirst(from: "lane") { $0 == name }
+            case "!": scheduler.removeFirst(from: "queue") { $0 == name }
             default:
                 now = start + .milliseconds(try #require(Int(name)))
-                actions = scheduler.tick("lane", at: now)
+                actions = scheduler.tick("queue", at: now)
             }
             batches += actions.start
             let tick = actions.tickAt.map { ["@\(Int(($0 - start) / .milliseconds(1)))"] } ?? []
@@ -119,8 +120,8 @@ struct BatchSchedulerTests {
         #expect(policy.takesTurns(at: start) == takesTurns)
     }
 
-    @Test("Lanes are independent, and one ends with its last batch")
-    func lanes() throws {
+    @Test("Queues are independent, and one ends with its last batch")
+    func queues() throws {
         var scheduler = Scheduler()
         let first = scheduler.add("ann", buckets: [1], to: "one", limits: BatchLimits(), at: start).start
         let second = scheduler.add("bob", buckets: [1], to: "other", limits: BatchLimits(), at: start).start

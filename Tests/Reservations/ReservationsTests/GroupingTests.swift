@@ -7,7 +7,7 @@ struct GroupingTests {
     typealias Row = (from: Grouping, error: StoreError, batch: BatchSummary?, next: Grouping.Next)
 
     static let skipping = BatchSummary(didWait: false, isShared: true, isMixed: true)
-    static let inTurns = BatchSummary(didWait: false, laneTakesTurns: true)
+    static let inTurns = BatchSummary(didWait: false, queueTakesTurns: true)
     static let first = Grouping.anyItem(skips: 0)
     static let mixed = BatchSummary(isShared: true, isMixed: true)
     static let equalCarts = BatchSummary(isShared: true)

@@ -5,7 +5,7 @@ import RedisLocks
 /// A process of a simulation: its clock, its timers, its engine, and the tasks that take locks.
 ///
 /// Guard: a simulation and all of its parts are used on one reactor, in one job.
-final class SimulatedClient: TimerScheduler, TurnScheduler, @unchecked Sendable {
+final class SimulatedClient: TimerScheduler, JobScheduler, @unchecked Sendable {
     private struct Timer {
         var action: (() -> Void)?
         var generation: UInt32 = 0
@@ -72,7 +72,7 @@ final class SimulatedClient: TimerScheduler, TurnScheduler, @unchecked Sendable 
                     links = makeLinks()
                     return links
                 })
-            runtime.turns = self
+            runtime.jobs = self
             engine = LockEngine(runtime: runtime, configuration: world.plan.catalogue.configuration) { [world] in
                 world.engineReported($0)
             }
@@ -121,11 +121,11 @@ final class SimulatedClient: TimerScheduler, TurnScheduler, @unchecked Sendable 
         return request.id
     }
 
-    // MARK: TurnScheduler
+    // MARK: JobScheduler
 
-    func execute(_ work: @escaping @Sendable () -> Void) { afterTurn(work) }
+    func execute(_ work: @escaping @Sendable () -> Void) { afterIteration(work) }
 
-    func afterTurn(_ action: @escaping () -> Void) {
+    func afterIteration(_ action: @escaping () -> Void) {
         world.enqueue { [self, incarnation] in
             if !isDead, incarnation == self.incarnation { action() }
         }

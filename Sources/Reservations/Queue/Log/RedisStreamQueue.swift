@@ -191,7 +191,7 @@ public final class RedisStreamQueue: ReservationQueue, Service {
     {
         let timeout = (wait ?? .zero) + configuration.timeout
         let results = await router.pipeline(
-            [command], key: key(partition), lane: wait.map { _ in partition }, timeout: timeout)
+            [command], key: key(partition), reader: wait.map { _ in partition }, timeout: timeout)
         return try results[0].mapError { QueueError($0, reading: key(partition)) }.get()
     }
 

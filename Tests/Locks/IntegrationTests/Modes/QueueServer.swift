@@ -91,7 +91,8 @@
                 let facts = FactsCell(.unprefixed)
                 facts.set(.parse([.bulk(Array("run_id:\(runID)\r\n".utf8))]))
                 if let claim = request.claim {
-                    return try run(ExclusivePrimitive().acquire(request, claiming: claim, on: facts), ScriptReply.turn)
+                    return try run(
+                        ExclusivePrimitive().acquire(request, claiming: claim, on: facts), ScriptReply.acquireWaiting)
                 }
                 let primitive = request.kind.primitive
                 let call = primitive.acquire(request, lanesOf: request.names, on: facts)

@@ -123,7 +123,7 @@ struct QueueStepGenerator {
         let instant = now.milliseconds + pick([-10, 0, 10, 10, 11])
         let period: Int64 = pick([10, 10, 366 * 86_400_000])
         return .occurrence(
-            Occurrence(name: name, instant: instant, period: period, claim: random.chance(70) ? claim : nil))
+            Occurrence(name: name, instant: instant, period: period, runID: random.chance(70) ? claim : nil))
     }
 
     private mutating func pick<Choice>(_ choices: [Choice]) -> Choice {

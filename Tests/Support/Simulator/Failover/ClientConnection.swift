@@ -58,7 +58,7 @@ final class ClientConnection {
         (open, onEnd) = ([], {})
         up.send(session.close)
         tell()
-        client.afterTurn {
+        client.afterIteration {
             for call in calls { call.fail(NodeFailure(.ambiguous, .unreachable("the connection broke"))) }
         }
     }

@@ -3,7 +3,7 @@ import Reactor
 /// A client process's place in the network, with its own clock and timers, and what it knows of masters.
 ///
 /// Guard: a simulation and all of its parts are used on one reactor, in one job.
-final class ClientHost: TimerScheduler, TurnScheduler, @unchecked Sendable {
+final class ClientHost: TimerScheduler, JobScheduler, @unchecked Sendable {
     let network: VirtualNetwork
     let host: VirtualNetwork.Host
     let clock: SimulatedClock
@@ -35,5 +35,5 @@ final class ClientHost: TimerScheduler, TurnScheduler, @unchecked Sendable {
 
     func cancel(_ timer: TimerID) { loop.cancel(Int32(timer.rawValue)) }
     func execute(_ work: @escaping @Sendable () -> Void) { loop.enqueue(work) }
-    func afterTurn(_ action: @escaping () -> Void) { loop.enqueue(action) }
+    func afterIteration(_ action: @escaping () -> Void) { loop.enqueue(action) }
 }

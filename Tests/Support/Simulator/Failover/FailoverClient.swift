@@ -29,7 +29,7 @@ final class FailoverClient: @unchecked Sendable {
                 node = made
                 return [made]
             })
-        runtime.turns = host
+        runtime.jobs = host
         return LockEngine(runtime: runtime, configuration: configuration) { _ in }
     }
 
@@ -37,7 +37,7 @@ final class FailoverClient: @unchecked Sendable {
         masters.append(master)
         guard let rules = TermRules(configuration, isDiscovered: true) else { return master }
         return GuardedNode(
-            master, master, rules: rules, timeout: configuration.connectTimeout, timers: host, turns: host)
+            master, master, rules: rules, timeout: configuration.connectTimeout, timers: host, jobs: host)
     }
 
     private func cluster(_ slots: SlotTable) -> any LockNode {

@@ -1,4 +1,4 @@
--- TURN: the ACQUIRE of a waiter, which leaves a free name to an older waiter. ACQUIRE stands before it as the function `acquire`.
+-- ACQUIRE_WAITING: the ACQUIRE of a waiter, which leaves a free name to an older waiter. ACQUIRE stands before it as the function `acquire`.
 --
 -- KEYS  those of ACQUIRE, then the key of each name's claim: "client since grace passes holder". `since` is when the claimant
 --       began to wait (server us), and `passes` counts how often the name has changed hands since it was claimed.

@@ -1,11 +1,11 @@
 /// Limits how many unbatched claims of this process compete for a bucket at once, by scheduling them as batches of one.
 /// All claims for a custom store are unbatched.
 ///
-/// A claim need not wait for its turn to learn that its bucket is sold out, or that the store or the lock is unavailable.
-final class ClaimQueue: Sendable {
-    /// The batch only holds the claim's turn. The claim itself runs in its caller's task, because a custom store may
+/// A claim need not wait for a permit to learn that its bucket is sold out, or that the store or the lock is unavailable.
+final class ConcurrencyLimiter: Sendable {
+    /// The batch only holds the claim's permit. The claim itself runs in its caller's task, because a custom store may
     /// read task-local values.
-    private typealias Request = (turn: Promise<Bool>, done: Promise<Answer>, hasReadStock: Bool)
+    private typealias Request = (permit: Promise<Bool>, done: Promise<Answer>, hasReadStock: Bool)
 
     private enum Answer {
         case result(StrategyResult, buckets: Int)
@@ -32,7 +32,7 @@ final class ClaimQueue: Sendable {
             }
         } work: { _, members, _ in
             guard members[0].markSent() else { return [] }
-            members[0].request.turn.fulfill(true)
+            members[0].request.permit.fulfill(true)
             return [await members[0].request.done.value]
         }
     }
@@ -43,7 +43,7 @@ final class ClaimQueue: Sendable {
         let claim = batch.members[0].request
         let request: Request = (Promise(), Promise(), hasReadStock)
         async let answer: Answer? = submit(request, buckets: claim.cart.buckets)
-        if await request.turn.value {
+        if await request.permit.value {
             let results = await strategy.attempt(batch)
             request.done.fulfill(.result(results[0], buckets: claim.cart.lines.count))
         }
@@ -60,7 +60,7 @@ final class ClaimQueue: Sendable {
     }
 
     private func submit(_ request: Request, buckets: [Bucket]) async -> Answer? {
-        defer { request.turn.fulfill(false) }
+        defer { request.permit.fulfill(false) }
         return await batcher.submit(request, key: 0, buckets: buckets)
     }
 }

@@ -1,5 +1,5 @@
-/// How a request's attempts take turns with the waiters of other processes. Only ``BatchLocks`` departs from the standard.
-enum ClaimPolicy: Sendable {
+/// How a request's attempts treat the claims of waiters in other processes. Only ``BatchLocks`` departs from the standard.
+enum WaiterClaimPolicy: Sendable {
     /// ``WaiterStateMachine`` decides. An attempt ignores claims unless it expects to wait.
     case standard
     /// Every attempt honours the claims of others, except the last one of a wait.

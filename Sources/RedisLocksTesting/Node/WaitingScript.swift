@@ -1,7 +1,7 @@
 import RedisLocks
 
-/// One run of TURN, ported step by step from the Lua file.
-struct TurnScript {
+/// One run of ACQUIRE_WAITING, ported step by step from the Lua file.
+struct WaitingScript {
     private struct Claim {
         var client: Int64
         var since: Int64

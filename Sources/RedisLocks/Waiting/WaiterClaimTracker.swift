@@ -1,7 +1,7 @@
 import Reactor
 
 /// Tracks a waiter's age, and the quiet period in which it makes no attempts so that older waiters can go first.
-struct ClaimTracker {
+struct WaiterClaimTracker {
     /// Whether the last attempt respected claims.
     private(set) var isClaiming: Bool = false
     /// The end of the quiet period that each node has advised.

@@ -63,6 +63,8 @@ struct RoundPolicy {
             // Restart the wait once. Many sets may have waited for the names of a killed process, and all need time now.
             if !wasBlocked { deadline = now + limits.wait }
             wasBlocked = true
+            // The holder may be slow and not dead. It takes its names again unless a round outlasts one of its writes.
+            round = Self.rounds.upperBound
             return .findBlocked
         }
     }

@@ -154,7 +154,10 @@ struct BatchScheduler<Key: Hashable, Call> {
         guard var queue = queues.removeValue(forKey: key) else { return Actions() }
         membersUnderWay -= batch.calls.count
         if case .turn = batch.role { turns.record(duration: now - batch.startedAt) }
-        if queue.limits.mayTakeTurns { turns.record(members: batch.calls.count, skipped: skipped, at: now) }
+        if queue.limits.mayTakeTurns {
+            let wasSlow: Bool = (now - batch.startedAt).isSlow(for: queue.limits.stallTime)
+            turns.record(members: batch.calls.count, skipped: skipped, wasSlow: wasSlow, at: now)
+        }
         if let index = queue.running.firstIndex(where: { $0.number == batch.number }) {
             queue.vacate(at: index)
         } else {
@@ -217,3 +220,8 @@ struct BatchScheduler<Key: Hashable, Call> {
 
 extension BatchScheduler.Batch: Sendable where Call: Sendable {}
 extension BatchScheduler.Actions: Sendable where Call: Sendable {}
+
+extension Duration {
+    /// Whether a batch of this duration has stalled, or has come close to it.
+    func isSlow(for stallTime: Duration?) -> Bool { stallTime.map { self > $0 * 3 / 5 } ?? false }
+}

@@ -30,6 +30,8 @@ enum Grouping: Equatable, Sendable {
     func next(after error: StoreError, in batch: BatchSummary?) -> Next {
         if let batch, error.effect == .none {
             switch error.code {
+            case _ where error.detail == .postponed:
+                return .regroup(.anyItem(skips: 0))
             case _ where error.detail == .leftOut || error.detail == .unfit:
                 if batch.didWait { return .regroup(.alone) }
                 let limit =

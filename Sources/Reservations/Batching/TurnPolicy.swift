@@ -1,9 +1,10 @@
 /// Decides whether batches take turns with those of other queues and processes, or run side by side.
 ///
 /// Batches begin to take turns when about a quarter of their members are skipped. While they do, there is no way to
-/// tell whether they would still conflict, so they stop after a fixed period.
+/// tell whether they would still conflict, so they stop after a while.
 struct TurnPolicy {
     private static let period: Duration = .seconds(3)
+    private static let slowPeriod: Duration = .seconds(10)
     private static let waits: ClosedRange<Duration> = .milliseconds(400) ... .seconds(2)
     /// The score of eight skipped members in a row.
     private static let threshold: Int = 24
@@ -13,6 +14,8 @@ struct TurnPolicy {
     /// How long a batch waits for its turn. The wait grows with the queue of batches, because in a busy shop, batches
     /// that gave up would lock rows during the turns of others.
     private(set) var wait: Duration = waits.lowerBound
+    /// Whether the latest batch that decided anything was slow.
+    private var isSlow: Bool = false
     private var end: ContinuousClock.Instant?
 
     func takesTurns(at now: ContinuousClock.Instant) -> Bool { end.map { now < $0 } ?? false }
@@ -22,11 +25,13 @@ struct TurnPolicy {
         wait = min(max(duration * 2, Self.waits.lowerBound), Self.waits.upperBound)
     }
 
-    mutating func record(members: Int, skipped: Int, at now: ContinuousClock.Instant) {
+    mutating func record(members: Int, skipped: Int, wasSlow: Bool = false, at now: ContinuousClock.Instant) {
+        if skipped < members { isSlow = wasSlow }
         guard !takesTurns(at: now) else { return }
         score = max(score + 4 * skipped - members, 0)
-        guard score >= Self.threshold else { return }
+        // Each skipped member of a slow process may become a slow write of its own, so it cannot wait for more evidence.
+        guard score >= (isSlow ? 1 : Self.threshold) else { return }
         score = 0
-        end = now + Self.period
+        end = now + (isSlow ? Self.slowPeriod : Self.period)
     }
 }

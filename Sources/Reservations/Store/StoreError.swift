@@ -55,6 +55,8 @@ public struct StoreError: Error, Sendable, CustomStringConvertible {
         /// The batch has not decided this member, for a reason that outlasts other batches, such as a blocked lock or
         /// an outage.
         case unfit
+        /// The batch was not sent, because its members should join a larger one.
+        case postponed
         /// One try has used up all the time, or all the repetitions, that the call has.
         case exhausted
         /// The condition of the terms at this index does not hold.

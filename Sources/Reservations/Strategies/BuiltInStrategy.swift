@@ -52,6 +52,8 @@ struct ClaimBatch: Sendable {
     var mode: BatchMode = .wait
     /// After how long a write stops holding up other calls; `nil` for never.
     var stallTime: Duration?
+    /// For how many stall times the write keeps its lease.
+    var stallFactor: Int = 1
     /// Whether this is a single claim that bypasses the scheduler, and so cannot be left out.
     var isAlone: Bool = false
 

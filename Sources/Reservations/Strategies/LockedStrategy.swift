@@ -11,6 +11,7 @@ final class LockedStrategy: BuiltInStrategy {
     let options: Strategy.LockOptions
     private let batchLocks: BatchLocks
     private let breaker = CircuitBreaker()
+    private let writer: FencedWriter = FencedWriter()
     private let known = KnownBuckets()
     /// This many claims keep the lock busy. Those behind them learn that a bucket is sold out without taking the lock.
     let limiter: ConcurrencyLimiter? = ConcurrencyLimiter(width: 32)
@@ -38,14 +39,15 @@ final class LockedStrategy: BuiltInStrategy {
 
     /// Locks, writes with the token, and releases. Fails with `busy` if another holder has the lock, and with
     /// `unavailable` if Redis is unreachable.
-    private func writeUnderLock(_ batch: ClaimBatch) async -> Result<FencedWrite, StoreError> {
+    private func writeUnderLock(_ batch: ClaimBatch) async -> Result<FencedWriter.Write, StoreError> {
+        await writer.pace()
         let (turn, wait) = await turnAndWait(for: batch)
-        var write: FencedWrite?
+        var write: FencedWriter.Write?
         var lockError: (any Error)?
         do {
             try await batchLocks.withLock(names(of: batch), wait: wait, waitsForBlocked: batch.mode == .wait) { lease in
                 breaker.close()
-                write = await FencedWrite(batch, under: lease) { [batchLocks] in
+                write = await writer.write(batch, under: lease) { [batchLocks] in
                     await batchLocks.release(lease)
                     await batchLocks.release(turn)
                 }
@@ -67,7 +69,7 @@ final class LockedStrategy: BuiltInStrategy {
         case .success(let write):
             // The repetition does not count as a try. It keeps its lease longer, so that slow writes eventually succeed.
             var repetition: ClaimBatch = batch
-            repetition.stallTime = batch.stallTime.map { $0 * 4 }
+            repetition.stallFactor *= 4
             let results: [StrategyResult] = zip(write.results, batch.members).map(Self.reportingLostLease)
             return await decide(write.overtaken, of: repetition, replacing: results)
         case .failure(let error) where !mayFallBack || error.code != .unavailable:

@@ -47,6 +47,9 @@ struct RoundPolicyTests {
             (1_000, .foundBlocked("a"), .awaitName("a", .seconds(3))), (3_000, .unblocked, .findBlocked),
             (3_000, .foundBlocked("b"), .awaitName("b", .seconds(4))), (6_000, .unblocked, .findBlocked),
             (7_000, .foundBlocked("c"), .giveUp)),
+        Case(
+            "After a blocked name, the next round outlasts a slow write", cart,
+            (700, .unblocked, .findBlocked), (700, .foundNoneBlocked, round(1_600))),
         Case("A cart's last attempt ignores other waiters", cart, (4_000, refused, .barge)),
         Case("An outage gets no last attempt", cart, (4_000, outage, .giveUp)),
         Case("An overloaded client does not wait", cart, (0, failed(.overloaded), .giveUp)),

@@ -68,6 +68,12 @@ struct BatchSchedulerTests {
             "In a long queue, a batch waits longer for its turn, and stalls later", turns,
             "?8 >", "+ann:a > ann/400", "@400 >", "-ann >", "+bob:b > bob/800", "+cid:c > @1400", "@1400 > cid/800",
             "-cid >", "+dan:d > dan/400"),
+        Case(
+            "After a slow batch, a single skip starts turns, and they last longer", turns,
+            "+ann:a > ann", "@700 >", "-ann >", "?1 >", "@9000 >", "+bob:b > bob/400"),
+        Case(
+            "Slow batches that skip nothing run side by side", turns,
+            "+ann:a > ann", "@700 >", "-ann >", "+bob:b > bob", "+cid:c > cid"),
         Case("Other queues take no turns", BatchLimits(places: 2), "?8 >", "+ann:a > ann", "+bob:b > bob"),
     ]
 

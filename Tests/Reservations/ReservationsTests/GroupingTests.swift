@@ -20,6 +20,7 @@ struct GroupingTests {
         (.anyItem(skips: 1), .leftOutOfBatch, skipping, .regroup(.sameItems)),
         (.anyItem(skips: 6), .leftOutOfBatch, inTurns, .regroup(.anyItem(skips: 7))),
         (.anyItem(skips: 7), .leftOutOfBatch, inTurns, .regroup(.sameItems)),
+        (.sameItems, .leftOutOfBatch.with(.postponed), BatchSummary(), .regroup(first)),
         (first, .unfitForBatch, inTurns, .regroup(.anyItem(skips: 1))),
         (.anyItem(skips: 1), .unfitForBatch, inTurns, .regroup(.sameItems)),
         (.sameItems, .unfitForBatch, mixed, .regroup(.alone)),

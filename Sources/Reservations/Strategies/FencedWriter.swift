@@ -1,0 +1,81 @@
+import RedisLocks
+import Synchronization
+
+/// Writes batches with their leases' fencing tokens, and keeps slow writes from holding up other processes.
+///
+/// A write that stalls gives up its lease and goes on. That is safe, because the rows refuse it once a later holder has
+/// written.
+final class FencedWriter: Sendable {
+    struct Write {
+        var results: [StrategyResult]
+        /// The indices of the claims whose token was refused after the write had stalled.
+        var overtaken: [Int] = []
+    }
+
+    private let pacer: Mutex<WritePacer> = Mutex(WritePacer())
+
+    /// Call this before you request a lease. It returns at once unless this process is slow.
+    func pace() async {
+        guard let start = withPacer({ $0.nextStart }) else { return }
+        // The wait ends early if a write under way turns out to be fast.
+        while withPacer({ $0.nextStart != nil && .now < start || $0.isInGap(at: .now) }), !Task.isCancelled {
+            try? await Task.sleep(for: .milliseconds(10))
+        }
+    }
+
+    /// - Parameter releaseEarly: is called if the write stalls.
+    func write(_ batch: ClaimBatch, under lease: Lease, releaseEarly: @escaping @Sendable () async -> Void) async
+        -> Write
+    {
+        guard let stallTime = batch.stallTime else { return Write(results: await send(batch, under: lease)) }
+        let start: ContinuousClock.Instant = .now
+        // Small batches that have queued behind a slow write would each add another one, so they are merged instead.
+        if batch.mode == .wait, !batch.isAlone, withPacer({ $0.isInGap(at: start) }) {
+            return Write(results: batch.fail(with: StoreError.leftOutOfBatch.with(.postponed)))
+        }
+        let usual: Duration? = withPacer { pacer in
+            pacer.started(at: start)
+            return pacer.slowWriteTime
+        }
+        // A write that is as slow as usual keeps its lease, or it would be overtaken and cost the others twice.
+        let stallsAt: ContinuousClock.Instant = start + max(stallTime * batch.stallFactor, (usual ?? .zero) * 3 / 2)
+        let watchdog: Task<Bool, any Error> = Task.detached(priority: .high) {
+            try await Task.sleep(until: stallsAt, clock: .continuous)
+            let wasValid: Bool = lease.isValid
+            await releaseEarly()
+            return wasValid
+        }
+        var write: Write = Write(results: await send(batch, under: lease))
+        watchdog.cancel()
+        // A write that timed out on a locked row says nothing about this process.
+        if write.results.contains(where: { $0.error == nil }) {
+            withPacer { $0.finished(after: .now - start, stallTime: stallTime, at: .now) }
+        }
+        guard stallsAt <= .now else { return write }
+        write.overtaken = write.results.indices.filter { write.results[$0].refusingFence != nil }
+        // Only a lease that was lost is worth an alert, not one that we gave up.
+        if case .success(true) = await watchdog.result {
+            for index in write.overtaken { write.results[index].staleFences = 0 }
+        }
+        return write
+    }
+
+    private func send(_ batch: ClaimBatch, under lease: Lease) async -> [StrategyResult] {
+        let results: [StrategyResult] = await batch.send(by: .fenced(token: lease.fencingToken))
+        // If Redis has lost its tokens, every further try is refused until they are raised.
+        if let seen = results.compactMap(\.refusingFence).max() { await lease.raiseTokens(above: seen) }
+        return results
+    }
+
+    // Not inlined into the asynchronous functions, where a mutex may be unlocked on another thread's behalf.
+    @inline(never)
+    private func withPacer<Value: Sendable>(_ body: (inout WritePacer) -> Value) -> Value {
+        pacer.withLock { body(&$0) }
+    }
+}
+
+extension StrategyResult {
+    fileprivate var refusingFence: Int64? {
+        if case .success(.staleFence(_, let seen)) = outcome { seen } else { nil }
+    }
+}

@@ -30,9 +30,9 @@ package final class BatchLocks: Sendable {
         guard let names = try? [LockName(name, under: client.prefix)], await blocked.filter(names).isEmpty else {
             return nil
         }
-        let holders: BlockedNames.Holders = await blocked.holders(of: names)
         if let scope = try? await acquire([name], wait: wait.budget, .honours, hasBody: false) { return scope.granted }
-        blocked.add(holders)
+        // Read the holder now, because it may have got the turn during our wait. If it is healthy, it soon releases.
+        blocked.add(await blocked.holders(of: names))
         return nil
     }
 

@@ -19,7 +19,7 @@ final class BlockedNames: Sendable {
 
     var isEmpty: Bool { update { $0.isEmpty } }
 
-    /// Call this after a wait has failed, with the holders from before it.
+    /// Call this after a wait has failed, with the holders that may be to blame.
     func add(_ holders: Holders) {
         update { suspects in
             if suspects.count > Self.capacity { suspects = [:] }

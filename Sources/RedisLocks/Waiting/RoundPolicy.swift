@@ -33,7 +33,7 @@ struct RoundPolicy {
         case giveUp
     }
 
-    /// This exceeds the time for which a live process keeps the lease of a stalled batch.
+    /// This exceeds the time for which a healthy process keeps the lease of a stalled batch.
     private static let longestFirstRound: Duration = .milliseconds(600)
     private static let rounds: ClosedRange<Duration> = .milliseconds(100) ... .milliseconds(1_600)
 

@@ -74,6 +74,22 @@ struct BatchLocksTests {
         }
     }
 
+    @Test("A process that gets the turn during our wait and then dies is not waited for again")
+    func killedDuringWait() async throws {
+        try await LockTestBed.with { bed in
+            let locks = try client(bed)
+            let dying = try client(bed)
+            bed.hold("turn", for: .milliseconds(100))
+            async let kept = dying.takeTurn("turn", wait: .seconds(1))
+            await bed.advance(by: .milliseconds(50))
+            #expect(try await bed.advanceUntilDone { await locks.takeTurn("turn", wait: .milliseconds(600)) } == nil)
+            let start = bed.now
+            #expect(try await bed.advanceUntilDone { await locks.takeTurn("turn", wait: .seconds(3)) } == nil)
+            #expect(bed.now == start)
+            await dying.release(kept)
+        }
+    }
+
     @Test("The turn and the 128 names of a killed process are each waited for once")
     func killed() async throws {
         try await LockTestBed.with { bed in

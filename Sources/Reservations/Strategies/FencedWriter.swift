@@ -13,12 +13,18 @@ final class FencedWriter: Sendable {
     }
 
     private let pacer: Mutex<WritePacer> = Mutex(WritePacer())
+    private let mixesItems: Bool
+
+    init(mixesItems: Bool) {
+        self.mixesItems = mixesItems
+    }
 
     /// Call this before you request a lease. It returns at once unless this process is slow.
-    func pace() async {
+    func pace(_ batch: ClaimBatch) async {
         guard let start = withPacer({ $0.nextStart }) else { return }
+        let buckets: [Bucket] = batch.buckets
         // The wait ends early if a write under way turns out to be fast.
-        while withPacer({ $0.nextStart != nil && .now < start || $0.isInGap(at: .now) }), !Task.isCancelled {
+        while withPacer({ $0.holdsBack(buckets) && .now < start || $0.isInGap(at: .now) }), !Task.isCancelled {
             try? await Task.sleep(for: .milliseconds(10))
         }
     }
@@ -29,12 +35,14 @@ final class FencedWriter: Sendable {
     {
         guard let stallTime = batch.stallTime else { return Write(results: await send(batch, under: lease)) }
         let start: ContinuousClock.Instant = .now
+        let isSmall: Bool = batch.mode == .wait && batch.members.count < 4
         // Small batches that have queued behind a slow write would each add another one, so they are merged instead.
-        if batch.mode == .wait, !batch.isAlone, withPacer({ $0.isInGap(at: start) }) {
+        if isSmall, mixesItems, !batch.isAlone, batch.stallFactor == 1, withPacer({ $0.isInGap(at: start) }) {
             return Write(results: batch.fail(with: StoreError.leftOutOfBatch.with(.postponed)))
         }
         let usual: Duration? = withPacer { pacer in
-            pacer.started(at: start)
+            // A batch that may be waiting for a row must not delay the buyers of other items.
+            pacer.started(holdingBack: batch.mode == .wait ? batch.buckets : nil, at: start)
             return pacer.slowWriteTime
         }
         // A write that is as slow as usual keeps its lease, or it would be overtaken and cost the others twice.
@@ -47,10 +55,10 @@ final class FencedWriter: Sendable {
         }
         var write: Write = Write(results: await send(batch, under: lease))
         watchdog.cancel()
-        // A write that timed out on a locked row says nothing about this process.
-        if write.results.contains(where: { $0.error == nil }) {
-            withPacer { $0.finished(after: .now - start, stallTime: stallTime, at: .now) }
-        }
+        // A write that timed out on a locked row does not show that this process is slow.
+        let wasAnswered: Bool = write.results.contains { $0.error == nil || $0.error?.detail == .leftOut }
+        let time: Duration = wasAnswered ? .now - start : .zero
+        withPacer { $0.finished(after: time, stallTime: stallTime, at: .now) }
         guard stallsAt <= .now else { return write }
         write.overtaken = write.results.indices.filter { write.results[$0].refusingFence != nil }
         // Only a lease that was lost is worth an alert, not one that we gave up.

@@ -11,7 +11,7 @@ final class LockedStrategy: BuiltInStrategy {
     let options: Strategy.LockOptions
     private let batchLocks: BatchLocks
     private let breaker = CircuitBreaker()
-    private let writer: FencedWriter = FencedWriter()
+    private let writer: FencedWriter
     private let known = KnownBuckets()
     /// This many claims keep the lock busy. Those behind them learn that a bucket is sold out without taking the lock.
     let limiter: ConcurrencyLimiter? = ConcurrencyLimiter(width: 32)
@@ -20,6 +20,7 @@ final class LockedStrategy: BuiltInStrategy {
         self.locks = locks
         self.options = options
         batchLocks = BatchLocks(locks, ttl: options.ttl)
+        writer = FencedWriter(mixesItems: !locks.isCluster)
     }
 
     var maximumBuckets: Int? { locks.maximumNamesPerLock }
@@ -40,7 +41,7 @@ final class LockedStrategy: BuiltInStrategy {
     /// Locks, writes with the token, and releases. Fails with `busy` if another holder has the lock, and with
     /// `unavailable` if Redis is unreachable.
     private func writeUnderLock(_ batch: ClaimBatch) async -> Result<FencedWriter.Write, StoreError> {
-        await writer.pace()
+        await writer.pace(batch)
         let (turn, wait) = await turnAndWait(for: batch)
         var write: FencedWriter.Write?
         var lockError: (any Error)?

@@ -21,11 +21,14 @@ struct SlowWriteTests {
         let start = ContinuousClock.now
         let at = { (milliseconds: Int) in start + .milliseconds(milliseconds) }
         var pacer = WritePacer()
-        pacer.started(at: at(0))
+        pacer.started(holdingBack: nil, at: at(0))
         #expect(pacer.nextStart == nil)
         pacer.finished(after: .milliseconds(800), stallTime: .milliseconds(500), at: at(800))
         #expect(pacer.isInGap(at: at(899)) && !pacer.isInGap(at: at(900)))
-        pacer.started(at: at(900))
+        pacer.started(holdingBack: [.counted("a")], at: at(900))
+        #expect(pacer.holdsBack([.counted("a")]) && !pacer.holdsBack([.counted("b")]))
+        pacer.started(holdingBack: nil, at: at(900))
+        #expect(pacer.holdsBack([.counted("b")]))
         #expect(pacer.nextStart == at(1_800))
         pacer.finished(after: .seconds(60), stallTime: .milliseconds(500), at: at(1_000))
         #expect(pacer.nextStart == at(1_250))
@@ -41,9 +44,13 @@ struct SlowWriteTests {
                 try? await Task.sleep(for: .milliseconds(700))  // sleep: a slow write
                 return nil
             }
+            var options = Strategy.LockOptions()
+            options.ttl = .seconds(60)
             let clients = try (0..<2).map { _ in try RedisLocks(.node(server.url), configuration: .patient) }
-            let slow = try ReservationService(store: slowStore, configuration: .with(.locked(clients[0])))
-            let healthy = try ReservationService(store: store, configuration: .with(.locked(clients[1])))
+            let slow = try ReservationService(
+                store: slowStore, configuration: .with(.locked(clients[0], options: options)))
+            let healthy = try ReservationService(
+                store: store, configuration: .with(.locked(clients[1], options: options)))
             let lines = (0..<5).map { Line(.counted("item \($0)")) }
             try await healthy.inventory.set(lines.map { StockLevel($0.bucket, capacity: 99) }, actor: "stock")
             try await withThrowingDiscardingTaskGroup { group in

@@ -308,6 +308,10 @@ extension SQLiteReservationStore: BatchingStore {
     /// One writes while the next is prepared. No row is locked by itself, so `mode` changes nothing.
     package var concurrentBatches: Int { 2 }
 
+    package func preview(_ claims: [Claim]) async throws(StoreError) -> [ClaimPreview] {
+        try await connections.read { try Rules($0).preview(claims) }
+    }
+
     package func attempt(batch: [Claim], by rule: ClaimRule, mode: BatchMode) async throws(StoreError) -> [ClaimAnswer?]
     {
         let call = connections.call(patience: rule.patience)

@@ -85,17 +85,23 @@ extension Array {
         return results
     }
 
-    /// Performs one read for all members, whose callers may cancel at any time. If `body` returns too few lists, the
-    /// remaining members get empty ones.
+    /// Performs one read for all members, whose callers may cancel at any time. If `body` returns too few values, the
+    /// remaining members get `missing`.
     func read<Request, Value>(
-        _ body: ([Request]) async throws(StoreError) -> [[Value]]
-    ) async -> [Result<[Value], StoreError>] where Element == BatchMember<Request> {
+        _ body: ([Request]) async throws(StoreError) -> [Value], missing: Value
+    ) async -> [Result<Value, StoreError>] where Element == BatchMember<Request> {
         do throws(StoreError) {
             var answers = try await body(map(\.request))[...]
-            return map { _ in .success(answers.popFirst() ?? []) }
+            return map { _ in .success(answers.popFirst() ?? missing) }
         } catch {
             return map { _ in .failure(error) }
         }
+    }
+
+    func read<Request, Value>(
+        _ body: ([Request]) async throws(StoreError) -> [[Value]]
+    ) async -> [Result<[Value], StoreError>] where Element == BatchMember<Request> {
+        await read(body, missing: [])
     }
 }
 

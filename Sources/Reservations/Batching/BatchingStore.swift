@@ -8,6 +8,19 @@ package enum BatchMode: Equatable, Sendable {
     case takeTurn(wait: Duration)
 }
 
+/// What a read can tell about a claim.
+package struct ClaimPreview: Sendable {
+    /// See ``ReservationStore/shortages(for:)``.
+    package let shortages: [Shortage]
+    /// Whether the claim's idempotency key is known to have a reservation.
+    let isKeyUsed: Bool
+
+    package init(shortages: [Shortage] = [], isKeyUsed: Bool = false) {
+        self.shortages = shortages
+        self.isKeyUsed = isKeyUsed
+    }
+}
+
 /// A store that decides several calls in one transaction.
 ///
 /// Only the library's own stores conform. A wrapper must see every call, so it gets them one by one.
@@ -21,6 +34,9 @@ package protocol BatchingStore: ReservationStore {
 
     /// Whether the store supports ``BatchMode/takeTurn(wait:)``. If not, it treats that mode as ``BatchMode/skip``.
     var canTakeTurns: Bool { get }
+
+    /// Reads the stock and the keys of all claims, without a lock.
+    func preview(_ claims: [Claim]) async throws(StoreError) -> [ClaimPreview]
 
     /// Decides a batch of one claim in the mode ``BatchMode/wait``, for which a store may have a faster path.
     func attempt(onlyMember claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimAnswer?
@@ -45,6 +61,12 @@ package protocol BatchingStore: ReservationStore {
 
     /// Waits while another transaction has this holder locked. Without `timeout`, the store's lock timeout applies.
     func awaitHolder(_ holder: String, timeout: Duration?) async throws(StoreError)
+}
+
+extension ReservationStore {
+    package func preview(_ claims: [Claim]) async throws(StoreError) -> [ClaimPreview] {
+        try await shortages(for: claims).map { ClaimPreview(shortages: $0) }
+    }
 }
 
 /// The defaults suit a store without row-level locks.

@@ -246,6 +246,10 @@ extension InMemoryReservationStore: BatchingStore {
     package var maximumBatchSize: Int { 256 }
     package var concurrentBatches: Int { 4 }
 
+    package func preview(_ claims: [Claim]) async throws(StoreError) -> [ClaimPreview] {
+        try await withRows(.read) { try Rules($0).preview(claims) }
+    }
+
     package func attempt(batch: [Claim], by rule: ClaimRule, mode: BatchMode) async throws(StoreError) -> [ClaimAnswer?]
     {
         try await withRows(.claim) { try Rules($0).claim(batch: batch, by: rule) }.map {

@@ -1,16 +1,20 @@
 import Logging
 import Metrics
 import Reactor
+import Synchronization
 import Tracing
 
 /// Logs, metrics, spans and the application's observer. Log messages are constant. Their metadata has no holder and no
 /// idempotency key, because those may identify a person.
 final class Telemetry: Sendable {
+    private static let blockedWarningInterval: Duration = .seconds(10)
+
     private let logger: Logger
     private let observer: (any ReservationObserver)?
     private let metrics = ReservationMetrics()
     /// Looked up once, so that a call without a tracer pays only for this flag.
     private let isTracing: Bool = !(InstrumentationSystem.tracer is NoOpTracer)
+    private let nextBlockedWarning: Mutex<ContinuousClock.Instant> = Mutex(.now)
 
     init(logger: Logger, observer: (any ReservationObserver)?) {
         self.logger = logger
@@ -43,6 +47,23 @@ final class Telemetry: Sendable {
                 "Reserving without the distributed lock: it is not to be had",
                 metadata: ["strategy": "\(strategy.name)"])
         }
+    }
+
+    /// Warns, at a limited rate, that a claim has waited in vain for its buckets.
+    ///
+    /// - Parameter reason: the error's message, which names the lock and its holder if they are known.
+    @inline(never)
+    func blocked(_ claim: Claim, by strategy: Strategy, _ reason: String) {
+        let isDue: Bool = nextBlockedWarning.withLock { next in
+            guard next <= .now else { return false }
+            next = .now + Self.blockedWarningInterval
+            return true
+        }
+        guard isDue else { return }
+        let buckets: Logger.MetadataValue = .array(claim.cart.buckets.map { "\($0)" })
+        logger.warning(
+            "Buyers get `busy`, because a bucket is blocked or the store is overloaded",
+            metadata: ["buckets": buckets, "strategy": "\(strategy.name)", "reason": "\(reason)"])
     }
 
     func reserved(

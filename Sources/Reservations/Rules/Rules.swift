@@ -84,6 +84,15 @@ package struct Rules {
         }
     }
 
+    package func preview(_ claims: [Claim]) throws -> [ClaimPreview] {
+        try zip(claims, shortages(for: claims)).map { claim, shortages in
+            guard shortages.isEmpty, case .reservation? = try rows.request(claim.name)?.state else {
+                return ClaimPreview(shortages: shortages)
+            }
+            return ClaimPreview(isKeyUsed: true)
+        }
+    }
+
     private func refusal(of claim: Claim, _ admission: inout Admission) throws -> ClaimOutcome? {
         switch try replay(of: claim.request) {
         case nil: try admission.refusal(of: claim)

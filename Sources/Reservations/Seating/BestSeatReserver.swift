@@ -41,6 +41,11 @@ final class BestSeatReserver: Sendable {
                 return try await reserver.answer(
                     decision.outcome, to: probe, by: strategy, attempts: attempts, since: start)
             case .claimed:
+                // The calls that have chosen the last seats may be waiting for Redis, and a repetition need not.
+                if round == Self.maximumTries, let outcome = await reserver.storedOutcome(of: probe) {
+                    return try await reserver.answer(
+                        outcome, to: probe, by: strategy, attempts: attempts + 1, since: start)
+                }
                 guard await RetryDelay().wait(after: round) else {
                     throw ReservationError(.cancelledBeforeSending, attempts: attempts)
                 }

@@ -45,11 +45,11 @@ final class Reserver: Sendable {
 
     /// Asks the store until the claim's outcome is final.
     func decide(_ claim: Claim, by strategy: Strategy) async throws(ReservationError) -> Decision {
-        // If the read proves a refusal or reports an error, the claim is not sent.
+        // If the read finds the outcome or reports an error, the claim is not sent.
         let readsFirst = strategy.readsFirst || soldOut.expectsShortage(of: claim.cart)
-        if readsFirst, let result = await readRefusal(of: claim, by: strategy) {
+        if readsFirst, let result = await earlyResult(of: claim, by: strategy) {
             switch result.outcome {
-            case .success(let refusal): return (refusal, 1)
+            case .success(let outcome): return (outcome, 1)
             case .failure(let error): throw ReservationError(error, attempts: result.attempts)
             }
         }
@@ -59,12 +59,18 @@ final class Reserver: Sendable {
         var retry = caller.makeRetry(maximumTries: strategy.builtIn?.maximumTries ?? 1)
         let result = await retry.claim { grouping in
             let result = await send(claim, by: strategy, grouping)
+            if result.answer.wasLockedOut(under: strategy), let outcome = await storedOutcome(of: claim) {
+                return GroupedAttempt(answer: StrategyResult(.success(outcome), attempts: 1).following(result.answer))
+            }
             guard case .success(.key(.inProgress)) = result.outcome, await leaveLine(claim) else { return result }
             var second = await send(claim, by: strategy, grouping)
             second.answer = second.answer.following(result.answer)
             return second
         }
         caller.telemetry.claimed(claim, result, by: strategy, since: start)
+        if let error = result.error, error.code == .busy {
+            caller.telemetry.blocked(claim, by: strategy, error.message)
+        }
         let outcome = try result.outcome.mapError(retry.explain).get()
         if retry.wasInDoubt, outcome.refusal != nil {
             // An earlier attempt may have succeeded, and an erasure of the holder may then have deleted its key.
@@ -110,12 +116,33 @@ final class Reserver: Sendable {
         return reservation
     }
 
-    /// Tries to refuse the claim with only a read. Returns `nil` if the claim must be sent.
-    func readRefusal(of claim: Claim, by strategy: Strategy) async -> StrategyResult? {
+    /// Tries to answer the claim without its strategy, as sold out or as a repetition. Returns `nil` if it must be sent.
+    func earlyResult(of claim: Claim, by strategy: Strategy) async -> StrategyResult? {
         let start = ContinuousClock.now
-        guard let result = await soldOut.refusal(of: claim) else { return nil }
+        let result: StrategyResult
+        do throws(StoreError) {
+            let preview: ClaimPreview = try await soldOut.preview(claim)
+            let isReplayed: Bool = preview.isKeyUsed && strategy.mayNeedRedis
+            let outcome: ClaimOutcome? =
+                await isReplayed ? storedOutcome(of: claim) : ClaimOutcome(final: preview.shortages)
+            guard let outcome else { return nil }
+            result = StrategyResult(.success(outcome), attempts: 1)
+        } catch {
+            result = StrategyResult(error)
+        }
         caller.telemetry.claimed(claim, result, by: strategy, since: start)
         return result
+    }
+
+    /// The outcome that the store has for the claim's key, or `nil` if it has none or fails. This locks no bucket.
+    func storedOutcome(of claim: Claim) async -> ClaimOutcome? {
+        guard (try? await caller.store.hasRequest(claim.name)) == true else { return nil }
+        let probe: Claim = claim.with(Cart(probing: claim.cart.buckets[0].item))
+        let outcome: ClaimOutcome? = try? await caller.store.claim(probe, by: .atomic)
+        switch outcome {
+        case .replayed?, .key(.reused)?: return outcome
+        default: return nil
+        }
     }
 
     /// Returns the reservation in a claim's outcome, or throws the error for the buyer. All strategies share this
@@ -170,5 +197,15 @@ final class Reserver: Sendable {
     private func leaveLine(_ claim: Claim) async -> Bool {
         // If the withdrawal fails, the key is still in use, and the caller is told to retry.
         (try? await (caller.store as? any QueueingReservationStore)?.withdraw(claim.name, asker: nil)) != nil
+    }
+}
+
+extension StrategyResult {
+    /// Whether a lock kept the claim from the store's check of its key.
+    fileprivate func wasLockedOut(under strategy: Strategy) -> Bool {
+        guard let error, error.effect == .none else { return false }
+        guard attempts == 0 else { return error.code == .busy }
+        let mayBeFromRedis: Bool = strategy.builtIn == nil || strategy.mayNeedRedis && error.detail == .exhausted
+        return mayBeFromRedis && [.busy, .unavailable, .misconfigured].contains(error.code)
     }
 }

@@ -8,7 +8,7 @@ final class SoldOutCheck: Sendable {
     /// The cache is emptied when it exceeds this size, because buyers can send arbitrary names.
     private static let maximumRemembered = 100_000
 
-    private let batcher: Batcher<Int, Claim, Result<[Shortage], StoreError>>
+    private let batcher: Batcher<Int, Claim, Result<ClaimPreview, StoreError>>
     /// The buckets that had too few units for their last claim. An item that was not on sale is represented by its
     /// counted bucket.
     private let short = Mutex<Set<Bucket>>([])
@@ -17,7 +17,11 @@ final class SoldOutCheck: Sendable {
         batcher = Batcher { _ in
             BatchLimits(places: 4, members: 500, stallTime: stallTime)
         } work: { _, members, _ in
-            await members.read(store.shortages)
+            // Only a batching store's `preview` also finds used keys.
+            if let store = store as? any BatchingStore {
+                return await members.read(store.preview, missing: ClaimPreview())
+            }
+            return await members.read(store.preview, missing: ClaimPreview())
         }
     }
 
@@ -42,17 +46,16 @@ final class SoldOutCheck: Sendable {
         }
     }
 
-    /// Tries to refuse the claim with only a read. Returns `nil` if the claim must be sent.
-    func refusal(of claim: Claim) async -> StrategyResult? {
-        guard let item = claim.cart.lines.first?.bucket.item else { return nil }
-        switch await batcher.submit(claim, key: 0, buckets: [.counted(item)]) {
-        case .success(let shortages)?:
-            return ClaimOutcome(final: shortages).map { StrategyResult(.success($0), attempts: 1) }
-        // Other errors may be caused by a single member of the batch, so each claim is then sent to get its own result.
-        case .failure(let error)?:
-            if error.isLoginOutage { return StrategyResult(error) }
-            return [.unavailable, .closed, .cancelled].contains(error.code) ? StrategyResult(error) : nil
-        case nil: return StrategyResult(.cancelledBeforeSending)
+    /// Throws only if the claim need not be sent, because it would fail in the same way.
+    func preview(_ claim: Claim) async throws(StoreError) -> ClaimPreview {
+        guard let item = claim.cart.lines.first?.bucket.item else { return ClaimPreview() }
+        switch await batcher.submit(claim, key: 0, buckets: [.counted(item)]) ?? .failure(.cancelledBeforeSending) {
+        case .success(let preview):
+            return preview
+        case .failure(let error):
+            if error.isLoginOutage || [.unavailable, .closed, .cancelled].contains(error.code) { throw error }
+            // Other errors may be caused by a single member of the batch, so each claim gets its own result.
+            return ClaimPreview()
         }
     }
 }

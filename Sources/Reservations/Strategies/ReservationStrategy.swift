@@ -58,7 +58,7 @@ public struct StrategyResult: Sendable {
     /// The number of attempts that a bucket refused because it had seen a greater fencing token. The default is 0.
     ///
     /// Set an alarm on any other value. It means that a process was paused past its lease, or that Redis lost its
-    /// tokens.
+    /// tokens. A refusal does not count if a slow write had released its lease on purpose.
     public var staleFences = 0
     /// Whether the claim was made without the distributed lock because Redis was unreachable. The default is `false`.
     public var fellBack = false

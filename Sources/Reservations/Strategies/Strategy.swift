@@ -36,6 +36,7 @@ public struct Strategy: Sendable {
         builtIn = implementation as? any BuiltInStrategy
     }
 
+    var mayNeedRedis: Bool { builtIn == nil || builtIn is LockedStrategy }
     var line: WaitingLine? { implementation.waitingLine }
 
     /// The constant name that identifies the strategy in metrics, logs and error messages, such as `atomic`.

@@ -2,6 +2,8 @@ import InMemoryLogging
 import Logging
 import Metrics
 import MetricsTestKit
+import RedisLocks
+import RedisLocksTesting
 import ReservationStoreConformance
 import Reservations
 import Testing
@@ -54,6 +56,29 @@ struct ObserverTests {
         #expect(count("reservations_lock_fallbacks_total", [("strategy", "observed")]) == 1)
         let timer = try metrics.expectTimer("reservations_seconds", [("operation", "reserve")])
         #expect(!timer.values.isEmpty)
+    }
+
+    @Test("Buyers of a blocked item cause one warning, which names the bucket and the lock's holder")
+    func blockedItem() async throws {
+        var configuration = RedisLocks.Configuration()
+        configuration.holderName = "web-7"
+        try await LockTestBed.with(configuration: configuration) { bed in
+            let store = InMemoryReservationStore()
+            try await store.stockShirts()
+            let handler = InMemoryLogHandler()
+            let service = try service(store, Strategy.locked(bed.locks).implementation, handler)
+            let lease = try await bed.makeClient().acquire("rsv:shirt")
+            for buyer in ["ann", "bob"] {
+                let code = try await bed.advanceUntilDone {
+                    try await refusalCode { try await service.reserve([Line(shirt)], for: buyer) }
+                }
+                #expect(code == .busy)
+            }
+            let warnings = handler.entries.filter { $0.level == .warning }
+            #expect(warnings.map { $0.metadata["buckets"] } == [["\(shirt)"]])
+            #expect("\(warnings)".contains("web-7"))
+            try await lease.release()
+        }
     }
 
     @Test("Messages are constant, and neither holders nor keys are in them")

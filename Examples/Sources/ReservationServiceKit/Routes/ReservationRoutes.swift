@@ -69,14 +69,15 @@ struct ReservationRoutes {
         let lines = try body.lines.cart()
         let ttl = body.ttl.map { Duration.seconds($0) }
         let key = try await sent.text(for: .reserve(holder: caller.holder), in: shop)
+        let name: RequestName = RequestName(caller: caller.holder, key: key)
         do {
             _ = try await shop.cart(body.lines)
             if let best = body.best { try await checkHall(best.item) }
         } catch {
             // An import may have changed the catalogue since this request was accepted.
-            guard try await wasAccepted(RequestName(caller: caller.holder, key: key)) else { throw error }
+            guard try await wasAccepted(name) else { throw error }
         }
-        guard shop.line.isRunning || !shop.isQueued(lines) else {
+        if !shop.line.isRunning, shop.isQueued(lines), try await !wasAccepted(name) {
             throw Problem(.lineClosed, retryAfter: .seconds(1))
         }
         let submission = try await shop.backlog.admit(body.best?.item ?? lines.first?.bucket.item ?? "") {

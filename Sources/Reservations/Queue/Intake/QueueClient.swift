@@ -146,8 +146,15 @@ struct QueueClient: Sendable {
     private func enter(
         _ claim: Claim, _ line: WaitingLine, by strategy: Strategy, until limit: ContinuousClock.Instant?
     ) async throws(ReservationError) -> (submission: Submission, news: AsyncStream<TicketNews>?) {
-        guard line.isRunning else { throw .lineClosed(hasEnded: line.board.isClosed) }
         let start = ContinuousClock.now
+        guard line.isRunning else {
+            guard let outcome = await reserver.storedOutcome(of: claim) else {
+                throw .lineClosed(hasEnded: line.board.isClosed)
+            }
+            let hold: Reservation = try await reserver.answer(
+                outcome, to: claim, by: strategy, attempts: 1, since: start)
+            return (.reserved(hold), nil)
+        }
         let seats = claim.cart.seats
         let entered: (partition: Int, asker: Int64, outcome: IntakeOutcome, news: AsyncStream<TicketNews>?)
         do throws(StoreError) {
@@ -156,8 +163,8 @@ struct QueueClient: Sendable {
             let unlimited = Claim(
                 id: claim.id, holder: claim.holder, cart: claim.cart, ttl: claim.ttl, totalHold: claim.totalHold,
                 maximumLiveHolds: nil, request: claim.request)
-            if let refusal = await reserver.readRefusal(of: unlimited, by: strategy) {
-                entered = (0, 0, .decided(try refusal.outcome.get()), nil)
+            if let result = await reserver.earlyResult(of: unlimited, by: strategy) {
+                entered = (0, 0, .decided(try result.outcome.get()), nil)
             } else {
                 entered = try await line.enter(claim, until: limit)
             }

@@ -118,7 +118,7 @@ struct WaitingLineTests {
                 return errors
             }
             let early = await refusals()
-            #expect(try await rig.running { try await $0.outcome(of: "ann") } == "held")
+            #expect(try await rig.running { try await $0.outcome(of: "bob") } == "held")
             let late = await refusals()
             for error in early + late {
                 #expect(error?.code == .lineClosed)

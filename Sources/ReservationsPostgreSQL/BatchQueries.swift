@@ -46,7 +46,7 @@ final class BatchQueries: Sendable {
             SELECT unnest(outcomes), unnest(answers), created
             FROM claim_batch($1, $2, $15, $16, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $17, $18, NULL)
             """, batch.parameters + times + [options.versions, options.token],
-            mode, lockTimeout: rule.lockTimeout)
+            mode, lockTimeout: rule.lockTimeout, deferringColumns: claims.count > 1 ? 3 : nil)
         guard let rows else { return claims.map { _ in nil } }
         guard rows.count == claims.count else { throw .unexpectedResult }
         var refusals = ShortageDecoder()
@@ -62,19 +62,22 @@ final class BatchQueries: Sendable {
         }
     }
 
-    func shortages(for claims: [Claim]) async throws(StoreError) -> [[Shortage]] {
-        guard areAvailable, !claims.isEmpty, let batch = try? BatchArrays(claims) else { return claims.map { _ in [] } }
+    func preview(_ claims: [Claim]) async throws(StoreError) -> [ClaimPreview] {
+        guard areAvailable, !claims.isEmpty, let batch = try? BatchArrays(claims) else {
+            return claims.map { _ in ClaimPreview() }
+        }
         let rows = try await query(
             """
-            SELECT CASE t.outcome WHEN 'short' THEN t.answer END
+            SELECT CASE t.outcome WHEN 'short' THEN t.answer END, t.outcome IS NULL AND (
+                SELECT q.reservation_id IS NOT NULL FROM request q WHERE q.caller = t.caller AND q.key = t.key)
             FROM look_up_lines($10, $11, $12, $13, $14, NULL, NULL) l,
                 refuse_early($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, NULL, l.is_possible, NULL) r,
-                unnest(r.outcomes, r.answers) AS t(outcome, answer)
+                unnest(r.outcomes, r.answers, $6, $7) AS t(outcome, answer, caller, key)
             """, batch.parameters)
         var refusals = ShortageDecoder()
         return try claims.indices.map { (row) throws(StoreError) in
-            guard let answer = rows?[row, 0] else { return [] }
-            return try refusals.decode(answer)
+            guard let answer = rows?[row, 0] else { return ClaimPreview(isKeyUsed: rows?[row, 1] == "t") }
+            return ClaimPreview(shortages: try refusals.decode(answer))
         }
     }
 
@@ -84,7 +87,8 @@ final class BatchQueries: Sendable {
             [
                 resolutions.first?.kind.rawValue, Statement.array(resolutions.map(\.id.description)),
                 Statement.array(resolutions.map(\.holder)), Statement.array(resolutions.map(\.actor)),
-            ] + BatchArrays.keys(resolutions.map(\.request)), mode, isUrgent: true)
+            ] + BatchArrays.keys(resolutions.map(\.request)), mode, isUrgent: true,
+            deferringColumns: resolutions.count > 1 ? 2 : nil)
         var outcomes: [ResolutionOutcome?] = resolutions.map { _ in nil }
         for row in 0..<(rows?.count ?? 0) {
             let index = Int(clamping: try Answers.number(rows?[row, 0]) - 1)
@@ -161,22 +165,23 @@ final class BatchQueries: Sendable {
     /// calls. A statement without a `mode` only reads.
     private func query(
         _ sql: String, _ parameters: [String?], _ mode: BatchMode? = nil, lockTimeout: Duration? = nil,
-        isUrgent: Bool = false, needs feature: Feature = .batches
+        isUrgent: Bool = false, deferringColumns: Int? = nil, needs feature: Feature = .batches
     ) async throws(StoreError) -> Rows? {
         var feature = feature
+        let statement: Statement = Statement(sql, parameters, deferringColumns: deferringColumns)
         do throws(DatabaseError) {
             switch mode {
             case nil: return try await client.query(sql, parameters, mayCommit: false, isUrgent: isUrgent)
             case .wait:
                 return try await RowWaiter(client: client).write(
-                    sql, parameters, isUrgent: isUrgent, lockTimeout: lockTimeout)
+                    statement, isUrgent: isUrgent, lockTimeout: lockTimeout)
             case .takeTurn(let limit) where canTakeTurns:
                 feature = .turns
                 return try await runInTurn(
-                    Statement(sql, parameters), limit: limit, lockTimeout: lockTimeout, isUrgent: isUrgent)
+                    statement, limit: limit, lockTimeout: lockTimeout, isUrgent: isUrgent)
             case .skip, .takeTurn:
                 feature = .skipping
-                let statements = [Statement("SELECT skip_locked_rows()"), Statement(sql, parameters)]
+                let statements = [Statement("SELECT skip_locked_rows()"), statement]
                 return try await client.run(statements, mayCommit: true, isUrgent: isUrgent).last
             }
         } catch {

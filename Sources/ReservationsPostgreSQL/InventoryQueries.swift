@@ -14,7 +14,7 @@ struct InventoryQueries {
         _ levels: [StockLevel], terms: [ItemTerms], actor: String, dryRun: Bool
     ) async throws(StoreError) -> StockLevelOutcome {
         let rows = try await run(
-            "SELECT place, was, committed FROM set_stock($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)", levels,
+            "SELECT place, was, committed FROM set_stock($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)", columns: 3, levels,
             terms: terms,
             actor: actor, dryRun: dryRun)
         return try Self.outcome(of: levels, rows.map { $0.map { $0.flatMap { Int($0) } } })
@@ -26,7 +26,8 @@ struct InventoryQueries {
             """
             SELECT place, was, committed, wanted, known
             FROM count_stock($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15)
-            """, counts.map { StockLevel($0.bucket, capacity: $0.onHand) } + stocktake.levels, terms: stocktake.terms,
+            """, columns: 5, counts.map { StockLevel($0.bucket, capacity: $0.onHand) } + stocktake.levels,
+            terms: stocktake.terms,
             actor: stocktake.actor, dryRun: stocktake.isDryRun,
             more: ["\(counts.count)"] + PostgreSQLReservationStore.requestParameters(stocktake.request))
         guard rows.count >= counts.count else { throw .unexpectedResult }
@@ -46,7 +47,8 @@ struct InventoryQueries {
     }
 
     private func run(
-        _ sql: String, _ levels: [StockLevel], terms: [ItemTerms], actor: String, dryRun: Bool, more: [String?] = []
+        _ sql: String, columns: Int, _ levels: [StockLevel], terms: [ItemTerms], actor: String, dryRun: Bool,
+        more: [String?] = []
     ) async throws(StoreError) -> Rows {
         let attributes = try terms.map { (terms) throws(StoreError) in try StoreError.encode(terms.attributes) }
         let parameters: [String?] = [
@@ -55,10 +57,9 @@ struct InventoryQueries {
             "\(dryRun)",
         ]
         let timeout = store.configuration.statementTimeout + .milliseconds(levels.count + terms.count)
-        let statements = [
-            Statement("SELECT set_config('statement_timeout', $1, true)", [ClientConfiguration.milliseconds(timeout)]),
-            Statement(sql, BucketArrays(levels.map(\.bucket)).parameters + parameters + more),
-        ]
+        let setTimeout: Statement = Statement(
+            "SELECT set_config('statement_timeout', $1, true)", [ClientConfiguration.milliseconds(timeout)])
+        let arguments: [String?] = BucketArrays(levels.map(\.bucket)).parameters + parameters + more
         let hasSeating = try await store.read("SELECT to_regclass('reservation_seat')", [])[0, 0] != nil
         let locations = SeatQueries.writing(locationsOf: levels)
         guard hasSeating || (locations == nil && terms.allSatisfy { $0.window == SaleWindow() }) else {
@@ -68,41 +69,40 @@ struct InventoryQueries {
         }
         let further = hasSeating && !dryRun ? [Self.writing(windowsOf: terms), locations].compactMap(\.self) : []
         let isConditional = terms.contains { $0.condition != nil }
-        let results = try await store.mappingErrors { () async throws(DatabaseError) -> Result<[Rows], StoreError> in
+        return try await store.mappingErrors { () async throws(DatabaseError) -> Result<Rows, StoreError> in
             guard !further.isEmpty || isConditional else {
+                let statements: [Statement] = [setTimeout, Statement(sql, arguments, deferringColumns: columns)]
                 return .success(
-                    try await store.client.run(statements, mayCommit: !dryRun, timeout: timeout + .seconds(5)))
+                    try await store.client.run(statements, mayCommit: !dryRun, timeout: timeout + .seconds(5))[1])
             }
             return try await store.client.withTransaction(timeout: timeout + .seconds(5)) {
-                (transaction) async throws(DatabaseError) -> Result<[Rows], StoreError> in
+                (transaction) async throws(DatabaseError) -> Result<Rows, StoreError> in
+                _ = try await transaction.run([setTimeout, Statement(Self.lockStock, ["\(isConditional && !dryRun)"])])
                 if isConditional {
-                    let reads = Self.reading(conditionsOf: terms, isLocking: !dryRun, hasSeating: hasSeating)
-                    let stored = try await transaction.run([statements[0]] + reads)
-                    if let error = Self.failedCondition(of: terms, levels, in: stored.dropFirst(2)) {
-                        return .failure(error)
-                    }
+                    let stored = try await Self.read(conditionsOf: terms, hasSeating: hasSeating, in: transaction)
+                    if let error = Self.failedCondition(of: terms, levels, in: stored[...]) { return .failure(error) }
                 }
-                let results = try await transaction.run(statements)
-                if let rows = results.last, !further.isEmpty, Self.wasApplied(levels, rows) {
-                    _ = try await transaction.run(further)
-                }
-                return .success(results)
+                let rows: Rows = try await transaction.fetch(sql, arguments, pageSize: 1_000)
+                if !further.isEmpty, Self.wasApplied(levels, rows) { _ = try await transaction.run(further) }
+                return .success(rows)
             }
         }.get()
-        guard let rows = results.last else { throw .unexpectedResult }
-        return rows
     }
 
-    /// Takes the lock under which `set_stock` writes. Then reads the terms, and the seats of each condition that includes them.
-    private static func reading(conditionsOf terms: [ItemTerms], isLocking: Bool, hasSeating: Bool) -> [Statement] {
-        let lock =
-            "SELECT pg_advisory_xact_lock(hashtextextended(current_schema() || ':stock', 5093)) WHERE $1::boolean"
-        let halls = terms.filter { hasSeating && $0.condition?.includesSeats == true }
-        return [
-            Statement(lock, ["\(isLocking)"]),
-            Statement(
-                "\(itemStates(hasWindows: hasSeating)) WHERE item = ANY ($1)", [Statement.array(terms.map(\.item))]),
-        ] + halls.map { Statement(SeatQueries.seats, [$0.item]) }
+    /// Takes the lock under which `set_stock` writes.
+    private static let lockStock: String =
+        "SELECT pg_advisory_xact_lock(hashtextextended(current_schema() || ':stock', 5093)) WHERE $1::boolean"
+
+    /// Reads the terms, and the seats of each condition that includes them.
+    private static func read(conditionsOf terms: [ItemTerms], hasSeating: Bool, in transaction: Transaction)
+        async throws(DatabaseError) -> [Rows]
+    {
+        let sql: String = "\(itemStates(hasWindows: hasSeating)) WHERE item = ANY ($1)"
+        var results: [Rows] = [try await transaction.fetch(sql, [Statement.array(terms.map(\.item))], pageSize: 25)]
+        for hall in terms where hasSeating && hall.condition?.includesSeats == true {
+            results.append(try await transaction.fetch(SeatQueries.seats, [hall.item], pageSize: 250))
+        }
+        return results
     }
 
     private static func failedCondition(of terms: [ItemTerms], _ levels: [StockLevel], in results: ArraySlice<Rows>)

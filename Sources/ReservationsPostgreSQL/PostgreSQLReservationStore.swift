@@ -313,9 +313,12 @@ public final class PostgreSQLReservationStore: ReservationStore, Service {
     /// Runs one statement that writes, as a transaction of its own.
     ///
     /// - Parameter isUrgent: whether the call has priority for a connection. Use it when a hold could expire meanwhile.
-    func write(_ sql: String, _ parameters: [String?], isUrgent: Bool = false) async throws(StoreError) -> Rows {
+    func write(_ sql: String, _ parameters: [String?], isUrgent: Bool = false, deferringColumns: Int? = nil)
+        async throws(StoreError) -> Rows
+    {
         try await mappingErrors { () async throws(DatabaseError) in
-            try await RowWaiter(client: client).write(sql, parameters, isUrgent: isUrgent)
+            try await RowWaiter(client: client).write(
+                Statement(sql, parameters, deferringColumns: deferringColumns), isUrgent: isUrgent)
         }
     }
 

@@ -15,7 +15,7 @@ extension PostgreSQLReservationStore {
             let rows: Rows
             do throws(DatabaseError) {
                 rows = try await RowWaiter(client: client).write(
-                    Self.claimStatement, Self.parameters(of: claim, rule, locksFirst: locksFirst),
+                    Statement(Self.claimStatement, Self.parameters(of: claim, rule, locksFirst: locksFirst)),
                     lockTimeout: rule.lockTimeout)
             } catch {
                 // The next try locks the rows first, so it cannot fail for this reason.
@@ -37,7 +37,7 @@ extension PostgreSQLReservationStore {
 
     /// Checks the stock for all claims in one query that locks nothing. See `ReservationStore.shortages(for:)`.
     public func shortages(for claims: [Claim]) async throws(StoreError) -> [[Shortage]] {
-        try await batches.shortages(for: claims)
+        try await batches.preview(claims).map(\.shortages)
     }
 
     /// Returns whether the table of requests has a row for this caller and key. See `ReservationStore.hasRequest(_:)`.
@@ -81,6 +81,10 @@ extension PostgreSQLReservationStore: BatchingStore {
     package var maximumBatchSize: Int { batches.areAvailable ? 256 : 1 }
     package var concurrentBatches: Int { batches.canSkipRows ? client.configuration.limits.rowWaits : 0 }
     package var canTakeTurns: Bool { batches.canTakeTurns }
+
+    package func preview(_ claims: [Claim]) async throws(StoreError) -> [ClaimPreview] {
+        try await batches.preview(claims)
+    }
 
     package func attempt(onlyMember claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimAnswer? {
         try await batches.claim([claim], by: rule, mode: .wait)[0]

@@ -53,7 +53,7 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
                 Statement.array(requests.map(\.operation)), Statement.array(requests.map(\.fingerprint)),
                 Statement.array(bodies), Statement.array(claims.map { Optional($0.asker) }), "\(limits.waiting)",
                 "\(limits.perCaller)",
-            ])
+            ], deferringColumns: claims.count > 1 ? 4 : nil)
         guard rows.count == claims.count else { throw .unexpectedResult }
         var outcomes: [IntakeOutcome] = []
         for row in 0..<rows.count { outcomes.append(try Self.intake(rows[row])) }
@@ -119,7 +119,7 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
                 Statement.array(requests.map(\.caller)), Statement.array(requests.map(\.key)),
                 Statement.array(batch.turns.map(\.number)),
                 Statement.array(batch.turns.map { Self.word($0.treatment) }), batch.isFinal ? "t" : "f",
-            ])
+            ], deferringColumns: requests.count > 1 ? 8 : nil)
         switch rows[0, 0] {
         case "decided": return .decided(served: try Answers.number(rows[0, 1]), try Self.verdicts(rows, of: requests))
         case "overdue": return .overdue(try Answers.buckets(rows[0, 2]))

@@ -40,7 +40,8 @@ extension PostgreSQLReservationStore {
     /// See `ReservationStore.expire(_:limit:)`.
     public func expire(_ buckets: [Bucket]?, limit: Int) async throws(StoreError) -> [Reservation] {
         let arrays = buckets.map { BucketArrays($0).parameters } ?? [nil, nil, nil, nil]
-        let rows = try await write("SELECT expire($1, $2, $3, $4, $5)", arrays + [Answers.limit(limit)])
+        let rows = try await write(
+            "SELECT expire($1, $2, $3, $4, $5)", arrays + [Answers.limit(limit)], deferringColumns: 1)
         var ended: [Reservation] = []
         for row in 0..<rows.count { ended.append(try Answers.reservation(rows[row, 0])) }
         return ended

@@ -55,6 +55,8 @@ struct BatchProgress {
         case .failed(let error):
             // Report the first error.
             if self.error == nil { self.error = error }
+            // The write has taken effect, and its ``DeferredAnswer`` is lost.
+            if results.contains(where: \.isCommit) { self.error?.effectIsUnknown = true }
             hasAnswer = true
             return .proceed
         case .skipped:

@@ -78,6 +78,7 @@ enum LibPQ {
         case PGRES_COMMAND_OK, PGRES_EMPTY_QUERY:
             var rows = Rows(columnCount: 0, values: [], affected: affected(result))
             rows.isRollback = text(PQcmdStatus(result)) == "ROLLBACK"
+            rows.isCommit = text(PQcmdStatus(result)) == "COMMIT"
             return .rows(rows)
         case PGRES_PIPELINE_SYNC: return .synchronized
         case PGRES_PIPELINE_ABORTED: return .skipped

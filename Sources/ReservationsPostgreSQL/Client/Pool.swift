@@ -108,10 +108,14 @@ final class Pool {
                     let value = ClientConfiguration.milliseconds(limit)
                     statements.insert(Statement("SELECT set_config('lock_timeout', $1, true)", [value]), at: 0)
                 }
+                let index: Int = statements.firstIndex { $0.deferredAnswer != nil } ?? 0
+                let deferred: DeferredAnswer? = statements.dropFirst(index).first?.deferredAnswer
+                if deferred != nil { statements += DeferredAnswer.commitAndRead }
                 // The batch's timeout begins when it can run.
                 let batch = Batch(statements: statements, mayCommit: mayCommit, deadline: reactor.now + timeout) {
+                    result in
                     self.release(id)
-                    completion($0)
+                    completion(result.map { deferred?.restore(at: index, in: $0) ?? $0 })
                 }
                 run(batch, on: id, call)
             }

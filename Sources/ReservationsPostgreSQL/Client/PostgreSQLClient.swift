@@ -239,6 +239,20 @@ package struct Transaction: Sendable {
         try await client.run(statements, on: connection, mayCommit: false, timeout: timeout)
     }
 
+    /// Fetches a query's rows in pages that fit into a socket's buffer. If this process freezes, the server is then idle
+    /// and ends the transaction after its timeout. No timeout applies while it is blocked in sending.
+    func fetch(_ sql: String, _ parameters: [String?], pageSize: Int) async throws(DatabaseError) -> Rows {
+        let next: Statement = Statement("FETCH \(pageSize) FROM pages", isPrepared: false)
+        var page: Rows = try await run([Statement("DECLARE pages NO SCROLL CURSOR FOR " + sql, parameters), next])[1]
+        var values: [String?] = page.values
+        while page.count == pageSize {
+            page = try await run([next])[0]
+            values += page.values
+        }
+        _ = try await run("CLOSE pages")
+        return Rows(columnCount: page.columnCount, values: values, affected: 0)
+    }
+
     /// A connection that breaks from here on leaves the effect unknown.
     fileprivate func commit() async throws(DatabaseError) {
         let results = try await client.run([Statement("COMMIT")], on: connection, mayCommit: true, timeout: timeout)

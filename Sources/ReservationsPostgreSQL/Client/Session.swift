@@ -266,7 +266,7 @@ final class Session: ReadinessHandler {
         guard let done = cancellation, done.isSent, let (batch, result) = done.outcome else { return }
         cancellation = nil
         setTimer(at: nil)
-        if case .failure(let error) = result, error.sqlState == "57014" {
+        if case .failure(let error) = result, error.sqlState == "57014", !error.effectIsUnknown {
             batch.completion(.failure(done.error))
         } else {
             batch.completion(result)

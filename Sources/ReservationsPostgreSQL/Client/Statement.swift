@@ -8,6 +8,7 @@ package struct Statement: Sendable {
     package let isPrepared: Bool
     /// Whether the statement cannot share a transaction, not even with the settings that are applied behind a pooler.
     private(set) var isStandalone = false
+    private(set) var deferredAnswer: DeferredAnswer?
 
     package init(_ sql: String, _ parameters: [String?] = [], isPrepared: Bool = true) {
         self.sql = sql
@@ -18,6 +19,13 @@ package struct Statement: Sendable {
     init(standalone sql: String) {
         self.init(sql, isPrepared: false)
         isStandalone = true
+    }
+
+    /// A write whose answer, which has so many columns, may be large. With `nil`, this is an ordinary statement.
+    init(_ sql: String, _ parameters: [String?], deferringColumns columns: Int?) {
+        let answer: DeferredAnswer? = columns.map(DeferredAnswer.init)
+        self.init(answer?.saving(sql) ?? sql, parameters)
+        deferredAnswer = answer
     }
 
     /// Whether a parameter contains a zero byte, at which libpq would truncate it.
@@ -67,6 +75,7 @@ package struct Rows: Sendable, Hashable {
     package let affected: Int
     /// Whether the statement rolled back a transaction, which `COMMIT` also does after an error.
     package var isRollback = false
+    var isCommit: Bool = false
 
     package init(columnCount: Int, values: [String?], affected: Int) {
         self.columnCount = columnCount

@@ -30,5 +30,6 @@ public struct Accounts: Sendable {
 
 public func save(fence: Int64) async throws {}
 public func currentPassword() async throws -> String { fatalError() }
+public func isRefunded(_ payment: String, for hold: ReservationID) async throws -> Bool { fatalError() }
 public func show(_ values: Any?...) {}
 public func runNightlyJob(locks: RedisLocks, save: @Sendable () async -> Void) async throws {}

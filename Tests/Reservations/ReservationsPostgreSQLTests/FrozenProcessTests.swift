@@ -105,12 +105,12 @@ struct FrozenProcessTests {
 
     @Test("Under `locked`, a repetition does not wait for the locks of a frozen process")
     func repetitions() async throws {
-        try await withRig(.locked, TroubleChecks.repetitionsTakeNoLock)
+        await #expect(throws: Never.self) { try await withRig(.locked, TroubleChecks.repetitionsTakeNoLock) }
     }
 
     @Test("A sale that a frozen process makes after its payment was refunded can be found and returned")
     func refundedPayment() async throws {
-        try await withRig(.atomic, TroubleChecks.refundedPaymentIsNoticed)
+        await #expect(throws: Never.self) { try await withRig(.atomic, TroubleChecks.refundedPaymentIsNoticed) }
     }
 
     private func freeze(_ reactor: Reactor, until thaw: DispatchSemaphore) async {

@@ -53,7 +53,9 @@ struct RepetitionTests {
 
     @Test("Under `locked`, a repetition does not wait for the locks of a frozen process")
     func repetitions() async throws {
-        try await withRig(MemoryHarness(), .locked, TroubleChecks.repetitionsTakeNoLock)
+        await #expect(throws: Never.self) {
+            try await withRig(MemoryHarness(), .locked, TroubleChecks.repetitionsTakeNoLock)
+        }
     }
 
     private struct Wrapper: ReservationStrategy {

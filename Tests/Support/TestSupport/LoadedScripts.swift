@@ -8,8 +8,8 @@ struct LoadedScripts {
     private static let known = Mutex<[String: RedisScript]>([:])
 
     private var scripts: [RedisScript] = []
-    /// The places of TURN, which counts as the first script: it is the ACQUIRE of a waiter.
-    private var turns: Set<Int> = []
+    /// The places of ACQUIRE_WAITING, which counts as the first script: it is the ACQUIRE of a waiter.
+    private var waiting: Set<Int> = []
 
     var count: Int { scripts.count }
 
@@ -20,7 +20,7 @@ struct LoadedScripts {
             known[source] = script
             return script
         }
-        if source.utf8.firstRange(of: "\n-- TURN:".utf8) != nil { turns.insert(scripts.count) }
+        if source.utf8.firstRange(of: "\n-- ACQUIRE_WAITING:".utf8) != nil { waiting.insert(scripts.count) }
         scripts.append(script)
         return script
     }
@@ -34,6 +34,6 @@ struct LoadedScripts {
             case "EVALSHA": scripts.firstIndex { $0.sha1 == command[1] }
             default: nil
             }
-        return index.map { turns.contains($0) ? 0 : $0 }
+        return index.map { waiting.contains($0) ? 0 : $0 }
     }
 }

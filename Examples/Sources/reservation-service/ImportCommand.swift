@@ -71,6 +71,13 @@ struct ImportCommand: AsyncParsableCommand {
 
     @Option(
         help: ArgumentHelp(
+            "The file's decimal mark. 3.000 means three with point, and three thousand with comma.",
+            valueName: "point|comma"),
+        transform: Self.mark)
+    var decimalMark: Character?
+
+    @Option(
+        help: ArgumentHelp(
             "The time zone, such as Europe/Berlin, for times in opens and closes that have no offset.",
             valueName: "zone"),
         transform: Self.zone)
@@ -117,6 +124,14 @@ struct ImportCommand: AsyncParsableCommand {
         Dictionary(columns.map { ($0.column, $0.title) }) { first, _ in first }
     }
 
+    @Sendable private static func mark(_ argument: String) throws -> Character {
+        switch argument.lowercased() {
+        case "point", "dot", "period", ".": "."
+        case "comma", ",": ","
+        default: throw ValidationError("Write point or comma.")
+        }
+    }
+
     @Sendable private static func zone(_ argument: String) throws -> any TimeZoneRules {
         let builtIn = TimeZone(argument: argument)
         if let zone = SystemTimeZone(builtIn?.identifier ?? argument) { return zone }
@@ -139,7 +154,7 @@ struct ImportCommand: AsyncParsableCommand {
             let stock = try StockFile(
                 bytes(), encoding: encoding, dateOrder: dateOrder, timeZone: timeZone, columns: titles,
                 item: item?.trimmingCharacters(in: .whitespaces).precomposedStringWithCanonicalMapping,
-                skipsUntracked: skipUntracked, asWritten: asWritten, progress: tell)
+                skipsUntracked: skipUntracked, asWritten: asWritten, decimalMark: decimalMark, progress: tell)
             for note in stock.notes { tell(note) }
             Console.print(try await apply(stock).joined(separator: "\n"))
         } catch let refusal as ImportRefusal {

@@ -64,6 +64,30 @@ struct StockFileTests {
     }
 
     @Test(
+        "A cell or the option says whether three digits are decimals, and a note says how they were read",
+        arguments: [
+            (",", "2.000 12.000 0.000", nil, [2, 12, 0]), (";", "2.000 0.000", nil, [2, 0]),
+            (";", "2,000 1200,000", nil, [2, 1_200]), (",", "2.000 5.00", nil, [2, 5]),
+            (",", "3.000 3", nil, [3_000, 3]),
+            (",", "3.000 3", ".", [3, 3]), (",", "3.000", ",", [3_000]), (";", "3,000 3.000", ".", [3_000, 3]),
+        ] as [(String, String, Character?, [Int])])
+    func decimals(separator: String, cells: String, mark: Character?, numbers: [Int]) throws {
+        let rows = zip("abc", cells.split(separator: " ")).map { "\n\($0)\(separator)\($1)" }
+        let file = try StockFile(Array("item\(separator)capacity\(rows.joined())".utf8), decimalMark: mark)
+        #expect(file.levels.map(\.capacity) == numbers)
+        let isTrue = { (note: String) in
+            numbers.contains { note.contains("as \($0). If that is wrong, pass --decimal-mark") }
+        }
+        #expect(file.notes.map(isTrue) == (mark == nil ? [true] : []))
+    }
+
+    @Test("An ambiguous number is refused with the option as its remedy, and without a note on how it was read")
+    func ambiguousNumber() throws {
+        let file = try read("item,capacity\na,3.000")
+        #expect(file.notes.isEmpty && file.refusal.lines[0].contains("--decimal-mark"))
+    }
+
+    @Test(
         "A date has many spellings",
         arguments: [
             "2031. 4. 25.", "2031년 4월 25일 (금)", "25/04/2031", "4/25/2031", "25.04.2031", "25-Apr-2031", "20310425",
@@ -87,8 +111,7 @@ struct StockFileTests {
         ("PK\u{3}\u{4}", "this is a workbook (.xlsx"),
         ("shirt,5", "none of the first 100 rows is a header"),
         ("item,seat\n", "row 1: there are no rows"),
-        ("item,seat,limt\na,1,2", "row 1: the column \"limt\" is unknown: pass --column limit=limt if"),
-        ("item,date,capacity\na,2031-03-04,2", "row 1: the column \"date\" is unknown: pass --column night=date if"),
+        ("item,capacity,limt\na,9,2", "row 1: the column \"limt\" is unknown: pass --column limit=limt if"),
         ("item,seat,Seat\na,1,2", "row 1, column seat: the header has this column more than once"),
         ("item,name\na,b", "row 1: the column \"capacity\" or \"on_hand\" is missing"),
         ("item,seat\na,\"1\na,2\n", "row 2: a quote (\") is not closed"),

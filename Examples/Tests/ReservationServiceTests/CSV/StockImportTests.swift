@@ -59,7 +59,7 @@ struct StockImportTests {
         try await shop.buy(3, of: "shirt")
         for item in ["cap", "hat", "bag"] { try await shop.buy(3, of: item, confirms: false) }
         let causes = try await shop.causes(
-            "item,capacity,on_hand,limt\n12\" lp,1\nGala,x\nshirt,2,,4\ncap,2\nhat,2\nbag,,2\n7\" lp,1")
+            "item,capacity,on_hand,limt\n12\" lp,1\nGala,x\nshirt,2\ncap,2,,1\nhat,2\nbag,,2\n7\" lp,1")
         #expect(causes.map { String($0.prefix(5)) } == [1, 2, 3, 3, 4, 5, 6, 7, 8].map { "row \($0)" }, "\(causes)")
     }
 

@@ -84,8 +84,6 @@ struct StocktakeTests {
         "Mapping some columns does not let others that matter be ignored",
         arguments: [
             ("sku,seat,qty\ng,1A,0", "capacity=qty"), ("sku,capacity,Max tickets\ng,5,2", "limit=Max tickets"),
-            ("sku,capacity,Check-in date\ng,5,2031-03-04", "night=Check-in date"),
-            ("sku,capacity,Seat number (row)\ng,1,4", "seat=Seat number"),
             (
                 "sku,On hand (current),Committed (not editable),Available (not editable)\ng,8,3,5",
                 "on_hand=Available (not"
@@ -107,7 +105,7 @@ struct StocktakeTests {
         #expect(
             try await shop.causes("sku,qty\ncap,1", columns: [.item: "sku", .onHand: "qt"])[0].contains(
                 "no column has the title \"qt\""))
-        let limited = "sku,qty,Max per customer\ncap,1,2"
+        let limited = "sku,qty,Max per customer\ncap,9,2"
         #expect(
             try await shop.causes(limited, columns: [.item: "sku", .capacity: "qty"])[0].contains(
                 "--column limit= to ignore"))

@@ -5,23 +5,25 @@ import Testing
 @Suite("Files that would sell wrongly if the import guessed")
 struct WrongSaleTests {
     @Test(
-        "A near miss of a title is refused until it is mapped or ignored",
+        "A near miss of a title whose cells would change the sale is refused until it is mapped or ignored",
         arguments: [
             ("opensAt", StockColumn.opens), ("OPENSAT", .opens), ("open", .opens), ("opnes", .opens),
             ("Opening time", .opens),
             ("Sale starts", .opens), ("on_sale_date", .opens), ("closesAt", .closes), ("close", .closes),
             ("clsoes", .closes),
-            ("saleEnd", .closes), ("On sale until", .closes), ("limitPerBuyer", .limit), ("postion", .position),
-            ("Seat position", .position), ("rnak", .rank), ("Section no.", .section), ("Row order", .rowOrder),
+            ("saleEnd", .closes), ("On sale until", .closes), ("limitPerBuyer", .limit),
             ("salestart", .opens), ("Sale start (KST)", .opens), ("max_sale_qty", .limit), ("Start of sale", .opens),
             ("SALEENDDATE", .closes), ("maxTickets", .limit), ("maxtickets", .limit), ("Max. per household", .limit),
         ])
     func nearMiss(title: String, column: StockColumn) async throws {
         let shop = try await TestShop()
-        let file = "item,row,seat,\(title)\ng,A,1,\([.opens, .closes].contains(column) ? "2031-03-04T10:00Z" : "2")"
+        let cell = [.opens, .closes].contains(column) ? "2091-03-04T10:00Z" : "1"
+        let file = "item,row,seat,\(title)\ng,A,1,\(cell)\ng,A,2,\(cell)"
         let causes = try await shop.causes(file)
         #expect(causes.count == 1 && causes[0].contains("--column \(column)= to ignore"), "\(causes)")
         try await shop.load(file, columns: [column: title])
+        // The store now does what the cells ask for.
+        try await shop.load(file)
         try await TestShop().load(file, columns: [column: ""])
     }
 
@@ -34,9 +36,22 @@ struct WrongSaleTests {
             ("Opening Stock", "120.00"), ("Closing Balance", "45000"), ("Open PO", "4500012345"), ("Ovens", "2"),
             ("Open Sales", "45000.00"), ("maxPercent", "20"), ("SetCode", "M21"), ("Opening", "45000"),
             ("Age limit", "18"), ("Max", "n/a"), ("Day", "Monday"), ("productName", "Cap"),
+            ("max_cart_qty", "0.0000"), ("max_cart_qty", "10000.0000"), ("Max per order", "50"), ("Max qty", "20"),
+            ("Max persons", "2"), ("maxPerBox", "12"), ("Sale start", "2020-03-04"), ("Date", "2091-03-04"),
+            ("On hand", "50"),
+            ("Sale price,Sale end", "5,2091-03-04"),
         ])
     func otherMeaning(title: String, cell: String) async throws {
-        #expect(try await TestShop().load("item,capacity,\(title)\ncap,1,\(cell)").last?.hasPrefix("Imported") == true)
+        #expect(try await TestShop().load("item,capacity,\(title)\ncap,50,\(cell)").last?.hasPrefix("Imported") == true)
+    }
+
+    @Test(
+        "A title that only resembles a missing column gets a warning",
+        arguments: ["postion", "Seat position", "rnak", "Section no.", "Row order", "limt"])
+    func resemblance(title: String) async throws {
+        let file = "item,row,seat,\(title)\ng,A,1,10\ng,A,2,20"
+        #expect(try StockFile(Array(file.utf8)).notes.last?.hasPrefix("Warning: the column \"\(title)\"") == true)
+        try await TestShop().load(file)
     }
 
     private func hall(_ rows: [[Int]], hasPositions: Bool = false) -> String {
@@ -64,9 +79,7 @@ struct WrongSaleTests {
         "Other files of these kinds are refused, too",
         arguments: [
             ("item,seat\ng,A3\ng,A1\ng,A2\ng,A4", "odd and even"),
-            ("item,capacity,openAt\ng,1,47911.42", "--column opens="),
             ("item,row,seat,row_order\ng,A,1,9\ng,A,2,0", "different values"),
-            ("item,capacity,stayDate\ng,1,2031-03-04", "--column night=stayDate"),
             ("item,capacity,on hand\ng,9,\nh,9,4", "--column on_hand= to ignore"),
             ("item,Section,Row,Seat ID,Seat No\ng,Stalls,A,x,1", "--column 'seat=Seat No'"),
             ("item,section,row,seat,seat_id\ng,Stalls,A,1,x\ng,,A,2,y", "merged cells"),
@@ -188,5 +201,16 @@ struct WrongSaleTests {
         let causes = try await shop.causes(file + "g,A2,\(taken)")
         #expect(causes.count == 1 && causes[0].contains("--column capacity= to ignore"), "\(causes)")
         try await shop.load(file + "g,A2,\(taken)", columns: [.capacity: ""])
+        #expect(try await shop.causes(file + "g,A2,\(taken)") == causes)
+        let hold = try await shop.service.reserve([Line(.seat("g", "A2"))], for: "ann", key: "click")
+        _ = try await shop.service.confirm(hold.id, for: "ann")
+        try await shop.load(file + "g,A2,\(taken)")
+    }
+
+    @Test(
+        "Seats whose names contain the word total are imported",
+        arguments: ["Total Lounge,,7\nTotal Lounge,,8", "Total,A,1", ",,Total Access 4"])
+    func namedTotal(rows: String) async throws {
+        #expect(try await TestShop().load("section,row,seat\n\(rows)", item: "g").last?.hasPrefix("Imported") == true)
     }
 }

@@ -1,64 +1,57 @@
+import Foundation
 import Reservations
 
-/// Finds ignored columns that were meant to decide what is sold, or when: `opensAt`, `limt`, `on hand`.
-///
-/// A column is refused if its title names one of ours and its cells fit. If the title only mentions ours, it gets a warning.
+/// An ignored column whose title suggests one that the file lacks: `opensAt`, `limt`, `on hand`.
 struct NearMiss {
-    let table: StockTable
-    private var header: StockHeader { table.header }
+    /// Shops write such a number for "no limit".
+    private static let unlimited: Int = 999
 
-    /// Returns the warnings.
-    func check(refusal: inout ImportRefusal) -> [String] {
-        var warnings: [String] = []
-        for column in missingColumns {
-            let found: [Title] = header.unread.filter { position, title in
-                (title.names(column) || title.mentions(column)) && fits(position, title, as: column)
-            }.map(\.title)
-            // A wrong name sells nothing wrongly, and whoever has mapped the capacity has chosen among the counts.
-            let matters: Bool = column != .name && !(column == .onHand && header.isMapped(.capacity))
-            if matters, let title = found.first(where: { $0.names(column) }) {
-                refusal.add(row: table.headerRow, StockHeader.unknown(title.text, resembling: column))
-            } else if let title = found.first {
-                warnings.append("Warning: \(StockHeader.unknown(title.text, resembling: column)).")
-            }
+    let sentence: String
+    private let column: StockColumn
+    /// By row, the cell's number, or the seconds until its day begins.
+    private var values: [Int: Int] = [:]
+
+    static func all(in table: StockTable, decimalMark: Character?) -> [NearMiss] {
+        let header: StockHeader = table.header
+        var columns: [StockColumn] = [.name, .seat, .limit, .strategy, .opens, .closes]
+        if header.has(.section) || header.has(.row) { columns += StockColumn.layoutColumns }
+        if header.has(.capacity) { columns += header.mapping[.capacity] == nil ? [.night, .onHand] : [.night] }
+        return columns.filter(header.lacks).flatMap { column in
+            header.unread.filter { $1.names(column) }.compactMap { NearMiss(column, $1, at: $0, table, decimalMark) }
         }
-        return warnings
     }
 
-    private var missingColumns: [StockColumn] {
-        // Without a layout, seats are sold by their labels.
-        let layout: [StockColumn] =
-            header.has(.section) || header.has(.row) ? [.section, .row, .position, .rank, .rowOrder] : []
-        return ([.name, .seat, .night, .onHand, .limit, .strategy, .opens, .closes] + layout).filter(header.lacks)
+    /// Fails if the column needs numbers or times, and no cell has a digit.
+    private init?(_ column: StockColumn, _ title: Title, at position: Int, _ table: StockTable, _ mark: Character?) {
+        self.column = column
+        sentence =
+            "the column \(CellText.quoted(title.text)) is unknown: pass \(StockHeader.option(column, title.text)) if it "
+            + "\(column.meaning), or \(StockHeader.option(column, "")) to ignore it"
+        let isTime: Bool = [.opens, .closes, .night].contains(column)
+        guard isTime || column == .limit || column == .onHand else { return }
+        let cells: Set<String> = Set(table.rows.map { $0[position] }).filter { $0.contains(where: \.isNumber) }
+        let numbers: NumberReader = NumberReader(column: cells, separator: table.separator, decimalMark: mark)
+        let read: [String: Int] = cells.reduce(into: [:]) { read, cell in
+            read[cell] = isTime ? TimeReader.secondsUntilDay(cell) : try? numbers.read(cell, in: -1...Int.max)
+        }
+        guard !cells.isEmpty else { return nil }
+        // Beside a sale price, the start of a sale is that of a discount.
+        let isDiscount: Bool = isTime && table.header.titles.contains { $0.starts(with: #/(?i)sale.?price/#) }
+        guard read.count * 2 >= cells.count, !isDiscount, !title.isAmbiguous else { return }
+        for row in table.rows { values[row.number] = read[row[position]] }
     }
 
-    private func fits(_ position: Int, _ title: Title, as column: StockColumn) -> Bool {
-        var rows: [StockTable.Row] = table.rows.filter { !$0[position].isEmpty }
-        // A date beside a seat is that of the show.
-        if column == .night || column == .onHand { rows.removeAll { !table[$0, .seat].isEmpty } }
-        let cells: Set<String> = Set(rows.map { $0[position] })
+    /// Whether the cells restrict the item's sale, and the store would not.
+    func sellsWrongly(_ update: ItemUpdate) -> Bool {
+        let values: Set<Int> = Set(update.item.rows.compactMap { self.values[$0.number] })
         switch column {
-        case .opens, .closes, .night:
-            // Spreadsheets and programs also write times as serial numbers.
-            return most(of: cells) {
-                TimeReader.isTime($0) || title.namesTime && $0.prefix(while: \.isNumber).count > 4
-            }
-        case .limit: return most(of: cells.subtracting(["0", "-1"]), are: Self.isWholeNumber)
-        case .onHand, .position, .rank, .rowOrder: return most(of: cells, are: Self.isWholeNumber)
-        case .strategy: return cells.contains { StrategyName(rawValue: CellText.likeness($0)) != nil }
-        case .seat: return !rows.isEmpty && rows.allSatisfy { Int(table[$0, .capacity] + table[$0, .onHand]) ?? 1 <= 1 }
-        default: return !cells.isEmpty
+        case .limit:
+            let lowest: Int = values.filter { $0 > 0 }.min() ?? .max
+            return lowest < update.terms.limitPerBuyer ?? Self.unlimited && lowest < update.unsoldUnits
+        case .opens: return update.terms[column] == nil && values.contains { $0 > 0 }
+        case .closes: return update.terms[column] == nil && !values.isEmpty
+        case .onHand: return update.item.kind == .counted && values.contains { $0 >= 0 && $0 < update.unsoldUnits }
+        default: return false
         }
-    }
-
-    /// Judges a sample of the cells that have a digit. It does not depend on the order of the rows.
-    private func most(of cells: Set<String>, are fitting: (String) -> Bool) -> Bool {
-        let sorted: [String] = cells.filter { $0.contains(where: \.isNumber) }.sorted()
-        let sample: [String] = stride(from: 0, to: sorted.count, by: sorted.count / 20 + 1).map { sorted[$0] }
-        return !sample.isEmpty && sample.count(where: fitting) * 2 >= sample.count
-    }
-
-    private static func isWholeNumber(_ cell: String) -> Bool {
-        NumberReader.readings(of: cell).values.contains { Int(exactly: $0) != nil }
     }
 }

@@ -4,28 +4,27 @@ enum RowDoubts {
     private static let placeholders: Set<String> = ["-", "–", "—", "n/a", "null", "none", "nan", "\\n"]
 
     /// Returns the reasons, under the column `item` or `seat`.
-    static func find(in row: StockTable.Row, of table: StockTable) -> [StockColumn: String] {
+    static func find(in row: StockTable.Row, of table: StockTable, sections: Set<String>) -> [StockColumn: String] {
         var doubts: [StockColumn: String] = [:]
         let item: String = table[row, .item]
         if table[row, .name].isEmpty, isTotal(item) {
             doubts[.item] =
                 CellFlaw(item, "looks like a row of totals: remove it, or give it a name if it is an item").sentence
         }
-        doubts[.seat] = flawOfSeat(in: row, of: table)?.sentence
+        doubts[.seat] = flawOfSeat(in: row, of: table, sections: sections)?.sentence
         return doubts
     }
 
-    private static func flawOfSeat(in row: StockTable.Row, of table: StockTable) -> CellFlaw? {
+    private static func flawOfSeat(in row: StockTable.Row, of table: StockTable, sections: Set<String>) -> CellFlaw? {
         let seat: String = table[row, .seat]
         // Only a real seat has a position.
         guard !seat.isEmpty, table[row, .position].isEmpty else { return nil }
         if placeholders.contains(seat.lowercased()) {
             return CellFlaw(seat, "is not a seat label: leave the cell empty")
         }
-        var places: [String] = [seat, table[row, .row]]
-        // A section with rows may have the word in its name.
-        if table[row, .row].isEmpty || isTotal(table[row, .section]) { places.append(table[row, .section]) }
-        if let total = places.first(where: namesTotal) {
+        // A section with lettered rows is real, whatever its name.
+        let section: String = table[row, .row].contains(where: \.isLetter) ? "" : table[row, .section]
+        if let total = [seat, table[row, .row], section].first(where: { isTotal($0, of: sections) }) {
             return CellFlaw(total, "looks like a row of totals: remove it")
         }
         let unitsPosition: Int = table.header.positions[.capacity] ?? table.header.positions[.onHand] ?? 0
@@ -41,9 +40,9 @@ enum RowDoubts {
         return totals.contains(text) || text == "sum" || text == "grand total"
     }
 
-    /// Also `Stalls total` and `Total seats`.
-    private static func namesTotal(_ cell: String) -> Bool {
-        guard cell.utf8.count > 2 else { return false }
-        return cell.lowercased().split { !$0.isLetter }.contains(where: totals.contains) || isTotal(cell)
+    /// Also `Stalls total` and `Total seats`, but not `Total Lounge`.
+    private static func isTotal(_ cell: String, of sections: Set<String>) -> Bool {
+        let rest: String = cell.split(separator: " ").filter { !isTotal(String($0)) }.joined(separator: " ")
+        return isTotal(cell) || rest.count + 2 < cell.count && (sections.contains(rest) || rest.lowercased() == "seats")
     }
 }

@@ -37,11 +37,7 @@ struct SeatMatcher {
         let isUnique = words.map { counts[$0] == 1 }
         var labelled = label(rows, isUnique: isUnique, isWholeHall: true)
         if !unlisted(by: labelled).isEmpty { labelled = label(rows, isUnique: isUnique, isWholeHall: false) }
-        if !allowsSimilar {
-            checkNewSeats(
-                in: labelled, areCellsUnique: counts.count == rows.count,
-                refusal: &refusal)
-        }
+        if !allowsSimilar { checkNewSeats(in: labelled, areCellsUnique: !isUnique.contains(false), refusal: &refusal) }
         return labelled
     }
 

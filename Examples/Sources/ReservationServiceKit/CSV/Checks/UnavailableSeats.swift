@@ -10,48 +10,43 @@ struct UnavailableSeats {
         "unavailable", "not available", "not for sale", "판매완료", "판매됨", "예매완료", "예약됨", "매진",
     ]
 
-    let table: StockTable
+    /// A hold in the store explains a taken seat, unless the file calls it sold.
+    typealias Cause = (sentence: String, isSale: Bool)
+    /// The rows that mark their seat as taken.
+    private(set) var causes: [Int: Cause] = [:]
+    private(set) var warnings: [String] = []
 
-    /// Returns the warnings.
-    func check(refusal: inout ImportRefusal) -> [String] {
+    init(_ table: StockTable) {
         let header: StockHeader = table.header
-        guard header.has(.seat), header.has(.capacity) || header.lacks(.capacity) else { return [] }
-        var warnings: [String] = []
+        guard header.has(.seat), header.has(.capacity) || header.lacks(.capacity) else { return }
+        let rows = table.rows.filter { !table[$0, .seat].isEmpty && Self.number(in: table[$0, .capacity]) != 0 }
         for (position, title) in header.unread {
-            let isCount: Bool = title.names(.capacity)
-            guard isCount || title.namesUnavailability || title.namesAvailability else { continue }
-            let rows: [StockTable.Row] = table.rows
-                .filter { !table[$0, .seat].isEmpty && Self.number(in: table[$0, .capacity]) != 0 }
-            let meanings: [String: Bool] = Set(rows.map { $0[position] }).reduce(into: [:]) { meanings, cell in
-                meanings[cell] = Self.isFree(CellText.folded(cell), below: title)
-            }
-            let states: [(row: StockTable.Row, isFree: Bool?)] = rows.map { ($0, meanings[$0[position]]) }
-            guard
-                let (row, isFree) = states.first(where: { $0.isFree == false })
-                    ?? states.first(where: { $0.isFree == nil })
-            else { continue }
-            let isMappable: Bool = isCount && CellText.isDigits(row[position])
-            let remedy: String =
-                isMappable
-                ? "pass \(StockHeader.option(.capacity, title.text)) if it is 1 for each seat that is for sale"
-                : "if a seat is not for sale, give it a 0 in the column capacity"
-            let sentence: String =
-                "the column \(CellText.quoted(title.text)) says \(CellText.quoted(row[position])), but the import does "
-                + "not read it, and puts the seat on sale: \(remedy)"
-            if isFree == nil || (title.isAmbiguous && states.allSatisfy { $0.isFree == false }) {
-                warnings.append("Warning: in row \(row.number), \(sentence).")
-            } else if header.has(.capacity) {
-                refusal.addGuess(row: row.number, nil, sentence)
-            } else if !refusal.takesRowsAsWritten {
-                refusal.add(row: row.number, "\(sentence), or pass \(StockHeader.option(.capacity, "")) to ignore it")
+            guard title.names(.capacity) || title.namesUnavailability || title.namesAvailability else { continue }
+            var remedy: String = "if a seat is not for sale, give it a 0 in the column capacity"
+            if title.names(.capacity) { remedy = "pass \(StockHeader.option(.capacity, title.text)) if it has 1 or 0" }
+            if !header.has(.capacity) { remedy += ", or pass --column capacity= to ignore this" }
+            let groups = Dictionary(grouping: rows) { $0[position] }
+            let hasFree: Bool = groups.keys.contains { Self.isFree(CellText.folded($0), below: title) != false }
+            for (cell, rows) in groups.sorted(by: { $0.value[0].number < $1.value[0].number }) {
+                let isFree: Bool? = Self.isFree(CellText.folded(cell), below: title)
+                let sentence: String =
+                    "the column \(CellText.quoted(title.text)) says \(CellText.quoted(cell)), but the import does "
+                    + "not read it, and puts the seat on sale: \(remedy)"
+                let text: String = CellText.folded(title.text + cell)
+                // If all seats are "reserved", that is the kind of seating.
+                let isSeating: Bool = !hasFree && text.contains("reserved")
+                if isFree == false, !isSeating, !title.isAmbiguous {
+                    for row in rows { causes[row.number] = (sentence, text.contains("sold")) }
+                } else if isFree != true, warnings.count < 3 {
+                    warnings.append("Warning: in row \(rows[0].number), \(sentence).")
+                }
             }
         }
-        return warnings
     }
 
     /// `nil` if the cell does not tell.
     private static func isFree(_ cell: String, below title: Title) -> Bool? {
-        if cell.isEmpty || free.contains(cell) { return true }
+        if cell.isEmpty || free.contains(cell) || cell.hasPrefix("reserved seat") { return true }
         if taken.contains(where: { cell.hasPrefix($0) }) { return false }
         let count: Double? = number(in: cell)
         // In a column `status`, 0 or F may be the code for a free seat.

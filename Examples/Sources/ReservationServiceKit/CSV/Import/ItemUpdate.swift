@@ -11,7 +11,7 @@ struct ItemUpdate {
     private let isClosed: Bool
     private let oldTerms: ItemTerms
     private let oldSeats: [Seat]
-    private let terms: ItemTerms
+    let terms: ItemTerms
     let layout: LayoutUpdate
     /// The terms whose cells are empty, and which stay because the file lists only a part of the item.
     private let keptTerms: [StockColumn]
@@ -38,13 +38,16 @@ struct ItemUpdate {
         keptTerms = columns.filter { item.terms[$0] == nil && terms[$0] != nil }
     }
 
-    var changesTerms: Bool {
-        terms.attributes != oldTerms.attributes || StockRow.termColumns.contains { terms[$0] != oldTerms[$0] }
+    /// The units that are free or held after the import.
+    var unsoldUnits: Int {
+        let added: Int = expectedChanges(appliesCounts: true).reduce(0) { $0 + $1.after - ($1.before ?? 0) }
+        return stored.values.reduce(added) { $0 + $1.capacity - $1.sold }
     }
 
     /// The terms to write; `nil` if they and the layout stay. Both were derived from what was read, so that must still be stored.
     var conditionalTerms: ItemTerms? {
-        guard changesTerms || !layout.locations.isEmpty else { return nil }
+        let changesTerms: Bool = StockRow.termColumns.contains { terms[$0] != oldTerms[$0] }
+        guard changesTerms || terms.kind != oldTerms.kind || !layout.locations.isEmpty else { return nil }
         return terms.ifUnchanged(from: oldTerms, seats: layout.locations.isEmpty ? nil : oldSeats)
     }
 
@@ -73,16 +76,15 @@ struct ItemUpdate {
 
     /// Whether a capacity is too low for what is held. Some of those holds may be over.
     var isBelowHolds: Bool {
-        isCountBelowHolds || item.rows.contains { shortfall(of: $0) != nil && stored[$0.bucket]?.held != 0 }
-    }
-
-    var isCountBelowHolds: Bool {
-        guard let row = item.rows.first, case .onHand(let count) = row.units else { return false }
-        return count < stored[row.bucket]?.held ?? 0
+        expectedChanges(appliesCounts: true).contains { change in
+            stored[change.bucket].map { $0.held > 0 && change.after < $0.held + $0.sold } ?? false
+        }
     }
 
     func checkCount(refusal: inout ImportRefusal) {
-        guard isCountBelowHolds, let held = stored[.counted(item.id)]?.held else { return }
+        guard case .onHand = item.rows.first?.units, isBelowHolds, let held = stored[.counted(item.id)]?.held else {
+            return
+        }
         refusal.add(
             row: item.firstRow, .onHand,
             "the count is below the \(held) held in carts for \(item.id): \(Self.holdsAdvice)")
@@ -107,7 +109,11 @@ struct ItemUpdate {
                 + "\(count): \(advice)")
     }
 
-    func check(refusal: inout ImportRefusal) {
+    func check(takenSeats: [Int: UnavailableSeats.Cause], refusal: inout ImportRefusal) {
+        for row in item.rows where stored[row.bucket]?.sold != 1 {
+            guard let cause = takenSeats[row.number], cause.isSale || stored[row.bucket]?.held != 1 else { continue }
+            refusal.addGuess(row: row.number, nil, cause.sentence)
+        }
         if oldTerms.kind != item.kind, let other = stored.keys.first(where: { $0.kind != item.kind }) {
             return refusal.add(
                 row: item.firstRow, .item,
@@ -169,9 +175,8 @@ struct ItemUpdate {
                 lines.append(
                     "the count is higher than the store expected: check that it was taken after the latest sales")
             }
-        } else if case .onHand(let count) = item.rows.first?.units, let state = stored[.counted(item.id)] {
-            let onHand = state.capacity - state.sold
-            if onHand != count { lines.append("keeps \(onHand) on hand, not the file's \(count)") }
+        } else if case .onHand(let count) = item.rows.first?.units {
+            if countChange != 0 { lines.append("keeps \(count - countChange) on hand, not the file's \(count)") }
         } else if item.kind == .counted, let change = changed.first, let state = stored[change.bucket],
             state.held + state.sold > 0
         {

@@ -88,14 +88,17 @@ package struct StockImport {
                 id, listed: labelled, stored: buckets, allowsSimilarIDs: options.allowsSimilarIDs, refusal: &refusal)
             let update = ItemUpdate(
                 item, header: file.header, state: stored.states[id], buckets: buckets, seats: seats, onSale: onSale)
-            update.check(refusal: &refusal)
+            update.check(takenSeats: file.unavailable.causes, refusal: &refusal)
             updates.append(update)
+        }
+        for miss in file.nearMisses where updates.contains(where: miss.sellsWrongly) {
+            refusal.add(row: file.headerRow, "\(miss.sentence). Its cells restrict the sale")
         }
         if !hasSwept, updates.contains(where: \.isBelowHolds), try await service.sweep() > 0 {
             return try await compare(hasSwept: true)
         }
         let falling: [ItemUpdate] = updates.filter { $0.countChange < 0 }
-        if let first = falling.first, try await skipsCounts(of: ImportPlan(updates)) {
+        if let first = falling.first, !options.countsAgain, try await wasApplied(ImportPlan(updates)) {
             // A long refusal is cut off, and must still show the counts that would put sold units on sale.
             let rising: [ItemUpdate] = updates.filter { $0.countChange > 0 }
             for update in [first] + rising + falling.dropFirst() { update.refuseRepeatedCount(refusal: &refusal) }
@@ -104,11 +107,6 @@ package struct StockImport {
         }
         try refusal.throwIfAny()
         return updates
-    }
-
-    private func skipsCounts(of plan: ImportPlan) async throws(ReservationError) -> Bool {
-        guard !options.countsAgain else { return false }
-        return try await wasApplied(plan)
     }
 
     private func wasApplied(_ plan: ImportPlan) async throws(ReservationError) -> Bool {

@@ -1,23 +1,31 @@
 /// Reads the whole numbers of one column: 1000, 1,000, 1.000, 1 000, 1'000, 1000.0 and 1E+03.
 struct NumberReader {
-    /// Those of point and comma that mean thousands in `1.000` and `1,000`, which might also be 1.
-    private let thousandsMarks: [Character]
+    /// For each mark that a cell such as `1.000` may have, the mark of thousands with which that cell is read.
+    private var thousandsMarks: [Character: Character] = [:]
     /// Tells how a cell was read that might mean two numbers.
     private(set) var note: String?
 
-    init(column: Set<String>, separator: Character) {
+    init(column: Set<String>, separator: Character, decimalMark: Character?) {
         // Spreadsheets separate by semicolons where the comma is the decimal mark.
-        let usual: Character? = separator == "," ? "," : separator == ";" ? "." : nil
-        let readings = column.map(Self.readings)
+        let usual: Character? = [",": ",", ";": "."][separator]
+        let evidence = Dictionary(grouping: column) { Set(Self.readings(of: $0).keys) }
         // A column that is formatted with three decimals has them in every cell, except perhaps a zero.
         let hasPlainNumber = column.contains { CellText.isDigits($0) && $0 != "0" }
-        thousandsMarks = Self.marks.filter { mark in
-            let needsMark = readings.contains { $0.count == 1 && $0[mark] != nil }
-            let needsOther = readings.contains { $0.count == 1 && $0[mark] == nil }
-            return !needsOther && (mark == usual || needsMark || hasPlainNumber)
+        for (mark, other) in zip(Self.marks, Self.marks.reversed()) {
+            if let decimalMark {
+                thousandsMarks[mark] = mark == decimalMark ? other : mark
+            } else if let decimals = evidence[[other]] {
+                // Only a cell such as `0.000` outweighs the separator.
+                let isClear: Bool = mark != usual || decimals.contains { $0.dropLast(3).last == mark }
+                if isClear, evidence[[mark]] == nil { thousandsMarks[mark] = other }
+            } else if mark == usual || hasPlainNumber || evidence[[mark]] != nil {
+                thousandsMarks[mark] = mark
+            }
         }
-        let explained = column.filter { Self.doubtfulMark(in: $0) != nil }.min()
-        note = explained.map { "\(CellText.quoted($0)) was read as \($0.filter(\.isNumber))." }
+        guard decimalMark == nil, let cell = column.filter({ Self.doubtfulMark(in: $0) != nil }).min(),
+            let number = try? read(cell, in: 0...Int.max)
+        else { return }
+        note = "\(CellText.quoted(cell)) was read as \(number). If that is wrong, \(Self.advice)."
     }
 
     func read(_ cell: String, in range: ClosedRange<Int>) throws(CellFlaw) -> Int {
@@ -29,13 +37,10 @@ struct NumberReader {
         let readings = Self.readings(of: cell)
         var value = readings.values.first
         if let mark = Self.doubtfulMark(in: cell) {
-            guard thousandsMarks.contains(mark) else {
-                throw CellFlaw(
-                    cell,
-                    "is ambiguous, because \"\(mark)\" can be a thousands separator or a decimal mark: write "
-                        + "only digits")
+            guard let thousands = thousandsMarks[mark] else {
+                throw CellFlaw(cell, "is ambiguous, because \"\(mark)\" can mark thousands or decimals: \(Self.advice)")
             }
-            value = readings[mark]
+            value = readings[thousands]
         }
         guard let value, let number = Int(exactly: value), range.contains(number) else {
             throw CellFlaw(cell, "is not a whole number from \(range.lowerBound) to \(range.upperBound)")
@@ -44,6 +49,7 @@ struct NumberReader {
     }
 
     private static let marks: [Character] = [",", "."]
+    private static let advice: String = "pass --decimal-mark point or --decimal-mark comma"
 
     private static func doubtfulMark(in cell: String) -> Character? {
         Set(readings(of: cell).values).count > 1 ? CellText.folded(cell).first(where: marks.contains) : nil

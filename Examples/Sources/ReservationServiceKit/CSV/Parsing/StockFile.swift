@@ -7,6 +7,9 @@ package struct StockFile {
     static let progressStep = 10_000
 
     let header: StockHeader
+    let headerRow: Int
+    let nearMisses: [NearMiss]
+    let unavailable: UnavailableSeats
     private(set) var rows: [StockRow] = []
     /// What is wrong with it so far. ``StockImport`` adds what the comparison with the store shows, and refuses all at once.
     package private(set) var refusal: ImportRefusal
@@ -23,24 +26,25 @@ package struct StockFile {
     package init(
         _ bytes: [UInt8], encoding: String? = nil, dateOrder: DateOrder? = nil, timeZone: (any TimeZoneRules)? = nil,
         columns: [StockColumn: String] = [:], item: String? = nil, skipsUntracked: Bool = false,
-        asWritten: Bool = false, progress: (String) -> Void = { _ in }
+        asWritten: Bool = false, decimalMark: Character? = nil, progress: (String) -> Void = { _ in }
     ) throws(ImportRefusal) {
         guard bytes.count <= Self.maximumBytes else {
             throw ImportRefusal("the file is larger than \(Self.maximumBytes >> 20) MiB: split it into several files")
         }
         let saved = try SavedText(bytes, encoding: encoding)
         let table = try StockTable(saved.text, mapping: columns, item: item, progress: progress)
-        let reader = StockRowReader(table, dateOrder: dateOrder, timeZone: timeZone)
+        let reader = StockRowReader(table, dateOrder: dateOrder, timeZone: timeZone, decimalMark: decimalMark)
         header = table.header
+        headerRow = table.headerRow
         refusal = table.refusal
         refusal.takesRowsAsWritten = asWritten
-        let ignored = table.header.ignored.map(CellText.quoted)
-        let ignoredNote =
-            ignored.isEmpty
-            ? nil : "Ignored the column\(ignored.count == 1 ? "" : "s") \(ignored.joined(separator: ", "))."
-        notes = [saved.note, ignoredNote].compactMap(\.self) + reader.notes
-        notes += NearMiss(table: table).check(refusal: &refusal)
-        notes += UnavailableSeats(table: table).check(refusal: &refusal)
+        nearMisses = NearMiss.all(in: table, decimalMark: decimalMark)
+        unavailable = UnavailableSeats(table)
+        notes = [saved.note].compactMap(\.self)
+        if case let ignored = header.ignored.map(CellText.quoted), !ignored.isEmpty {
+            notes.append("Ignored the column\(ignored.count == 1 ? "" : "s") \(ignored.joined(separator: ", ")).")
+        }
+        notes += reader.notes + nearMisses.map { "Warning: \($0.sentence)." } + unavailable.warnings
         for (done, cells) in table.rows.enumerated() {
             if done > 0, done.isMultiple(of: Self.progressStep) {
                 progress("Checked \(done) of \(table.rows.count) rows")

@@ -3,12 +3,10 @@ struct StockHeader {
     /// For each column, the title under which the file has it. An empty title says that the file has no such column.
     typealias Mapping = [StockColumn: String]
 
-    static let advice = "the columns are \(StockColumn.allCases.map(\.rawValue).joined(separator: ", "))"
-
     let titles: [String]
     /// The item of all rows, if the caller has named it.
     let item: String?
-    private let mapping: Mapping
+    let mapping: Mapping
     private(set) var positions: [StockColumn: Int] = [:]
     private var repeated: [StockColumn] = []
 
@@ -35,8 +33,6 @@ struct StockHeader {
 
     /// Whether the file lacks the column, and the caller has not said anything about it.
     func lacks(_ column: StockColumn) -> Bool { !has(column) && mapping[column] == nil }
-
-    func isMapped(_ column: StockColumn) -> Bool { mapping[column] != nil }
 
     var unread: [(position: Int, title: Title)] {
         titles.indices.filter { !titles[$0].isEmpty && !positions.values.contains($0) }.map { ($0, Title(titles[$0])) }
@@ -106,11 +102,6 @@ struct StockHeader {
         }
         return
             "the column \"\(column)\"\(alternative.map { " or \"\($0)\"" } ?? "") is missing: pass \(options.joined(separator: ", or "))"
-    }
-
-    static func unknown(_ title: String, resembling column: StockColumn) -> String {
-        "the column \(CellText.quoted(title)) is unknown: pass \(Self.option(column, title)) if it \(column.meaning), "
-            + "or \(Self.option(column, "")) to ignore it"
     }
 
     /// As it is typed in a shell.

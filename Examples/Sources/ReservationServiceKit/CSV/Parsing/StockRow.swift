@@ -60,16 +60,12 @@ struct StockRowReader {
     private let columns: [StockColumn]
     /// With words such as `window` or `VIP`, these columns mean something else.
     private let wordyColumns: [StockColumn]
-    private let capacities: NumberReader
-    private let counts: NumberReader
-    private let limits: NumberReader
-    private let positions: NumberReader
-    private let ranks: NumberReader
-    private let rowOrders: NumberReader
+    private var numbers: [StockColumn: NumberReader] = [:]
+    private let sections: Set<String>
     private let nights: DateReader
     private let times: TimeReader
 
-    init(_ table: StockTable, dateOrder: DateOrder?, timeZone: (any TimeZoneRules)?) {
+    init(_ table: StockTable, dateOrder: DateOrder?, timeZone: (any TimeZoneRules)?, decimalMark: Character?) {
         self.table = table
         let wordy = [StockColumn.position, .rank, .rowOrder].filter { column in
             let cells = table.values(of: column).subtracting([""])
@@ -79,19 +75,18 @@ struct StockRowReader {
         columns = StockColumn.allCases.filter {
             (table.header.has($0) || $0 == .item || $0 == .capacity) && !wordy.contains($0)
         }
-        capacities = NumberReader(column: table.values(of: .capacity), separator: table.separator)
-        counts = NumberReader(column: table.values(of: .onHand), separator: table.separator)
-        limits = NumberReader(column: table.values(of: .limit), separator: table.separator)
+        sections = table.values(of: .section)
         nights = DateReader(column: table.values(of: .night), order: dateOrder)
-        positions = NumberReader(column: table.values(of: .position), separator: table.separator)
-        ranks = NumberReader(column: table.values(of: .rank), separator: table.separator)
-        rowOrders = NumberReader(column: table.values(of: .rowOrder), separator: table.separator)
         times = TimeReader(
             cells: table.values(of: .opens).union(table.values(of: .closes)), order: dateOrder, zone: timeZone)
+        for column in [StockColumn.capacity, .onHand, .limit, .position, .rank, .rowOrder] {
+            let cells: Set<String> = table.values(of: column)
+            numbers[column] = NumberReader(column: cells, separator: table.separator, decimalMark: decimalMark)
+        }
     }
 
     var notes: [String] {
-        [capacities.note, counts.note, limits.note, ranks.note, nights.note, times.note].compactMap(\.self)
+        columns.compactMap { numbers[$0]?.note } + [nights.note, times.note].compactMap(\.self)
             + wordyColumns.map { "Ignored the column \($0), which has no numbers." }
     }
 
@@ -133,7 +128,8 @@ struct StockRowReader {
         return StockRow(
             number: row.number, bucket: bucket ?? .counted(item),
             units: flawed.isDisjoint(with: [.capacity, .onHand]) ? units : nil,
-            terms: values.filter { StockRow.termColumns.contains($0.key) }, doubts: RowDoubts.find(in: row, of: table),
+            terms: values.filter { StockRow.termColumns.contains($0.key) },
+            doubts: RowDoubts.find(in: row, of: table, sections: sections),
             seating: Self.seating(values))
     }
 
@@ -150,6 +146,7 @@ struct StockRowReader {
     private func value(of column: StockColumn, in row: StockTable.Row) throws(CellFlaw) -> String? {
         let cell = table[row, column]
         var isSeat: Bool { !table[row, .seat].isEmpty }
+        func read(_ range: ClosedRange<Int>) throws(CellFlaw) -> Int { try numbers[column]?.read(cell, in: range) ?? 0 }
         if cell.isEmpty {
             try checkEmpty(column, in: row)
             return nil
@@ -166,7 +163,7 @@ struct StockRowReader {
             }
             return try nights.read(cell)
         case .capacity:
-            let capacity = try capacities.read(cell, in: 0...Self.largest)
+            let capacity = try read(0...Self.largest)
             if isSeat, capacity > 1 {
                 throw CellFlaw(cell, "is too high for a seat: write 1, or 0 to take the seat off sale")
             }
@@ -183,14 +180,14 @@ struct StockRowReader {
                         + "capacity= or --column on_hand= to ignore that column"
                 )
             }
-            return String(try counts.read(cell, in: 0...Self.largest))
-        case .limit: return String(try limits.read(cell, in: 1...Self.largest))
+            return String(try read(0...Self.largest))
+        case .limit: return String(try read(1...Self.largest))
         case .opens, .closes: return try times.read(cell, allowsDay: column == .opens)
         case .section, .row: return SpreadsheetText.unprotecting(try identifier(cell) { .seat("any", $0) })
         case .seat, .seatID: return try identifier(cell) { .seat("any", $0) }
-        case .position: return String(try positions.read(cell, in: 0...100_000))
-        case .rank: return String(try ranks.read(cell, in: 0...1_000_000_000))
-        case .rowOrder: return String(try rowOrders.read(cell, in: 0...1_000_000))
+        case .position: return String(try read(0...100_000))
+        case .rank: return String(try read(0...1_000_000_000))
+        case .rowOrder: return String(try read(0...1_000_000))
         case .name:
             let name = SpreadsheetText.unprotecting(cell)
             if name.utf8.count > Self.nameLength {

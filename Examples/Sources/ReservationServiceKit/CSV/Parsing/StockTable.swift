@@ -102,8 +102,9 @@ struct StockTable {
             }
         }
         if let best, bestRank.score > 0 || !mapping.isEmpty { return best }
+        let known: String = StockColumn.allCases.map(\.rawValue).joined(separator: ", ")
         throw ImportRefusal(
-            "none of the first \(headerRows) rows is a header with known columns (\(StockHeader.advice)). Add "
+            "none of the first \(headerRows) rows is a header with known columns (the columns are \(known)). Add "
                 + "a header, or map your own titles: pass --column item=TITLE, and either --column seat=TITLE for "
                 + "seats, --column on_hand=TITLE for the units that are not sold yet, or --column capacity=TITLE for all units. "
                 + "\(best?.header.titleList ?? "")")

@@ -42,10 +42,11 @@ struct TimeReader {
         return Self.text(local.addingTimeInterval(-TimeInterval(offset)))
     }
 
-    /// Whether the cell has a date, in any order of day and month.
-    static func isTime(_ cell: String) -> Bool {
+    /// The seconds until the earliest day that the cell can mean, in any order of day and month.
+    static func secondsUntilDay(_ cell: String) -> Int? {
         let date = WrittenTime(cell).date
-        return DateOrder.allCases.contains { (try? DateReader(column: [date], order: $0).read(date)) != nil }
+        return DateOrder.allCases.compactMap { try? DateReader(column: [date], order: $0).read(date) }.min()
+            .flatMap { Self.date($0 + "T00:00:00Z") }.map { Int($0.timeIntervalSinceNow) }
     }
 
     /// With milliseconds only if it has any.

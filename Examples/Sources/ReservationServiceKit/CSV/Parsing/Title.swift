@@ -2,10 +2,6 @@
 ///
 /// Only its letters count, so `Max tickets`, `maxTickets` and `MAXTICKETS` are the same.
 struct Title {
-    /// With one of these words, a title is about something else: `Download limit`, `Date sale price starts`.
-    private static let otherSubjects: Set<String> = [
-        "download", "price", "created", "modified", "updated", "low", "doors",
-    ]
     private static let sale: String = "(?:pre)?sales?|selling|bookings?|판매|예매"
     private static let time: String = "at|on|of|time|date|day|utc|gmt|local|tickets?|online|public|일|시간?|\(sale)"
     private static let number: String = "no|nr|num|number|번호"
@@ -23,7 +19,8 @@ struct Title {
         .onHand: pattern("onhand", beside: "\(quantity)|current|new|total"),
         .limit: pattern(
             "limit|max|maximum|한도",
-            beside: "per(?!cent|iod).+|buyer|customer|person|user|household|order|cart|sale|purchase|booking|allowed"
+            beside:
+                "per|account|transaction|buyer|customer|person|user|household|order|cart|sale|purchase|booking|allowed"
                 + "|tickets?|seats|items|units|qty|quantity|number|of|구매"),
         .strategy: pattern("strategy|strategies|전략", beside: "lock|locking|reservation|name"),
         .opens: pattern("open(?:s|ed|ing)?|onsale|오픈|\(ofSale("starts?|begins?|from|시작"))", beside: time),
@@ -61,22 +58,14 @@ struct Title {
         return [words, corrected(for: column)].contains { Self.matches($0.joined(), Self.patterns[column]) }
     }
 
-    /// Whether one or two of its words do: `Age limit`.
-    func mentions(_ column: StockColumn) -> Bool {
-        let parts: [String] = words + zip(words, words.dropFirst()).map { $0 + $1 }
-        return Self.otherSubjects.isDisjoint(with: words) && parts.contains { Self.matches($0, Self.patterns[column]) }
-    }
-
     /// `Status` or `Available`.
     var namesAvailability: Bool { Self.matches(words.joined(), Self.state) }
     /// `Sold`, where a yes means that a seat is not for sale.
     var namesUnavailability: Bool { Self.matches(words.joined(), Self.taken) }
-    /// Whether it may also describe the kind of seating, or the price.
-    var isAmbiguous: Bool { ["reserved", "free", "onsale"].contains(words.joined()) }
+    /// Whether other programs also use it for a price, or for a level at which they reorder.
+    var isAmbiguous: Bool { words.joined().contains(#/^(free|onsale|max(imum)?(qty|quantity|units)?)$/#) }
     /// Whether numbers and single letters below it are codes, which each program defines for itself.
     var namesCode: Bool { words.joined().contains(#/status|state/#) }
-    /// Whether even a plain number below it is a time: `openAt`, but not `Opening`.
-    var namesTime: Bool { words.joined().contains(#/at$|date|time|start|end|until|onsale/#) }
 
     private func corrected(for column: StockColumn) -> [String] {
         let name: String = column.rawValue

@@ -26,6 +26,22 @@ class Theatre(BrowserCase):
     arguments = ("--backend-confirms", "--checkout-url", "/checkout?shop=1")
     stock = hall()
 
+    def test_cart_shows_eight_seats_under_their_event_with_their_count(self):
+        for name, device in (("laptop", {"viewport": {"width": 1366, "height": 650}}), ("phone", PHONE)):
+            page = self.open(**device)
+            page.get_by_label("Seats together").select_option("8")
+            page.get_by_role("combobox", name="Section").select_option("Dress Circle")
+            page.get_by_role("button", name="Find the best seats").click()
+            expect(page.locator("#cart .seat-count")).to_have_text("8 seats")
+            expect(page.locator("#cart .event")).to_have_text(["Spring gala"])
+            page.locator("#cart").scroll_into_view_if_needed()
+            self.shot(page, name, full_page=False)
+            for element in page.locator("#cart .entry, #cart .seat-count").all():
+                expect(element).to_be_in_viewport(ratio=0.99)
+            self.check_accessibility(page, name)
+            page.get_by_role("button", name="Empty cart").click()
+            self.expect_cart(page)
+
     def test_sections_best_seats_and_checkout(self):
         page = self.open(viewport={"width": 1280, "height": 900})
         sections = page.get_by_role("group", name="Sections").get_by_role("button")

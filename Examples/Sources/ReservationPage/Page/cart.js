@@ -1,6 +1,6 @@
 // The cart: all that is held for the buyer, under one clock and one Confirm.
 import { ask, Refusal } from './api.js';
-import { describe, name, shop } from './catalogue.js';
+import { describe, name, shop, titleOf } from './catalogue.js';
 import { arrange, button, byId, enable, keepingFocus, make, setText } from './dom.js';
 import { entryElement } from './entry.js';
 import { entries, keyOf, units } from './goods.js';
@@ -11,6 +11,7 @@ import { isLost, noticeWhile, sayConfirmedLate, sayExpired } from './status.js';
 import { clock, t } from './words.js';
 
 /** @typedef {'confirm' | 'extend' | 'release'} Action */
+/** @typedef {import('./goods.js').Line} Line */
 /** @typedef {import('./goods.js').Reservation} Reservation */
 
 /** Refusals that leave nothing to release. */
@@ -23,9 +24,10 @@ const confirm = button(t.confirm, () => act('confirm'), { class: 'primary' });
 const actions = [button(t.extend, () => act('extend')), button(t.release, () => act('release'))];
 const checkout = make('p', { class: 'muted checkout' });
 const pay = button(t.checkout, () => location.assign(checkoutAddress()), { class: 'primary' });
+const seatCount = make('strong', { class: 'seat-count' });
 const box = make(
   'div', { class: 'hold' }, make('div', { class: 'hold-head' }, make('span', { class: 'muted' }, t.timeLeft), time), progress,
-  list, checkout, make('div', { class: 'row' }, confirm, pay, ...actions));
+  list, checkout, make('div', { class: 'row' }, seatCount, confirm, pay), make('div', { class: 'row' }, ...actions));
 let isInSight = true;
 /** The end of which the buyer was warned. */
 let warned = '';
@@ -110,14 +112,41 @@ function holdAgain(expired) {
   });
 }
 
+/**
+ * A seat takes only half a row, because its event is named above it.
+ * @param {Line[]} entry
+ */
+function seatElement(entry) {
+  const removal = button('×', () => remove(entry), { 'aria-label': `${t.remove.all}: ${name(entry)}`, title: t.remove.all });
+  return make('li', { class: 'entry compact' }, make('strong', {}, name(entry)), removal);
+}
+
+/**
+ * The cart's entries, with a heading before the seats of each event.
+ * @param {Line[]} lines
+ */
+function rowsOf(lines) {
+  return entries(lines).flatMap((entry, index, all) => {
+    const [{ item, seat }] = entry;
+    const key = keyOf(entry[0]) + describe(entry);
+    if (!seat) return [{ key, render: () => entryElement(entry, t.remove, remove) }];
+    const row = { key, render: () => seatElement(entry) };
+    if (all[index - 1]?.[0].item === item) return [row];
+    return [{ key: item + titleOf(item), render: () => make('li', { class: 'event' }, titleOf(item)) }, row];
+  });
+}
+
 function paint() {
   const cart = holds();
   keepingFocus(byId('cart-title'), () => {
-    arrange(list, entries(linesOf(cart)), entry => keyOf(entry[0]) + describe(entry), entry => entryElement(entry, t.remove, remove));
+    arrange(list, rowsOf(linesOf(cart)), row => row.key, row => row.render());
     if (!cart.length) box.remove();
     else if (!box.isConnected) byId('cart').append(box);
   });
   byId('cart-empty').hidden = cart.length > 0;
+  const seats = linesOf(cart).filter(line => line.seat).length;
+  seatCount.hidden = !seats;
+  setText(seatCount, t.seatCount(seats));
   confirm.hidden = !shop.buyersConfirm;
   pay.hidden = !shop.checkoutUrl;
   setText(checkout, shop.buyersConfirm || shop.checkoutUrl ? '' : t.shopConfirms(cart.map(({ id }) => id).join(', ')));

@@ -61,7 +61,7 @@ package struct Server: Sendable {
         var settings = settings
         settings.limits.fit(openFiles: OpenFiles.limit)
         let open = settings.migrates ? StoreChoice.openAndMigrate : StoreChoice.openAndVerify
-        let store = try await open(settings.store, settings.schema)
+        let store = try await open(settings.store, settings.schema, settings.poolSize)
         do {
             // The store keeps the number that it got first.
             let partitions = try await store.lag().count

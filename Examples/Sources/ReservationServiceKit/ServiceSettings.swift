@@ -7,8 +7,12 @@ package struct ServiceSettings: Sendable {
     package var store: String
     /// Of PostgreSQL; `nil` for the library's default.
     package var schema: String?
+    /// The maximum number of connections to PostgreSQL; `nil` for the library's default.
+    package var poolSize: Int?
     package var nodes: NodeSet
     package var strategy = StrategyName.locked
+    /// Whether `locked` falls back to `atomic` while Redis is unavailable.
+    package var fallsBack: Bool = false
     /// The server of waiting lines; `nil` for the first of the nodes.
     package var queueNode: String?
     /// Whether this process decides in waiting lines, or only lets buyers wait in them. At least one must.

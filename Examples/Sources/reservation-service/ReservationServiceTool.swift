@@ -158,6 +158,12 @@ struct ServeOptions: ParsableArguments {
         ))
     var itemStrategies: [ItemStrategy] = []
 
+    @Flag(help: "While Redis is unavailable, sell the items of the strategy locked as atomic. This cannot oversell.")
+    var lockFallback: Bool = false
+
+    @Option(help: ArgumentHelp("The maximum number of connections to PostgreSQL. The default is 10.", valueName: "n"))
+    var poolSize: Int?
+
     @Option(
         help: ArgumentHelp(
             "The Redis server for the waiting lines. The default is the first --node.", valueName: "redis://..."))
@@ -251,6 +257,7 @@ struct ServeOptions: ParsableArguments {
         guard (1...1_024).contains(linePartitions) else {
             throw ValidationError("--line-partitions must be from 1 to 1024")
         }
+        guard (1...10_000).contains(poolSize ?? 1) else { throw ValidationError("--pool-size must be from 1 to 10000") }
         guard trustedProxies ?? 0 >= 0 else { throw ValidationError("--trusted-proxies must be at least 0") }
         guard maximumRequests >= 1 else { throw ValidationError("--maximum-requests must be at least 1") }
         guard maximumWait ?? .seconds(1) >= .milliseconds(1) else {
@@ -263,7 +270,9 @@ struct ServeOptions: ParsableArguments {
     func settings() throws(Failure) -> ServiceSettings {
         var settings = try ServiceSettings(store: store.value, nodes: nodes.nodeSet())
         settings.schema = store.schema
+        settings.poolSize = poolSize
         settings.strategy = strategy
+        settings.fallsBack = lockFallback
         for choice in itemStrategies { settings.itemStrategies[choice.item] = choice.strategy }
         settings.queueNode = queueNode
         settings.decidesInLines = !leavesLinesToOthers

@@ -80,6 +80,7 @@ struct CommandTests {
         "A prefix or a number that cannot work is a bad argument, and is named",
         arguments: [
             "--prefix={a}", "--line-partitions=0", "--trusted-proxies=-1", "--maximum-requests=0", "--maximum-wait=0",
+            "--pool-size=0",
         ])
     func badOption(option: String) async throws {
         let result = try await run(["serve", "--store", "sqlite:/nowhere/r.sqlite", option])

@@ -1,3 +1,4 @@
+import Foundation
 import HTTPTypes
 import Hummingbird
 import RedisLocks
@@ -6,6 +7,16 @@ import Reservations
 /// For monitoring and tools.
 struct SystemRoutes {
     let shop: Shop
+    private let lockProbe: SharedReading<Void>
+
+    init(shop: Shop) {
+        self.shop = shop
+        // Each process locks its own name. The name has the service's prefix, because its Redis user may be allowed no other.
+        let name: String = "\(shop.settings.prefix)/ready/\(UUID())"
+        lockProbe = SharedReading(maximumReads: 1) {
+            try await shop.locks.withLock(name, ttl: shop.settings.lockTTL, wait: .seconds(1)) { _ in }
+        }
+    }
 
     func add(to router: Router<ShopContext>) {
         router.get("/healthz") { _, _ in Response.json(.object([("status", .string("ok"))])) }
@@ -26,23 +37,22 @@ struct SystemRoutes {
         router.get("/problems/{code}") { _, context in try problem(context) }
     }
 
-    /// The store must answer, and so must the servers of every strategy in use. Without those the service lives, and sells other items.
+    /// The store must answer, and Redis must accept writes if an open item cannot be sold without it.
     private func ready() async -> Response {
-        let store = await check { _ = try await shop.store.states(of: [.counted("ready?")]) }
-        let locks = await check {
-            // Among the names of its locks: its Redis user may be allowed no others.
-            let status = try await shop.locks.status(of: shop.settings.prefix + "ready?")
-            let isConfirmed = status.nodes.compactMap(\.replication).allSatisfy {
-                $0.replicas >= $0.neededConfirmations
-            }
-            guard status.isHeld != nil, isConfirmed else { throw Problem(.timedOut) }
-        }
+        async let canRead: Bool = check { _ = try await shop.store.states(of: [.counted("ready?")]) }
+        // Both checks of Redis write, because a server that is full or lacks replicas still answers reads.
+        async let canLock: Bool = check { try await lockProbe.fresh() }
         let strategies = Set(shop.catalogue.openItems.map { shop.offer.strategy(of: $0) })
         // Before its lines are open, a service that has just begun can take no request for them.
         var lines = await shop.lineCheck.isClear && shop.line.isRunning
-        if lines, strategies.contains(.queued) { lines = await check { _ = try await shop.queue.lastPosition(of: 0) } }
+        if lines, strategies.contains(.queued) {
+            lines = await check { try await shop.queue.touch([RequestName(caller: "ready?", key: "none")], in: 0) }
+        }
+        let store: Bool = await canRead
+        let locks: Bool = await canLock
         // The owner of a line holds a lock, too.
-        let isReady = store && lines && (locks || strategies.isDisjoint(with: [.locked, .queued]))
+        let needsLocks: Bool = strategies.contains(.queued) || strategies.contains(.locked) && !shop.settings.fallsBack
+        let isReady: Bool = store && lines && (locks || !needsLocks)
         return .json(
             .object([
                 ("ready", .bool(isReady)), ("store", .bool(store)), ("locks", .bool(locks)),

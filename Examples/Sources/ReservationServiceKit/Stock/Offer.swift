@@ -74,6 +74,7 @@ final class Offer: Sendable {
         var options = Strategy.LockOptions()
         options.ttl = settings.lockTTL
         options.prefix = settings.prefix
+        options.whenUnavailable = settings.fallsBack ? .fallback : .failClosed
         return switch name {
         case .locked: .locked(locks, options: options)
         case .atomic: .atomic

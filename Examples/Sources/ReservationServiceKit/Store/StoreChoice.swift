@@ -13,10 +13,13 @@ package typealias ShopStore = QueueingReservationStore & OrderStore & InventoryS
 package enum StoreChoice {
     /// - Parameter createsFile: whether SQLite may make a file that does not exist. For who only reads, that is a mistyped path.
     package static func open(
-        _ argument: String, schema: String? = nil, createsFile: Bool = true
+        _ argument: String, schema: String? = nil, createsFile: Bool = true, poolSize: Int? = nil
     ) async throws(Failure) -> any ShopStore {
         if schema != nil, argument.hasPrefix("sqlite:") {
             throw Failure(.usage, "--schema is only for PostgreSQL: with SQLite, use a separate file for each shop")
+        }
+        if poolSize != nil, argument.hasPrefix("sqlite:") {
+            throw Failure(.usage, "--pool-size is only for PostgreSQL: with SQLite, omit it")
         }
         if !createsFile, argument.hasPrefix("sqlite:") { _ = try existingFile(of: argument) }
         do throws(StoreError) {
@@ -30,6 +33,7 @@ package enum StoreChoice {
                 var configuration = PostgreSQLReservationStore.Configuration()
                 configuration.logger = Logger(label: "reservation-service")
                 if let schema { configuration.schema = schema }
+                if let poolSize { configuration.maximumConnections = poolSize }
                 return try PostgreSQLReservationStore(url: argument, configuration: configuration)
             }
         } catch {
@@ -39,12 +43,14 @@ package enum StoreChoice {
     }
 
     /// Opening a SQLite file may have to wait for a writer too, so it gets as much time as the migration.
-    package static func openAndMigrate(_ argument: String, schema: String?) async throws -> any ShopStore {
+    package static func openAndMigrate(_ argument: String, schema: String?, poolSize: Int? = nil) async throws
+        -> any ShopStore
+    {
         let deadline = ContinuousClock.now + SQLiteReservationStore.Configuration().migrationTimeout
         while true {
             let store: any ShopStore
             do throws(Failure) {
-                store = try await open(argument, schema: schema)
+                store = try await open(argument, schema: schema, poolSize: poolSize)
             } catch {
                 guard error.status == .notObtained, .now < deadline, !Task.isCancelled else { throw error }
                 Logger(label: "reservation-service").warning(
@@ -82,8 +88,10 @@ package enum StoreChoice {
     }
 
     /// For a schema that another tool migrates.
-    package static func openAndVerify(_ argument: String, schema: String?) async throws -> any ShopStore {
-        let store = argument.hasPrefix("sqlite:") ? nil : try await open(argument, schema: schema)
+    package static func openAndVerify(_ argument: String, schema: String?, poolSize: Int? = nil) async throws
+        -> any ShopStore
+    {
+        let store = argument.hasPrefix("sqlite:") ? nil : try await open(argument, schema: schema, poolSize: poolSize)
         guard let store = store as? PostgreSQLReservationStore else {
             throw Failure(.usage, "--no-migrate is only for PostgreSQL: pass --store postgres://...")
         }

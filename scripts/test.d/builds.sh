@@ -52,6 +52,7 @@ build_older_fleets() {
     build "${debug_root[@]}" || return
     for version in $(older_releases); do Tests/Compatibility/mixed-fleet "$version" --build || return; done
 }
+build_released_services() { Tests/Compatibility/imports --build; }
 older_releases() { releases | sed '$d'; }
 
 # With the trait of the packages that follow in the same folder.

@@ -49,7 +49,7 @@ for program in redis-server valkey-server postgres; do ln -s /bin/echo "$4/bin/$
 FAKE
 chmod +x "$work"/bin/*
 for script in scripts/{check,lint,check-readme,check-docs,simulate,tests/{some,released-flags}.sh,test.d/{alembic,browser,openapi,bench}.sh} \
-    scripts/{torture,torture-reservations,chaos-service,bench} Tests/Compatibility/{api,mixed-fleet,install} \
+    scripts/{torture,torture-reservations,chaos-service,bench} Tests/Compatibility/{api,mixed-fleet,imports,install} \
     Tests/Locks/{Interop/run,Model/check} Tests/Manual/run-readme bin/{redislock,reservation-service} \
     {.,Examples,Benchmarks}/.build{,-debug}/debug/PackageTests.xctest; do
     cp "$work/bin/swift" "$work/$script"
@@ -71,7 +71,7 @@ for call in '^(ATests|BTests)' '^(CTests)' RedislockTests; do check "with $call"
 check 'the first tier builds only its own targets and files' called 'without ATests/LongTests.swift, only ATests,CTests, ['
 ci=(simulate some.sh sanitize=thread 'mixed-fleet --shop' 'mixed-fleet  [' chaos-service '--filter ^TortureTests'
     check-docs check-readme 'api Reservations' released-flags.sh 'check  [' 'lint  [' shellcheck luacheck 'demo --port 0 --once')
-full=('--traits TLS' sanitize=address 'mixed-fleet 0.1.0 [' 'mixed-fleet 0.1.0 --shop' 'simulate --check [' '-c release' 'install  [' 'torture --failovers'
+full=('--traits TLS' sanitize=address 'mixed-fleet 0.1.0 [' 'mixed-fleet 0.1.0 --shop' 'simulate --check [' '-c release' 'imports  [' 'install  [' 'torture --failovers'
     '--filter \.ProviderTests' run-readme alembic.sh browser.sh openapi.sh chromium Benchmarks valkey-server 'swift test [')
 for call in "${ci[@]}" "${full[@]}"; do check "and without $call" spared "$call"; done
 check 'tests get a closed port for an exported server' called 'tests.xml [redis://127.0.0.1:1 ]'

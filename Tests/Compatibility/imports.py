@@ -45,7 +45,7 @@ ORDINARY = {
 
 # The intended exceptions. A release stores these files, but this checkout refuses them to prevent the wrong sale.
 EXCEPTIONS = {
-    "one buyer gets more than two": "item,capacity,max_cart_qty\ncap,50,2.0000",
+    "one buyer gets more than two": "item,capacity,maxtickets\ncap,50,2",
     "the item sells before its sale opens": "item,capacity,salestart\ncap,50,2091-03-04",
     "the item sells after its sale has closed": "item,capacity,saleend\ncap,50,2020-03-04",
     "50 units sell where 4 exist": "item,capacity,on hand\ncap,50,4",

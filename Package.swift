@@ -113,11 +113,12 @@ let package = Package(
             exclude: ["SQL"]
         ),
 
-        // What tests share. No products.
+        // Tests share these targets, which are not products.
         .target(name: "CTestDefaults", path: "Tests/Support/CTestDefaults", publicHeadersPath: "."),
         .target(
             name: "TestSupport", dependencies: ["Reactor", "Hiredis"], path: "Tests/Support/TestSupport",
-            exclude: ["ClockShim"]),
+            exclude: ["Standalone/ClockShim"]),
+        .target(name: "SuiteSupport", dependencies: ["RedisLocks"], path: "Tests/Support/SuiteSupport"),
         .target(name: "HistoryChecking", dependencies: ["RedisLocks"], path: "Tests/Support/HistoryChecking"),
         .target(
             name: "Simulator",
@@ -173,7 +174,8 @@ let package = Package(
         tests(
             "IntegrationTests", in: "Locks",
             [
-                "Hiredis", "HistoryChecking", "RedisLocks", "RedisLocksTesting", "TestSupport", "lock-worker",
+                "Hiredis", "HistoryChecking", "RedisLocks", "RedisLocksTesting", "SuiteSupport", "TestSupport",
+                "lock-worker",
                 .product(name: "InMemoryLogging", package: "swift-log"),
                 .product(name: "InMemoryTracing", package: "swift-distributed-tracing"),
                 .product(name: "MetricsTestKit", package: "swift-metrics"),
@@ -186,7 +188,8 @@ let package = Package(
         tests(
             "ReservationsTests", in: "Reservations",
             [
-                "RedisLocks", "RedisLocksTesting", "ReservationStoreConformance", "Reservations", "TestSupport",
+                "RedisLocks", "RedisLocksTesting", "ReservationStoreConformance", "Reservations", "SuiteSupport",
+                "TestSupport",
                 .product(name: "InMemoryLogging", package: "swift-log"),
                 .product(name: "InMemoryTracing", package: "swift-distributed-tracing"),
                 .product(name: "MetricsTestKit", package: "swift-metrics"),
@@ -205,7 +208,7 @@ let package = Package(
             "ReservationsPostgreSQLTests", in: "Reservations",
             [
                 "Reactor", "RedisLocks", "RedisLocksTesting", "ReservationStoreConformance", "Reservations",
-                "ReservationsPostgreSQL", "TestSupport",
+                "ReservationsPostgreSQL", "SuiteSupport", "TestSupport",
                 .product(name: "InMemoryLogging", package: "swift-log"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
             ],
@@ -213,7 +216,8 @@ let package = Package(
         tests(
             "StoredDataTests", in: "Reservations",
             [
-                "RedisLocks", "Reservations", "ReservationsPostgreSQL", "ReservationsSQLite", "TestSupport",
+                "RedisLocks", "Reservations", "ReservationsPostgreSQL", "ReservationsSQLite", "SuiteSupport",
+                "TestSupport",
                 .product(name: "GRDB", package: "GRDB.swift"),
             ],
             exclude: ["Fixtures"]),

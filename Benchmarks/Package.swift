@@ -36,8 +36,11 @@ let package = Package(
             packageAccess: false,
             swiftSettings: [.unsafeFlags(["-package-name", rootPackageName])]
         ),
-        // The root package's fixtures are no product of it: these are links to those that use none of its modules.
-        .target(name: "TestSupport", path: "Tests/TestSupport"),
+        // The root package's fixtures are not products, so these folders are symbolic links to them.
+        .target(name: "TestSupport", path: "Tests/TestSupport", exclude: ["ClockShim"]),
+        .target(
+            name: "SuiteSupport", dependencies: [.product(name: "RedisLocks", package: "swift-redis-locks")],
+            path: "Tests/SuiteSupport"),
         .target(
             name: "BenchKit",
             dependencies: [
@@ -69,7 +72,9 @@ let package = Package(
                 .product(name: "RedisLocks", package: "swift-redis-locks"),
             ]
         ),
-        .testTarget(name: "BenchKitTests", dependencies: ["BenchKit", "CRawRedis", "StoreStatements", "TestSupport"]),
+        .testTarget(
+            name: "BenchKitTests",
+            dependencies: ["BenchKit", "CRawRedis", "StoreStatements", "SuiteSupport", "TestSupport"]),
     ],
     swiftLanguageModes: [.v6]
 )

@@ -109,8 +109,11 @@ let package = Package(
             ],
             path: "Starter/Tests/StarterTests"
         ),
-        // The root package's fixtures are no product of it: these are links to those that use none of its modules.
-        .target(name: "TestSupport", path: "Tests/TestSupport"),
+        // The root package's fixtures are not products, so these folders are symbolic links to them.
+        .target(name: "TestSupport", path: "Tests/TestSupport", exclude: ["ClockShim"]),
+        .target(
+            name: "SuiteSupport", dependencies: [.product(name: "RedisLocks", package: "swift-redis-locks")],
+            path: "Tests/SuiteSupport"),
         .target(name: "CTestDefaults", path: "Tests/CTestDefaults", publicHeadersPath: "."),
         // Kills and stops processes of the service. Not a product.
         .executableTarget(
@@ -131,6 +134,7 @@ let package = Package(
                 "CSpawn",
                 "CTestDefaults",
                 "RedislockKit",
+                "SuiteSupport",
                 "TestSupport",
                 "redislock",
                 .product(name: "RedisLocks", package: "swift-redis-locks"),
@@ -145,6 +149,7 @@ let package = Package(
                 "RedislockKit",
                 "ReservationServiceKit",
                 "Starter",
+                "SuiteSupport",
                 "TestSupport",
                 "reservation-service",
                 .product(name: "Hummingbird", package: "hummingbird"),

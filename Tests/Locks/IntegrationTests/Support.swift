@@ -1,3 +1,4 @@
+@_exported import SuiteSupport
 import Synchronization
 
 @testable import Hiredis

@@ -3,6 +3,7 @@ import RedisLocksTesting
 import ReservationStoreConformance
 import Reservations
 import ReservationsPostgreSQL
+@_exported import SuiteSupport
 import Synchronization
 import TestSupport
 import Testing

@@ -3,6 +3,7 @@ import RedisLocks
 import RedisLocksTesting
 import ReservationStoreConformance
 import Reservations
+@_exported import SuiteSupport
 import Synchronization
 
 /// The in-memory store, or one that stands before it.

@@ -1,5 +1,6 @@
 import RedisLocks
 import Reservations
+@_exported import SuiteSupport
 import TestSupport
 
 /// One process of an application. Prefixes and the number of lines are the defaults: stored data depend on them.

@@ -1,5 +1,6 @@
 import RedislockKit
 import Subprocess
+@_exported import SuiteSupport
 import TestSupport
 
 #if canImport(System)

@@ -5,6 +5,7 @@ import NIOHTTP1
 import RedislockKit
 import ReservationServiceKit
 import Subprocess
+@_exported import SuiteSupport
 import TestSupport
 import Testing
 

@@ -1,12 +1,12 @@
 import Foundation
 import Testing
 
-/// The lists in Tests/Compatibility/Released. Test targets of all three packages have a link to this file.
-enum Released {
+/// The lists in Tests/Compatibility/Released.
+package enum Released {
     /// Fails for each line of `file` that begins with one of `beginnings` and is not among `found`.
     ///
     /// Tests/Compatibility/add-release names a folder, in which it collects what has been found for each list.
-    static func expect(
+    package static func expect(
         _ beginnings: String..., of file: String, in found: some Sequence<String>,
         sourceLocation: SourceLocation = #_sourceLocation
     ) throws {
@@ -22,31 +22,31 @@ enum Released {
     }
 
     /// The lines that begin with these words, without their comments. There must be some.
-    static func lines(_ beginning: String, of file: String) throws -> [String] {
+    package static func lines(_ beginning: String, of file: String) throws -> [String] {
         let lines = try text(of: file).split(separator: "\n").filter { $0.hasPrefix("\(beginning) ") }
         try #require(!lines.isEmpty, "No line of \(file) begins with \(beginning)")
         return lines.map { $0.prefix { $0 != "#" }.trimmingCharacters(in: .whitespaces) }
     }
 
     /// The version of the latest release.
-    static func latestVersion() throws -> String {
+    package static func latestVersion() throws -> String {
         let line = try #require(try text(of: "releases.txt").split(separator: "\n").last)
         return String(line.prefix { $0 != " " })
     }
 
     private static func text(of file: String) throws -> String {
         let root = URL(fileURLWithPath: #filePath).resolvingSymlinksInPath().deletingLastPathComponent()
-            .deletingLastPathComponent()
+            .deletingLastPathComponent().deletingLastPathComponent()
         return try String(contentsOf: root.appendingPathComponent("Compatibility/Released/\(file)"), encoding: .utf8)
     }
 
     /// A metric as the list has it.
-    static func metric(_ words: String..., labels: [String]) -> [String] {
+    package static func metric(_ words: String..., labels: [String]) -> [String] {
         ([words] + labels.map { words + [$0] }).map { $0.joined(separator: " ") }
     }
 
     /// The commands, flags and choices in what `--experimental-dump-help` prints, hidden ones too, as the lists have them.
-    static func commandLine(_ dump: String) throws -> [String] {
+    package static func commandLine(_ dump: String) throws -> [String] {
         try JSONDecoder().decode(Dump.self, from: Data(dump.utf8)).command.lines(at: [])
             .map { $0.joined(separator: " ") }
     }

@@ -1,1 +1,0 @@
-../../../../Tests/Tools/ReservationWorker/Orders/StockKeeper.swift

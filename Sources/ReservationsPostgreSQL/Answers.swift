@@ -84,7 +84,15 @@ enum Answers {
         case "staleFence":
             let fence = try decode(FenceAnswer.self, answer)
             return .staleFence(fence.bucket.bucket, seen: fence.seen)
-        default: return .key(try PostgreSQLReservationStore.keyProblem(outcome ?? ""))
+        default: return .key(try keyProblem(outcome ?? ""))
+        }
+    }
+
+    static func keyProblem(_ outcome: String) throws(StoreError) -> KeyProblem {
+        switch outcome {
+        case "reused": return .reused
+        case "inProgress": return .inProgress
+        default: throw .unexpectedResult
         }
     }
 

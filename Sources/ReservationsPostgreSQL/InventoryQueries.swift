@@ -29,7 +29,7 @@ struct InventoryQueries {
             """, columns: 5, counts.map { StockLevel($0.bucket, capacity: $0.onHand) } + stocktake.levels,
             terms: stocktake.terms,
             actor: stocktake.actor, dryRun: stocktake.isDryRun,
-            more: ["\(counts.count)"] + PostgreSQLReservationStore.requestParameters(stocktake.request))
+            more: ["\(counts.count)"] + RequestParameters(stocktake.request).parameters)
         guard rows.count >= counts.count else { throw .unexpectedResult }
         if rows[0, 4] == "reused" { return .key(.reused) }
         let numbers = rows.map { $0.map { $0.flatMap { Int($0) } } }

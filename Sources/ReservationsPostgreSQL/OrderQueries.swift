@@ -12,7 +12,7 @@ struct OrderQueries {
         ]
         parameters +=
             BucketArrays(change.cart.buckets).parameters + [Statement.array(change.cart.lines.map(\.quantity))]
-        parameters += PostgreSQLReservationStore.requestParameters(change.request)
+        parameters += RequestParameters(change.request).parameters
         return try PostgreSQLReservationStore.outcome(
             try await store.write(
                 "SELECT outcome, answer FROM \(function)($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14)",

@@ -9,30 +9,7 @@ extension PostgreSQLReservationStore {
     /// Holds a cart, and reports the number of attempts, which is up to five if the stock changes while the cart is
     /// checked. See `ReservationStore.attempt(_:by:)`.
     public func attempt(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimAnswer {
-        try claim.cart.checkDistinct()
-        var locksFirst = false
-        for look in 1...Self.looks {
-            let rows: Rows
-            do throws(DatabaseError) {
-                rows = try await RowWaiter(client: client).write(
-                    Statement(Self.claimStatement, Self.parameters(of: claim, rule, locksFirst: locksFirst)),
-                    lockTimeout: rule.lockTimeout)
-            } catch {
-                // The next try locks the rows first, so it cannot fail for this reason.
-                guard error.sqlState == Self.bucketsHaveChanged else {
-                    let failure = StoreError(error)
-                    throw failure.after(attempts: look - 1 + failure.attempts)
-                }
-                locksFirst = true
-                continue
-            }
-            guard rows.count == 1, let outcome = rows[0, 0] else { throw .unexpectedResult }
-            if outcome == "again" { continue }
-            return ClaimAnswer(try Answers.outcome(of: claim, outcome, rows[0, 1], created: rows[0, 2]), attempts: look)
-        }
-        throw StoreError(
-            .busy, "The stock changed \(Self.looks) times while the cart was checked.", attempts: Self.looks
-        )
+        try await ClaimQuery(claim: claim, rule: rule).run(on: client)
     }
 
     /// Checks the stock for all claims in one query that locks nothing. See `ReservationStore.shortages(for:)`.
@@ -43,37 +20,6 @@ extension PostgreSQLReservationStore {
     /// Returns whether the table of requests has a row for this caller and key. See `ReservationStore.hasRequest(_:)`.
     public func hasRequest(_ name: RequestName) async throws(StoreError) -> Bool {
         try await read("SELECT 1 FROM request WHERE caller = $1 AND key = $2", [name.caller, name.key]).count > 0
-    }
-
-    /// Raised by the functions of earlier releases when a bucket has changed between its check and its update.
-    private static let bucketsHaveChanged = "RS001"
-
-    private static let looks = 5
-
-    private static let claimStatement = """
-        SELECT outcome, answer, created
-        FROM claim($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18)
-        """
-
-    private static func parameters(of claim: Claim, _ rule: ClaimRule, locksFirst: Bool) -> [String?] {
-        let options = RuleParameters(rule, buckets: claim.cart.buckets)
-        return ["\(claim.id)", claim.holder] + BucketArrays(claim.cart.buckets).parameters + [
-            Statement.array(claim.cart.lines.map(\.quantity)), Answers.micros(claim.ttl),
-            Answers.micros(claim.totalHold), claim.maximumLiveHolds.map { "\($0)" },
-            locksFirst || rule.lockTimeout != nil ? "t" : "f", nil, options.token, options.versions,
-        ] + requestParameters(claim.request)
-    }
-
-    static func keyProblem(_ outcome: String) throws(StoreError) -> KeyProblem {
-        switch outcome {
-        case "reused": return .reused
-        case "inProgress": return .inProgress
-        default: throw .unexpectedResult
-        }
-    }
-
-    static func requestParameters(_ request: RequestKey?) -> [String?] {
-        [request?.caller, request?.key, request?.operation, request?.fingerprint]
     }
 }
 
@@ -113,45 +59,5 @@ extension PostgreSQLReservationStore: BatchingStore {
 
     package func buckets(of ids: [ReservationID]) async throws(StoreError) -> [[Bucket]] {
         try await batches.buckets(of: ids)
-    }
-}
-
-extension Cart {
-    /// Refuses duplicate buckets, because the SQL functions check each line's quantity separately, not their sum.
-    func checkDistinct() throws(StoreError) {
-        guard lines.count > 1, Set(buckets).count < lines.count else { return }
-        throw StoreError(
-            .refusedByConstraint, "A bucket appears twice in a cart: combine its lines into one.", attempts: 0)
-    }
-}
-
-extension ClaimRule {
-    var lockTimeout: Duration? { if case .pessimistic(let timeout) = self { timeout } else { nil } }
-}
-
-/// A claim rule, encoded as statement parameters.
-struct RuleParameters {
-    private(set) var token: String?
-    /// The expected version of each bucket, as an SQL array.
-    private(set) var versions: String?
-
-    init(_ rule: ClaimRule, buckets: [Bucket]) {
-        switch rule {
-        case .atomic, .pessimistic: break
-        case .optimistic(let seen): versions = Statement.array(buckets.map { seen[$0] })
-        case .fenced(let greatest): token = "\(greatest)"
-        }
-    }
-}
-
-/// Buckets as statement parameters: one array for each column, in the order that the SQL functions expect.
-struct BucketArrays {
-    let parameters: [String?]
-
-    init(_ buckets: [Bucket]) {
-        parameters = [
-            Statement.array(buckets.map(\.kind.rawValue)), Statement.array(buckets.map(\.item)),
-            Statement.array(buckets.map(\.label)), Statement.array(buckets.map(\.night)),
-        ]
     }
 }

@@ -76,7 +76,7 @@ extension PostgreSQLReservationStore: QueueingReservationStore {
         case "decided": return .decided(try decided(row[2], row[3]))
         case "full": return .full(waiting: Int(clamping: try Answers.number(row[1])))
         case "callerLimit": return .callerLimit(current: Int(clamping: try Answers.number(row[1])))
-        case let problem?: return .key(try keyProblem(problem))
+        case let problem?: return .key(try Answers.keyProblem(problem))
         case nil: throw .unexpectedResult
         }
     }

@@ -9,7 +9,7 @@ extension PostgreSQLReservationStore {
             [
                 "\(resolution.id)", resolution.holder, resolution.kind.rawValue,
                 resolution.replacement.map { "\($0)" }, resolution.actor,
-            ] + Self.requestParameters(resolution.request), isUrgent: true)
+            ] + RequestParameters(resolution.request).parameters, isUrgent: true)
         return try Self.outcome(rows)
     }
 
@@ -17,7 +17,7 @@ extension PostgreSQLReservationStore {
     public func extend(_ change: HoldExtension) async throws(StoreError) -> ResolutionOutcome {
         let rows = try await write(
             "SELECT outcome, answer FROM extend($1, $2, $3, $4, $5, $6, $7)",
-            ["\(change.id)", change.holder, Answers.micros(change.ttl)] + Self.requestParameters(change.request),
+            ["\(change.id)", change.holder, Answers.micros(change.ttl)] + RequestParameters(change.request).parameters,
             isUrgent: true)
         return try Self.outcome(rows)
     }
@@ -32,7 +32,7 @@ extension PostgreSQLReservationStore {
         case "extensionLimit": return .extensionLimit(try Answers.reservation(answer))
         case "short": return .short(try Answers.shortages(answer))
         case "notFound": return .notFound
-        default: return .key(try keyProblem(outcome))
+        default: return .key(try Answers.keyProblem(outcome))
         }
     }
 
@@ -58,7 +58,7 @@ extension PostgreSQLReservationStore {
             [
                 bucket.kind.rawValue, bucket.item, bucket.label, bucket.night, "\(change.delta)",
                 "\(bucket.maximumCapacity)", change.actor,
-            ] + Self.requestParameters(change.request))
+            ] + RequestParameters(change.request).parameters)
         guard rows.count == 1, let outcome = rows[0, 0] else { throw .unexpectedResult }
         let counts = (2...6).compactMap { rows[0, $0].flatMap { Int64($0) } }
         switch outcome {
@@ -68,7 +68,7 @@ extension PostgreSQLReservationStore {
         case "belowCommitments":
             guard let committed = rows[0, 1].flatMap({ Int($0) }) else { throw .unexpectedResult }
             return .belowCommitments(committed: committed)
-        default: return .key(try Self.keyProblem(outcome))
+        default: return .key(try Answers.keyProblem(outcome))
         }
     }
 

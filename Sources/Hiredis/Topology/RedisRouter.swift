@@ -3,15 +3,11 @@ import Synchronization
 
 /// Sends tasks' commands to the master that has their key: the server of a URL, the one that Sentinels name, or one of a Cluster.
 ///
-/// Pinned to its Reactor. Must be closed by whoever made it.
+/// The router runs on its Reactor, and its owner must close it.
 package actor RedisRouter {
     package typealias Replies = [Result<RedisValue, RedisError>]
 
-    private struct Route: Hashable {
-        /// `nil` stands for the server that the URL leads to.
-        var master: RedisURL.Endpoint?
-        var reader: Int?
-    }
+    private typealias Route = RouterConnections.Route
 
     private final class Flag: Sendable {
         let value = Atomic(false)
@@ -20,15 +16,10 @@ package actor RedisRouter {
     private nonisolated let reactor: Reactor
     private let url: RedisURL
     private let configuration: RedisConfiguration
-    private let preamble: RedisPreamble
     /// Set by a handshake.
     private let isCluster = Flag()
-    private let sentinel: SentinelDiscovery?
+    private let connections: RouterConnections
     private var cluster: (discovery: ClusterDiscovery, querier: RedisQuerier)?
-    private var clients: [Route: (client: RedisClient, number: UInt64)] = [:]
-    private var clientCount: UInt64 = 0
-    private var subscriber: RedisSubscriber?
-    private var isClosed = false
 
     package nonisolated var unownedExecutor: UnownedSerialExecutor { reactor.asUnownedSerialExecutor() }
 
@@ -41,11 +32,12 @@ package actor RedisRouter {
         self.reactor = reactor
         self.url = url
         self.configuration = configuration
-        sentinel = SentinelDiscovery(url, configuration: configuration, reactor: reactor)
-        self.preamble = RedisPreamble(commands: preamble.commands + [RedisCommand("INFO", "cluster")]) { [isCluster] in
-            if ServerInfo($0)["cluster_enabled"] == "1" { isCluster.value.store(true, ordering: .relaxed) }
-            return preamble.verify($0.dropLast())
+        let commands: [RedisCommand] = preamble.commands + [RedisCommand("INFO", "cluster")]
+        let handshake = RedisPreamble(commands: commands) { [isCluster] replies in
+            if ServerInfo(replies)["cluster_enabled"] == "1" { isCluster.value.store(true, ordering: .relaxed) }
+            return preamble.verify(replies.dropLast())
         }
+        connections = RouterConnections(url: url, configuration: configuration, preamble: handshake, reactor: reactor)
     }
 
     // MARK: Commands
@@ -56,31 +48,36 @@ package actor RedisRouter {
     package func pipeline(_ commands: [RedisCommand], key: String, reader: Int? = nil, timeout: Duration) async
         -> Replies
     {
-        let (slot, deadline) = (HashSlot.of(Array(key.utf8)), reactor.now + timeout)
-        if url.topology == .cluster, discovery?.map?.master(of: slot) == nil {
-            let failure = await refresh()
-            guard discovery?.map?.master(of: slot) != nil else {
-                let reason = (discovery?.map ?? SlotMap()).whyUnserved(slot)
-                let error = failure ?? RedisError(.connectFailed, "A command cannot be sent: \(reason)")
-                return commands.map { _ in .failure(error) }
-            }
-        }
+        let slot = HashSlot.of(Array(key.utf8))
+        let deadline = reactor.now + timeout
+        if let error = await findMaster(of: slot) { return commands.map { _ in .failure(error) } }
         var route = Route(master: discovery?.map?.master(of: slot), reader: reader)
         var results = await send(commands, by: route, until: deadline)
         for _ in 0..<Redirection.limit {
             let redirected = results.indices.filter { Self.target(in: results[$0]) != nil }
-            guard let discovery, let first = redirected.first, let (target, isAsked) = Self.target(in: results[first])
-            else { break }
+            guard let discovery, let first = redirected.first else { break }
+            guard let (target, isAsked) = Self.target(in: results[first]) else { break }
             if discovery.map == nil { _ = await refresh() }
             guard discovery.map != nil else { break }
             let master = target.relative(to: route.master ?? url.endpoint)
             if !isAsked { discovery.moved(slot, to: master) }
             route.master = master
-            let again = redirected.flatMap { isAsked ? [.asking, commands[$0]] : [commands[$0]] }
-            let replies = await send(again, by: route, until: deadline)
-            for (place, index) in redirected.enumerated() { results[index] = replies[isAsked ? place * 2 + 1 : place] }
+            let prelude: [RedisCommand] = isAsked ? [.asking] : []
+            let replies = await send(redirected.flatMap { prelude + [commands[$0]] }, by: route, until: deadline)
+            for (place, index) in redirected.enumerated() {
+                results[index] = replies[place * (prelude.count + 1) + prelude.count]
+            }
         }
         return results
+    }
+
+    /// Returns an error if the URL is that of a Cluster, and no master serves the slot even after a refresh.
+    private func findMaster(of slot: Int) async -> RedisError? {
+        guard url.topology == .cluster, discovery?.map?.master(of: slot) == nil else { return nil }
+        let failure: RedisError? = await refresh()
+        guard discovery?.map?.master(of: slot) == nil else { return nil }
+        let map: SlotMap = discovery?.map ?? SlotMap()
+        return failure ?? RedisError(.connectFailed, "A command cannot be sent: \(map.whyUnserved(slot))")
     }
 
     private static func target(in result: Result<RedisValue, RedisError>) -> (RedisURL.Endpoint, isAsked: Bool)? {
@@ -94,7 +91,7 @@ package actor RedisRouter {
     private func send(_ commands: [RedisCommand], by route: Route, until deadline: Instant) async -> Replies {
         let results: Replies
         do throws(RedisError) {
-            results = await (try client(for: route)).pipeline(commands, timeout: deadline - reactor.now)
+            results = await (try connections.client(for: route)).pipeline(commands, timeout: deadline - reactor.now)
         } catch {
             return commands.map { _ in .failure(error) }
         }
@@ -104,7 +101,7 @@ package actor RedisRouter {
             case .success(.error(let error)) where error.code == "CLUSTERDOWN": suspect(route.master)
             case .success(.error(let error)) where error.isOfReplica:
                 // On a demoted master, reads and subscriptions do not fail, but they no longer get any data.
-                reconnect(because: RedisError(.connectionLost, "The server is a replica: \(error.message)"))
+                connections.reconnect(because: RedisError(.connectionLost, "The server is a replica: \(error.message)"))
                 return results
             case .success, .failure: break
             }
@@ -112,48 +109,24 @@ package actor RedisRouter {
         return results
     }
 
-    /// Changes whenever commands for that key go by another connection than before.
+    /// Changes whenever commands for that key use a new connection.
     package func connectionNumber(for key: String) -> UInt64 {
         let master = discovery?.map?.master(of: HashSlot.of(Array(key.utf8)))
-        guard let (client, number) = clients[Route(master: master)] else { return 0 }
-        return number << 32 + client.assumeIsolated { $0.generation }
-    }
-
-    // MARK: Connections
-
-    private func client(for route: Route) throws(RedisError) -> RedisClient {
-        guard !isClosed else { throw RedisError(.closed, "The client was closed.") }
-        if let known = clients[route] { return known.client }
-        let client = try RedisClient(
-            url: route.master.map(url.at) ?? url, configuration: following(sentinel), preamble: preamble,
-            reactor: reactor)
-        clientCount += 1
-        clients[route] = (client, clientCount)
-        return client
-    }
-
-    private func following(_ endpoints: (any EndpointProvider)?) -> RedisConfiguration {
-        sentinel?.onSwitch = { [weak self] reason in self?.assumeIsolated { $0.reconnect(because: reason) } }
-        var configuration = configuration
-        configuration.endpoints = endpoints
-        return configuration
-    }
-
-    private func reconnect(because reason: RedisError) {
-        for (client, _) in clients.values { client.assumeIsolated { $0.connection.reconnect(because: reason) } }
-        subscriber?.reconnect(because: reason)
+        return connections.number(of: Route(master: master))
     }
 
     private func suspect(_ master: RedisURL.Endpoint?) {
-        sentinel?.refresh()
+        connections.askSentinels()
         discovery?.refresh(suspecting: master)
     }
 
     // MARK: A Cluster
 
+    private var isKnownCluster: Bool { url.topology == .cluster || isCluster.value.load(ordering: .relaxed) }
+
     /// `nil` unless the URL or a handshake has said that this is a Cluster.
     private var discovery: ClusterDiscovery? {
-        if cluster == nil, !isClosed, url.topology == .cluster || isCluster.value.load(ordering: .relaxed) {
+        if cluster == nil, !connections.isClosed, isKnownCluster {
             let querier = RedisQuerier(url, configuration: configuration, reactor: reactor)
             let discovery = ClusterDiscovery(url, querier: querier, reactor: reactor)
             discovery.onChange = { [weak self] in self?.assumeIsolated { $0.leaveFormerMasters() } }
@@ -169,12 +142,7 @@ package actor RedisRouter {
     }
 
     private func leaveFormerMasters() {
-        let masters = discovery?.map?.masters ?? []
-        for (route, entry) in clients where route.master.map(masters.contains) != true {
-            clients[route] = nil
-            let deadline = reactor.now + configuration.stallBound
-            entry.client.assumeIsolated { $0.connection.close(deadline: deadline) {} }
-        }
+        connections.closeClients(except: discovery?.map?.masters ?? [])
     }
 
     // MARK: Channels
@@ -183,34 +151,23 @@ package actor RedisRouter {
     package func subscribe(
         to channel: String, handler: @escaping @Sendable (RedisSubscriptionEvent) -> Void
     ) -> SubscriptionID? {
-        guard !isClosed else { return nil }
-        if subscriber == nil {
-            let masters = RotatingEndpoint { [weak self, seeds = url.seeds] in
-                self?.assumeIsolated { $0.discovery?.map?.masters } ?? seeds
-            }
-            // The URL has been checked.
-            subscriber = try? RedisSubscriber(
-                url: url, configuration: following(sentinel ?? masters), reactor: reactor, preamble: .masterOnly)
+        let subscriber: RedisSubscriber? = connections.subscriber { [weak self] in
+            self?.assumeIsolated { $0.discovery?.map?.masters }
         }
         return subscriber?.subscribe(to: channel, handler: handler)
     }
 
     package nonisolated func unsubscribe(_ id: SubscriptionID) {
-        reactor.execute { self.assumeIsolated { $0.subscriber?.unsubscribe(id) } }
+        reactor.execute { self.assumeIsolated { $0.connections.unsubscribe(id) } }
     }
 
     // MARK: Closing
 
     /// Waits for commands that are under way and do not block, at most for `timeout`.
     package func close(timeout: Duration) async {
-        isClosed = true
-        subscriber?.closeNow()
+        connections.beginClosing()
         cluster?.discovery.close()
         cluster?.querier.closeNow()
-        let deadline = reactor.now + timeout
-        for (route, entry) in clients.sorted(by: { $0.key.reader != nil && $1.key.reader == nil }) {
-            await entry.client.close(timeout: route.reader == nil ? max(deadline - reactor.now, .zero) : .zero)
-        }
-        sentinel?.closeNow()
+        await connections.finishClosing(by: reactor.now + timeout)
     }
 }

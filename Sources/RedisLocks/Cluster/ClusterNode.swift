@@ -11,9 +11,6 @@ package final class ClusterNode: LockNode {
     /// Called when the node is closed.
     var onClose: () -> Void = {}
 
-    /// How long the other masters are waited for, when one has answered a ping.
-    private static let grace: Duration = .milliseconds(250)
-
     let shards: Shards
     /// The slot of all keys, if the key prefix has a hash tag.
     private let onlySlot: Int?
@@ -53,16 +50,18 @@ package final class ClusterNode: LockNode {
     private func greet(
         _ seed: any MasterNode, with request: NodeRequest, _ deadline: Instant, _ completion: @escaping Completion
     ) {
-        let mustWait = if case .acquire(let request) = request { request.names.count > 1 } else { false }
+        let mustWait: Bool = request.acquiresSeveralNames
         seed.send(mustWait ? .ping : request, deadline: deadline) { [self] response, reading in
-            let isUnspent = mustWait || request == .ping || response.failure?.effect == .notApplied
-            if isUnspent, timers.now < deadline, seed.isCluster == true || mustWait && seed.isCluster == false {
+            let canRepeat: Bool = mustWait || request == .ping || response.failure?.effect == .notApplied
+            let needsRepeating: Bool = mustWait ? seed.isCluster != nil : seed.isCluster == true
+            if canRepeat, needsRepeating, timers.now < deadline {
                 return send(request, deadline: deadline, completion: completion)
             }
             guard mustWait else { return completion(response, reading) }
-            let failure = response.failure ?? NodeFailure(.notApplied, .timedOut)
-            completion(
-                .failure(NodeFailure(failure.effect == .permanent ? .permanent : .notApplied, failure.outcome)), nil)
+            let failure: NodeFailure = response.failure ?? NodeFailure(.notApplied, .timedOut)
+            // Only the ping was sent, so the acquire has had no effect.
+            let effect: NodeFailure.Effect = failure.effect == .permanent ? .permanent : .notApplied
+            completion(.failure(NodeFailure(effect, failure.outcome)), nil)
         }
     }
 
@@ -71,9 +70,8 @@ package final class ClusterNode: LockNode {
     private func route(_ request: NodeRequest, _ deadline: Instant, _ completion: @escaping Completion) {
         switch request {
         case .acquire(let acquire) where acquire.guardTime == 0 && !acquire.names.isEmpty:
-            guard acquire.names.contains(where: { $0.tag != acquire.names[0].tag }) else {
-                return send(request, for: acquire.names[0], deadline, completion)
-            }
+            let spansTags: Bool = acquire.names.contains { $0.tag != acquire.names[0].tag }
+            guard spansTags else { return send(request, for: acquire.names[0], deadline, completion) }
             SpanningAcquire(acquire, timers: timers, deadline: deadline) { request, name, deadline, answer in
                 self.send(request, for: name, deadline) { response, _ in answer(response) }
             } completion: {
@@ -127,74 +125,27 @@ package final class ClusterNode: LockNode {
 
     /// To lose one name is to lose the lease.
     private static func extended(_ answers: [NodeResponse]) -> NodeResponse {
-        answers.first { $0 == .reply(.notOurs) } ?? answers.first { $0 != .reply(.extended) } ?? .reply(.extended)
+        if answers.contains(.reply(.notOurs)) { return .reply(.notOurs) }
+        return answers.first { $0 != .reply(.extended) } ?? .reply(.extended)
     }
 
     private static func released(_ answers: [NodeResponse]) -> NodeResponse {
-        let counts = answers.compactMap { if case .reply(.released(let count)) = $0 { count } else { nil } }
-        let failures = answers.compactMap(\.failure)
-        guard let failure = failures.first(where: { $0.effect == .ambiguous }) ?? failures.first else {
-            return .reply(.released(counts.reduce(0) { $0 + min($1, 1) }))
-        }
+        var counts: [Int64] = []
+        for case .reply(.released(let count)) in answers { counts.append(min(count, 1)) }
+        let failures: [NodeFailure] = answers.compactMap(\.failure)
+        let worst: NodeFailure? = failures.first { $0.effect == .ambiguous } ?? failures.first
+        guard let failure = worst else { return .reply(.released(counts.reduce(0, +))) }
         // A partial release is ambiguous, because a retry will not find the names that are already released.
         return .failure(counts.isEmpty ? failure : NodeFailure(.ambiguous, failure.outcome))
     }
 
-    // MARK: Requests for all masters
-
     private func broadcast(
         _ request: NodeRequest, needsAll: Bool, _ deadline: Instant, _ completion: @escaping Completion
     ) {
-        guard needsAll && shards.seed == nil || masters(for: request).isEmpty else {
-            return ask(masters(for: request), request, needsAll: needsAll, deadline, completion)
-        }
-        shards.refresh(by: deadline) { [self] failure in
-            guard failure == nil, !masters(for: request).isEmpty else {
-                return completion(.failure(failure ?? shards.unserved(onlySlot)), nil)
-            }
-            ask(masters(for: request), request, needsAll: needsAll, deadline, completion)
-        }
-    }
-
-    /// The masters that may have keys of this client.
-    private func masters(for request: NodeRequest) -> [any MasterNode] {
-        guard let onlySlot else { return shards.masters }
-        switch request {
-        // While the slot is moved, some of its keys are on a master that does not own it yet.
-        case .scan, .findTokens: return shards.masters
-        default: return shards.master(of: onlySlot).map { [$0] } ?? []
-        }
-    }
-
-    /// Unless `needsAll` is set, one master's success is enough, provided that no master refuses permanently.
-    private func ask(
-        _ masters: [any MasterNode], _ request: NodeRequest, needsAll: Bool, _ deadline: Instant,
-        _ completion: @escaping Completion
-    ) {
-        var (answers, clock) = ([NodeResponse](), ClockReading?.none)
-        // A master whose address is unknown counts as failed.
-        let unknown: [NodeResponse] =
-            needsAll && shards.discovery.map?.hasUnknownMaster == true ? [.failure(shards.unserved(nil))] : []
-        let finish = {
-            let answers = answers + unknown
-            if case .scan = request { return completion(KeyScan.merging(answers), nil) }
-            let refusal = answers.first { $0.failure?.effect == .permanent }
-            let objection = answers.first { $0 != .reply(.pong) && $0 != .reply(.initialized) }
-            completion(refusal ?? (needsAll ? objection : answers.first { $0.failure == nil }) ?? answers[0], clock)
-        }
-        var finishEarly: ((()) -> Void)?
-        for master in masters {
-            master.send(request, deadline: deadline) { [self] response, reading in
-                answers.append(response)
-                clock = shards.filter(reading, of: master) ?? clock
-                if response.failure != nil, let address = shards.address(of: master) {
-                    shards.discovery.refresh(suspecting: address)
-                }
-                if answers.count == masters.count { return finishEarly?(()) ?? finish() }
-                guard !needsAll, response.failure == nil, finishEarly == nil else { return }
-                finishEarly = timers.once(by: min(timers.now + Self.grace, deadline), or: ()) { finish() }
-            }
-        }
+        Broadcast(
+            request, needsAll: needsAll, shards, onlySlot: onlySlot, timers: timers, deadline: deadline,
+            completion: completion
+        ).start()
     }
 
     // MARK: Forwarding to the shards
@@ -222,7 +173,8 @@ package final class ClusterNode: LockNode {
     package func isWatching(_ name: LockName) -> Bool { master(of: name)?.isWatching(name) ?? false }
 
     package func guardStatus(of name: LockName?) -> GuardStatus? {
-        (name.flatMap(master) ?? onlySlot.flatMap(shards.master) ?? shards.all.first)?.guardStatus(of: name)
+        let responsible: (any MasterNode)? = name.flatMap(master) ?? onlySlot.flatMap(shards.master)
+        return (responsible ?? shards.all.first)?.guardStatus(of: name)
     }
 
     private func master(of name: LockName) -> (any MasterNode)? {
@@ -239,5 +191,12 @@ package final class ClusterNode: LockNode {
     package func close(deadline: Instant, completion: @escaping () -> Void) {
         shards.close(deadline: deadline, completion: completion)
         onClose()
+    }
+}
+
+extension NodeRequest {
+    fileprivate var acquiresSeveralNames: Bool {
+        guard case .acquire(let acquire) = self else { return false }
+        return acquire.names.count > 1
     }
 }

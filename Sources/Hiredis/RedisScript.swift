@@ -71,10 +71,13 @@ package struct RedisScriptCall {
 
     /// EVALSHA, or EVAL where the server does not have the script.
     func command(bySource: Bool) -> RedisCommand {
-        var command =
-            isReadOnly
-            ? RedisCommand(verb: bySource ? "EVAL_RO" : "EVALSHA_RO")
-            : RedisCommand(verb: bySource ? "EVAL" : "EVALSHA")
+        var command: RedisCommand =
+            switch (isReadOnly, bySource) {
+            case (true, true): RedisCommand(verb: "EVAL_RO")
+            case (true, false): RedisCommand(verb: "EVALSHA_RO")
+            case (false, true): RedisCommand(verb: "EVAL")
+            case (false, false): RedisCommand(verb: "EVALSHA")
+            }
         command.append(bySource ? script.source : script.sha1)
         command.append(keyCount)
         write(&command)

@@ -18,7 +18,8 @@ struct RedisURLParser {
             throw .invalidURL("has no scheme; write redis://host:port or unix:///path")
         }
         let pieces = text[separator.upperBound...].split(separator: "?", maxSplits: 1, omittingEmptySubsequences: false)
-        let (rest, parameters) = (pieces[0], pieces.count > 1 ? pieces[1] : "")
+        let rest = pieces[0]
+        let parameters = pieces.count > 1 ? pieces[1] : ""
         let scheme = text[..<separator.lowerBound].lowercased()
         let query = try query(parameters)
         guard scheme.hasSuffix("+sentinel") || (query.sentinelUser == nil && query.sentinelPassword == nil) else {
@@ -158,7 +159,8 @@ struct RedisURLParser {
         let user = try decode(pieces[0], "user")
         let password = pieces.count > 1 ? try decode(pieces[1], "password") : nil
         let rest = authority[authority.index(after: at)...]
-        return (user.isEmpty ? nil : user, password?.isEmpty == true && user.isEmpty ? nil : password, rest)
+        guard user.isEmpty else { return (user, password, rest) }
+        return (nil, password?.isEmpty == true ? nil : password, rest)
     }
 
     private func hostAndPort(_ address: Substring, or defaultPort: Int) throws(RedisError) -> (String, Int) {

@@ -7,11 +7,15 @@ package struct RoundTrip: Sendable {
     package private(set) var recent: Duration
 
     package init(handshake: Duration) {
-        (last, shortest, recent) = (handshake, handshake, handshake)
+        last = handshake
+        shortest = handshake
+        recent = handshake
     }
 
     package mutating func record(_ time: Duration) {
-        (recent, last, shortest) = (min(last, time), time, min(shortest, time))
+        recent = min(last, time)
+        last = time
+        shortest = min(shortest, time)
         count += 1
     }
 

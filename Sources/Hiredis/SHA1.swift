@@ -26,7 +26,11 @@ enum SHA1 {
             let mixed = words[index - 3] ^ words[index - 8] ^ words[index - 14] ^ words[index - 16]
             words.append(rotate(mixed, by: 1))
         }
-        var (a, b, c, d, e) = (state[0], state[1], state[2], state[3], state[4])
+        var a = state[0]
+        var b = state[1]
+        var c = state[2]
+        var d = state[3]
+        var e = state[4]
         for (index, word) in words.enumerated() {
             let (choice, constant): (UInt32, UInt32) =
                 switch index {
@@ -36,7 +40,11 @@ enum SHA1 {
                 default: (b ^ c ^ d, 0xCA62_C1D6)
                 }
             let next = rotate(a, by: 5) &+ choice &+ e &+ constant &+ word
-            (e, d, c, b, a) = (d, c, rotate(b, by: 30), a, next)
+            e = d
+            d = c
+            c = rotate(b, by: 30)
+            b = a
+            a = next
         }
         for (index, value) in [a, b, c, d, e].enumerated() { state[index] &+= value }
     }

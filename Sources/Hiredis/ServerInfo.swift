@@ -34,7 +34,8 @@ package struct ServerInfo: Sendable, Equatable {
 
     /// Whether the server may evict keys, according to `INFO memory`. A limit may exist even if it is not reported.
     package var eviction: Eviction {
-        let (limit, policy) = (fields["maxmemory"], fields["maxmemory_policy"])
+        let limit = fields["maxmemory"]
+        let policy = fields["maxmemory_policy"]
         if limit == "0" || policy == "noeviction" { return .never }
         if limit == nil && policy == nil { return .unknown }
         return .possible("maxmemory \(limit ?? "unknown"), maxmemory-policy \(policy ?? "unknown")")

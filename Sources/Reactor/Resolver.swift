@@ -54,7 +54,9 @@ package final class Resolver {
             reactor.atEndOfIteration { self.finish(unclaimed.answer) }
             return lastQuestion
         }
-        let (reactor, lookup, receiver) = (reactor, lookup, Receiver(self))
+        let reactor = reactor
+        let lookup = lookup
+        let receiver = Receiver(self)
         let status = Platform.startThread(toBlockIn: {
             let answer = Dictionary(hosts.map { ($0, lookup($0)) }) { first, _ in first }
             reactor.execute { receiver.resolver?.finish(answer) }

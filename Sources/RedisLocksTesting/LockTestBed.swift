@@ -63,7 +63,9 @@ public final class LockTestBed: Sendable {
         var runtime = Self.runtime(time, clock(time), nodes)
         runtime.hasRivals = hasRivals
         locks = try RedisLocks(nodes: count, configuration: configuration, logger: logger, runtime: runtime)
-        (self.time, self.configuration, self.logger) = (time, configuration, logger)
+        self.time = time
+        self.configuration = configuration
+        self.logger = logger
     }
 
     private static func runtime(

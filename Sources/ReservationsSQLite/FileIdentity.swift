@@ -8,7 +8,8 @@ struct FileIdentity: Sendable {
     private let original: [UInt64]
 
     init(of path: String) {
-        (self.path, original) = (path, Self.deviceAndInode(at: path))
+        self.path = path
+        original = Self.deviceAndInode(at: path)
     }
 
     /// Makes the path absolute, because the process may change its directory before the pool opens more connections.

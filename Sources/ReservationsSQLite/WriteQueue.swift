@@ -122,7 +122,8 @@ final class WriteQueue: Sendable {
     func putBack(_ followers: [Follower], isAlone: Bool) {
         guard !followers.isEmpty else { return }
         let gone = state.withLock { state in
-            var (back, gone): ([Waiter], [(Waiter, WaitOutcome)]) = ([], [])
+            var back: [Waiter] = []
+            var gone: [(Waiter, WaitOutcome)] = []
             for var waiter in followers.map(\.waiter) {
                 // A timeout or cancellation could not dismiss the call while it was out of the queue.
                 if waiter.call.isCancelled {

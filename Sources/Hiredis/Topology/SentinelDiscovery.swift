@@ -41,7 +41,8 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
     package init?(_ url: RedisURL, configuration: RedisConfiguration, reactor: Reactor) {
         guard case .sentinel(let service) = url.topology else { return nil }
         var configuration = configuration
-        (configuration.credentials, configuration.endpoints) = (nil, nil)
+        configuration.credentials = nil
+        configuration.endpoints = nil
         configuration.provesLogin = false
         self.url = url.ofSentinels
         self.service = service.name
@@ -69,7 +70,9 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
     }
 
     package func closeNow() {
-        (isClosed, onSwitch, waiting) = (true, nil, [])
+        isClosed = true
+        onSwitch = nil
+        waiting = []
         for case let timer? in [planned.take(), poll.take()?.timer] { reactor.cancel(timer) }
         subscriber.take()?.closeNow()
         querier.closeNow()
@@ -155,7 +158,8 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
             return .failure(
                 RedisError(.refused, "\(sentinel) watches no such service; SENTINEL MASTERS lists the valid names."))
         }
-        let (fields, address) = ((replies[0].array ?? []).map(\.string), (replies[1].array ?? []).map(\.string))
+        let fields = (replies[0].array ?? []).map(\.string)
+        let address = (replies[1].array ?? []).map(\.string)
         let place = stride(from: 0, to: fields.count - 1, by: 2).first { fields[$0] == "config-epoch" }
         guard let epoch = place.flatMap({ fields[$0 + 1] }).flatMap({ Int64($0) }), address.count == 2,
             let host = address[0], let endpoint = RedisURL.Endpoint(host: host, port: address[1].flatMap { Int($0) })

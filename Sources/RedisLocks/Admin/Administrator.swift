@@ -95,7 +95,8 @@ struct Administrator {
         guard seen > grant.state.token, let terms = await client.engine.discardTokens(of: grant.id) else { return }
         let plan: (raise: TokenRaise, timeout: Duration)? = await client.engine.withNodes { [client] nodes, done in
             // New tokens are never behind the node's clock, or behind the median clock if there are several nodes.
-            let (clock, median) = (nodes.clocks.latestTime(at: client.now) ?? 0, nodes.clocks.time(at: client.now) ?? 0)
+            let clock = nodes.clocks.latestTime(at: client.now) ?? 0
+            let median = nodes.clocks.time(at: client.now) ?? 0
             let raise = TokenRaise(
                 seen: seen, next: client.quorum.size == 1 ? clock : median, clock: clock,
                 limit: client.configuration.maximumTokenLead)

@@ -14,7 +14,8 @@ enum HeldLocks {
         var all = held
         // Drops ended leases: otherwise a chain of tasks, each started in the body of the last, would collect them all.
         if !all.isEmpty {
-            let (own, now) = (ObjectIdentifier(client), client.now)
+            let own = ObjectIdentifier(client)
+            let now = client.now
             // In tests, other clients may have another clock. Checking their leases against ours could expire them.
             all.removeAll { $0.client == own ? $0.state.status(at: now) != .held : $0.state.hasEnded }
         }

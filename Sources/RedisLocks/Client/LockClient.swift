@@ -32,7 +32,8 @@ final class LockClient: Sendable {
 
     deinit {
         guard !isShutDown.load(ordering: .relaxed) else { return }
-        let (engine, observer) = (engine, observer)
+        let engine = engine
+        let observer = observer
         engine.runtime.reactor.execute {
             engine.assumeIsolated { $0.closeNow() }
             // Finish only now, so that a lease that was dropped together with the client is still reported.
@@ -166,7 +167,8 @@ final class LockClient: Sendable {
     }
 
     func leader(of name: String, _ question: LeaderWatchStateMachine.Question) async throws(LockError) -> Leader? {
-        let (name, id) = (try LockName(name, under: prefix), engine.nextID())
+        let name = try LockName(name, under: prefix)
+        let id = engine.nextID()
         return try await suspend(as: id) { engine.leader(of: name, question, id: id, completion: $0) }.get()
     }
 

@@ -31,7 +31,8 @@ struct PeriodicJob {
                 "The period of \([name].quoted) is \(period.inSeconds); it must be from 1 s to 366 days.",
                 names: [name])
         }
-        let (now, length) = (client.engine.runtime.wallClock(), period.milliseconds)
+        let now = client.engine.runtime.wallClock()
+        let length = period.milliseconds
         try self.init(name, instant: now - (now - offset.milliseconds % length) % length, period: period, in: client)
     }
 
@@ -153,7 +154,8 @@ struct PeriodicJob {
         var occurrence = occurrence
         var generator = SystemRandomNumberGenerator()
         if recording { occurrence.runID = OwnerID(using: &generator) }
-        var (failures, paused) = (0, Duration.zero)
+        var failures = 0
+        var paused = Duration.zero
         while true {
             do {
                 return try await ask(occurrence, times)
@@ -173,7 +175,8 @@ struct PeriodicJob {
     private func ask(_ occurrence: Occurrence, _ times: LockTimes) async throws(LockError) -> Bool {
         let name = occurrence.name.string
         guard let answers = await askAll(.occurrence(occurrence), times) else { throw .closedClient([name]) }
-        let (labels, responses) = (answers.labels, answers.responses)
+        let labels = answers.labels
+        let responses = answers.responses
         if responses.contains(.reply(.occurrence(.done))) { return false }
         if client.quorum.isReached(by: responses.count { $0 == .reply(.occurrence(.due)) }) { return true }
         if let error = LockError.tooFewAnswers(

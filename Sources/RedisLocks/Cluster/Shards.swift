@@ -104,7 +104,8 @@ final class Shards {
         let former = (seed.take().map { [$0] } ?? []) + shards.filter { !masters.contains($0.address) }.map(\.node)
         shards.removeAll { !masters.contains($0.address) }
         for node in former {
-            (node.onChange, node.onEvent) = (nil, nil)
+            node.onChange = nil
+            node.onEvent = nil
             node.close(deadline: timers.now + Self.drainTimeout) {}
         }
         // Wake all waiters, because they may have registered with a master that no longer serves their name.
@@ -113,7 +114,8 @@ final class Shards {
 
     func close(deadline: Instant, completion: @escaping () -> Void) {
         isClosed = true
-        (onChange, isWanted) = (nil, { false })
+        onChange = nil
+        isWanted = { false }
         discovery.close()
         var open = all.count
         guard open > 0 else { return completion() }

@@ -33,7 +33,8 @@ final class SpanningAcquire {
     func takeNext(isTracked: Bool = false) {
         guard tops.count < groups.count else { return align() }
         var part = request
-        (part.names, part.isTracked) = (groups[tops.count], isTracked)
+        part.names = groups[tops.count]
+        part.isTracked = isTracked
         send(.acquire(part), part.names[0], deadline) { [self] response in
             switch response {
             case .reply(.granted(let top)):

@@ -38,7 +38,8 @@ final class AttemptDriver {
         round = AcquireRound(context.nodes.quorum, times: terms.times, start: context.now, budgetEnd: waiter.budgetEnd)
         round.awaitsAllAnswers = waiter.waitsForServers
         request = AcquireRequest(terms, owner: owner ?? context.makeOwner())
-        (request.block, request.isTracked) = (block, isTracked)
+        request.block = block
+        request.isTracked = isTracked
         request.claim = claim
         request.handle = waiter.handle
         send(took: .zero)

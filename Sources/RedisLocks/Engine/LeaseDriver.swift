@@ -53,7 +53,8 @@ final class LeaseDriver {
     func add(for holder: LockRequest, wonBy attempt: AttemptDriver, tokens: ClosedRange<Int64>, deadline: Instant)
         -> Grant
     {
-        let (now, round) = (context.now, attempt.round)
+        let now = context.now
+        let round = attempt.round
         let machine = LeaseStateMachine(
             holder.terms, wonIn: round, tokens: tokens, deadline: deadline, origin: origin, at: now,
             using: &context.generator)
@@ -76,10 +77,12 @@ final class LeaseDriver {
 
     /// The next holder gets a state of its own: earlier holders do not affect its events, maximum hold or loss.
     func handOff(from id: LockRequest.ID, to next: LockRequest) -> Grant {
-        let (lease, now) = (take(id), context.now)
+        let lease = take(id)
+        let now = context.now
         lease.machine.handOff(at: now)
         lease.shared.end(.released)
-        (lease.holder, lease.shared) = (next, lease.machine.stateForHolder())
+        lease.holder = next
+        lease.shared = lease.machine.stateForHolder()
         leases[next.id] = lease
         arm(lease)
         return Grant(id: next.id, state: lease.shared, began: now, waited: now - next.started, predecessor: id)
@@ -170,7 +173,8 @@ final class LeaseDriver {
     }
 
     private func perform(_ action: LeaseStateMachine.Action, for lease: Lease) {
-        let (terms, owner) = (lease.holder.terms, lease.request.owner)
+        let terms = lease.holder.terms
+        let owner = lease.request.owner
         switch action {
         case .warn(let remaining): lease.shared.warn(remaining: remaining)
         case .renew(let renewal, let deadline): renew(lease, as: renewal, by: deadline)
@@ -213,7 +217,8 @@ final class LeaseDriver {
     }
 
     private func renew(_ lease: Lease, as renewal: Int, by deadline: Instant) {
-        let (terms, request) = (lease.holder.terms, lease.request)
+        let terms = lease.holder.terms
+        let request = lease.request
         let extend = NodeRequest.extend(names: terms.names, owner: request.owner, ttl: request.ttl, kind: terms.kind)
         for node in nodes.quorum.nodes {
             send(extend, to: node, for: lease, by: deadline) { [context] machine, response, now in

@@ -62,7 +62,8 @@ package actor LockEngine {
     package nonisolated func request(
         _ terms: LockTerms, wait: Duration, hasBody: Bool, holding held: [LockName] = []
     ) -> LockRequest {
-        let (id, now) = (nextID(), runtime.timers.now)
+        let id = nextID()
+        let now = runtime.timers.now
         return LockRequest(id: id, terms: terms, held: held, started: now, budgetEnd: now + wait, hasBody: hasBody)
     }
 

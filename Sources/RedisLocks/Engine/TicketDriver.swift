@@ -56,7 +56,8 @@ final class TicketDriver {
         let waiter = Waiter(
             TicketStateMachine(request, nodes.quorum), owner: context.makeOwner(),
             completion: completion, onDecline: onDecline)
-        (waiters[request.id], byOwner[waiter.owner.bytes]) = (waiter, waiter)
+        waiters[request.id] = waiter
+        byOwner[waiter.owner.bytes] = waiter
         byName[request.terms.names[0], default: []].insert(request.id)
         if nodes.state == .ready { ask(waiter) } else { nodes.connect() }
     }
@@ -95,7 +96,9 @@ final class TicketDriver {
     private func forget(_ waiter: Waiter) {
         let name = waiter.terms.names[0]
         context.reset(&waiter.timer)
-        (waiters[waiter.id], byOwner[waiter.owner.bytes], waiter.attempt) = (nil, nil, nil)
+        waiters[waiter.id] = nil
+        byOwner[waiter.owner.bytes] = nil
+        waiter.attempt = nil
         byName[name]?.remove(waiter.id)
         if byName[name]?.isEmpty == true { byName[name] = nil }
         if waiters.isEmpty { nodes.setWatched(false, by: .tickets) }
@@ -132,7 +135,8 @@ final class TicketDriver {
         let arrival = waiter.machine.arrival
         waiter.machine.begin(
             number: { nextNumber(for: arrival) }, watching: nodes.watching(waiter.terms.names), at: context.now)
-        let (request, number) = (waiter.machine.request, waiter.machine.attempt)
+        let request = waiter.machine.request
+        let number = waiter.machine.attempt
         let isTracked = !waiter.machine.tracker.tracked.isEmpty
         waiter.attempt = AttemptDriver(request, owner: waiter.owner, block: 1, isTracked: isTracked, context) {
             [weak self] event in

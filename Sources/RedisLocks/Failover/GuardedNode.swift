@@ -183,7 +183,10 @@ package final class GuardedNode: MasterNode {
 
     package var isWanted: () -> Bool {
         get { node.isWanted }
-        set { (node.isWanted, terms.isWanted) = (newValue, newValue) }
+        set {
+            node.isWanted = newValue
+            terms.isWanted = newValue
+        }
     }
 
     package var onChange: ((NodeChange) -> Void)? {

@@ -120,7 +120,8 @@ final class RedisReplicatedMaster: ReplicatedMaster {
     }
 
     private func reading(in replies: [RedisValue]) -> Result<MasterReading, NodeFailure> {
-        let (info, address) = (ServerInfo(replies[..<3]), node.connection.location)
+        let info = ServerInfo(replies[..<3])
+        let address = node.connection.location
         guard let term = info["master_replid"], let now = ScriptReply.time(replies[5]) else {
             let reason =
                 "\(address) does not report master_replid in INFO, which the failover guard needs to identify a master. "

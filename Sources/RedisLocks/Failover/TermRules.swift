@@ -24,10 +24,16 @@ package struct TermRules: Sendable, Equatable {
     ///   - isDiscovered: whether the URL is one of Sentinels or of a Cluster.
     package init?(_ configuration: RedisLocks.Configuration, isDiscovered: Bool) {
         switch configuration.failoverGuard.mode {
-        case .automatic where isDiscovered: (confirmations, mostReplicas) = (1, 2)
+        case .automatic where isDiscovered:
+            confirmations = 1
+            mostReplicas = 2
         case .automatic, .off: return nil
-        case .on(let replicas): (confirmations, mostReplicas) = ((replicas + 1) / 2, (replicas + 1) / 2 * 2)
-        case .pauseOnly: (confirmations, mostReplicas) = (0, nil)
+        case .on(let replicas):
+            confirmations = (replicas + 1) / 2
+            mostReplicas = (replicas + 1) / 2 * 2
+        case .pauseOnly:
+            confirmations = 0
+            mostReplicas = nil
         }
         pause = configuration.longestLeaseWithMargin
         clockSkew = configuration.maximumClockSkew
@@ -51,7 +57,8 @@ package struct TermRules: Sendable, Equatable {
 
     /// For how long a majority has followed this term at least. Since then no other master can have been confirmed.
     private func timeFollowed(_ master: MasterReading) -> Duration {
-        let (ages, place) = (master.agesOfDistinctLinks, max(confirmations, 1) - 1)
+        let ages = master.agesOfDistinctLinks
+        let place = max(confirmations, 1) - 1
         return ages.indices.contains(place) ? max(ages[place] - Self.rounding, .zero) : .zero
     }
 

@@ -88,7 +88,10 @@ package final class LeaseState: Sendable {
         let (observers, canceller) = fields.withLock { fields -> ([Observer], TaskCanceller?) in
             guard fields.status == .held else { return ([], nil) }
             fields.status = status
-            defer { (fields.observers, fields.canceller) = ([], nil) }
+            defer {
+                fields.observers = []
+                fields.canceller = nil
+            }
             return (fields.observers, fields.canceller)
         }
         if case .lost = status { canceller?.leaseWasLost() }

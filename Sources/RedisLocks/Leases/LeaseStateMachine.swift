@@ -64,9 +64,11 @@ struct LeaseStateMachine {
         self.origin = origin
         self.deadline = deadline
         quorum = Quorum(of: outcomes.count)
-        (token, lastToken) = (tokens.lowerBound, tokens.upperBound)
+        token = tokens.lowerBound
+        lastToken = tokens.upperBound
         latestDeadline = terms.times.maximumHold.map { round.sent + $0 }
-        (lastConfirmed, nextRenewal) = (now, now)
+        lastConfirmed = now
+        nextRenewal = now
         planRenewal(after: round.sent, using: &generator)
         for case (let node, let outcome?) in outcomes.enumerated() where outcome != .won {
             repair.missed(node, outcome, effect: round.effect(at: node))
@@ -149,7 +151,11 @@ struct LeaseStateMachine {
             return []
         case .extended(let extended):
             let lag = max(round.sent - nextRenewal, .zero)
-            (state, deadline, lastConfirmed, failures, hasWarned) = (.held, extended, now, 0, false)
+            state = .held
+            deadline = extended
+            lastConfirmed = now
+            failures = 0
+            hasWarned = false
             planRenewal(after: now, using: &generator)
             repair.plan(terms.times, at: now, using: &generator)
             // A repaired node counts from the next renewal on: another client may have held the name there in between.

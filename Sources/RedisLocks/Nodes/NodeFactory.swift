@@ -87,7 +87,8 @@ struct NodeFactory: Sendable {
             seed: url.topology == .server ? master(identity, on: reactor) : nil, discovery: discovery, timers: reactor
         ) { address in
             var shard = identity
-            (shard.url, shard.isShard) = (url.at(address), true)
+            shard.url = url.at(address)
+            shard.isShard = true
             return master(shard, as: TermsKeyLocator.Shard(address: address, discovery: discovery), on: reactor)
         }
         node.onClose = querier.closeNow

@@ -34,7 +34,8 @@ struct NodeSetUp: Sendable {
     private func verdict(on replies: [RedisValue]) -> RedisError? {
         let factReplies = replies.prefix(ServerFacts.commands.count)
         let rest = replies.dropFirst(ServerFacts.commands.count)
-        let (probed, loaded) = (rest.prefix(probes.count), rest.dropFirst(probes.count))
+        let probed = rest.prefix(probes.count)
+        let loaded = rest.dropFirst(probes.count)
         // `ServerFacts` decides whether we can do without INFO and ROLE. Without SCRIPT LOAD, scripts are sent by EVAL.
         if let error = (factReplies + loaded).compactMap(\.serverError).first(where: { !$0.deniesCommand }) {
             return refusal(error)

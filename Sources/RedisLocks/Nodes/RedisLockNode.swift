@@ -55,7 +55,8 @@ final class RedisLockNode: MasterNode {
         server = FactsCell(keyspace)
         label = "\(identity.url)"
         isDurable = identity.isDurable
-        (roleChecked, readySince) = (reactor.now, reactor.now)
+        roleChecked = reactor.now
+        readySince = reactor.now
         // Locks work without these queries, so a replica's refusal is not reported as this node's.
         var replicaSettings: RedisConfiguration = settings
         replicaSettings.logins = nil
@@ -180,7 +181,8 @@ final class RedisLockNode: MasterNode {
         _ call: RedisScriptCall, deadline: Instant, patience: Duration? = nil, trackedKeys: [[UInt8]] = [],
         decode: @escaping (RedisValue) -> NodeReply?, _ completion: @escaping Completion
     ) {
-        let (script, sent) = (call.script, reactor.now)
+        let script = call.script
+        let sent = reactor.now
         connection.evaluate(call, deadline: deadline, patience: patience, trackedKeys: trackedKeys) { [self] result in
             let value = try? result.get()
             let reading = value.flatMap(ScriptReply.serverTime).map { self.reading($0, sent: sent) }

@@ -61,7 +61,8 @@ extension LockError {
     )
         -> LockError?
     {
-        let (quorum, failures) = (Quorum(of: labels.count), responses.compactMap(\.failure))
+        let quorum = Quorum(of: labels.count)
+        let failures = responses.compactMap(\.failure)
         guard quorum.isPrevented(by: failures.count) else { return nil }
         let reports = zip(labels, responses).map { NodeReport(node: $0, outcome: $1.failure?.outcome ?? .notNeeded) }
         if quorum.isPrevented(by: failures.count { $0.effect == .permanent }) {
@@ -91,7 +92,8 @@ extension LockError {
     }
 
     static func tooFar(_ terms: LockTerms, _ reports: [NodeReport], roundTrip: Duration) -> LockError {
-        let (names, times) = (terms.nameStrings, terms.times)
+        let names = terms.nameStrings
+        let times = terms.times
         return LockError(
             .quorumUnreachable,
             "The lock \(names.quoted) was not requested: responses take \(roundTrip.inSeconds), and with its ttl of "

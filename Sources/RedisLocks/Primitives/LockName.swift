@@ -81,7 +81,8 @@ package struct LockName: Hashable, Sendable {
     }
 
     static func flaw(ofKey bytes: [UInt8]) -> String? {
-        var (before, braces) = (UInt8(0), 0)
+        var before = UInt8(0)
+        var braces = 0
         for byte in bytes {
             // All of C0, DEL, and C1, which UTF-8 writes as C2 80 to C2 9F.
             let isControl = byte < 0x20 || byte == 0x7F || (before == 0xC2 && byte < 0xA0)

@@ -37,7 +37,8 @@ package struct LockTicket: Sendable, Hashable {
 
     /// Prepares the ticket to restore a lease on a node that lacks it. The holder goes ahead of all waiters there.
     mutating func prepareRepair() {
-        (number, mayWait) = (1, false)
+        number = 1
+        mayWait = false
         if role == .plain { role = .explicit }
     }
 }

@@ -79,7 +79,9 @@ enum ScriptReply {
     /// Converts the stream id `ms-i` to the token ms * 1000 + i. An id with an `i` of 1000 or more has no token.
     static func token(id: RedisValue) -> Int64? {
         guard case .bulk(let bytes) = id, bytes.count <= 20 else { return nil }
-        var (milliseconds, index, isIndex) = (Int64(0), Int64(0), false)
+        var milliseconds = Int64(0)
+        var index = Int64(0)
+        var isIndex = false
         for byte in bytes {
             if byte == UInt8(ascii: "-"), !isIndex {
                 isIndex = true
@@ -113,7 +115,8 @@ enum ScriptReply {
     /// PTTL: -2 means no key, -1 no expiry.
     static func look(_ value: RedisValue) -> NodeReply? {
         guard case .integer(let remaining) = value else { return nil }
-        return remaining == -2 ? .free : .held(remaining: remaining >= 0 ? remaining : nil)
+        guard remaining != -2 else { return .free }
+        return .held(remaining: remaining >= 0 ? remaining : nil)
     }
 
     static func ping(_ value: RedisValue) -> NodeReply? {
@@ -153,10 +156,10 @@ enum ScriptReply {
         else { return nil }
         // The `kept` field shows that other clients treat this process as durable, even if this client does not.
         let isKnown = [boot[0].string, boot[2].string].contains(runID) || (isDurable && boot[0].string != nil)
+        let since: Int64? = boot[1].integer.flatMap { plausibleTimes.contains($0) || $0 == 0 ? $0 : nil }
         return Inspection(
             isHeld: remaining != -2, remaining: remaining >= 0 ? remaining : nil, fence: lastToken(values[1]),
-            since: isKnown ? boot[1].integer.flatMap { plausibleTimes.contains($0) || $0 == 0 ? $0 : nil } : nil,
-            now: time / 1000)
+            since: isKnown ? since : nil, now: time / 1000)
     }
 
     /// A fencing token: a positive number below 2^53, as the script prints it.

@@ -61,7 +61,8 @@ package struct TokenProposer {
     ///   - took: how long the previous request took.
     static func room(after token: Int64, at time: Int64?, refusals: Int, took: Duration, times: LockTimes) -> Int64 {
         guard refusals > 1, let time, token > time else { return 0 }
-        let (room, ahead) = (took.inMicroseconds / (refusals == 2 ? 4 : 2), token - time)
+        let room = took.inMicroseconds / (refusals == 2 ? 4 : 2)
+        let ahead = token - time
         // A lane that the restart guard covers must stay covered, however many clients skip tokens in it. A lane that
         // was raised beyond the guard time is not covered anyway.
         guard let guardTime = times.guardTime, let covered = times.coveredLead, ahead <= guardTime.inMicroseconds else {

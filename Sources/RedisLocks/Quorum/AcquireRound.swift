@@ -95,7 +95,8 @@ package struct AcquireRound {
         self.quorum = quorum
         self.times = times
         self.budgetEnd = budgetEnd
-        (firstSent, sent) = (start, start)
+        firstSent = start
+        sent = start
         votes = Array(repeating: .pending, count: quorum.size)
         mayHold = NodeSet(quorum.nodes)
     }
@@ -129,9 +130,11 @@ package struct AcquireRound {
     package mutating func restart(at now: Instant) {
         precondition(state == .voting || state == .awaitingResend, "An attempt that is \(state) is sent again.")
         state = .voting
-        (sent, top) = (now, 0)
+        sent = now
+        top = 0
         number += 1
-        (mayHoldEarlier, mayHold) = (mayHold, NodeSet(quorum.nodes))
+        mayHoldEarlier = mayHold
+        mayHold = NodeSet(quorum.nodes)
         votes = Array(repeating: .pending, count: quorum.size)
     }
 
@@ -224,7 +227,9 @@ package struct AcquireRound {
     private func count(of vote: Vote) -> Int { votes.count { $0 == vote } }
 
     private mutating func decide(at now: Instant) -> Action {
-        let (won, passed, pending) = (count(of: .won), count(of: .passed), count(of: .pending))
+        let won = count(of: .won)
+        let passed = count(of: .passed)
+        let pending = count(of: .pending)
         if quorum.isReached(by: won) { return grant(at: now) }
         if quorum.isReached(by: won + pending) { return .wait }
         if quorum.isReached(by: won + passed + pending) { return askForLaterTokens() }
@@ -239,7 +244,8 @@ package struct AcquireRound {
     private mutating func decide(without absences: [NodeReport.Outcome?]) -> Action {
         let isAway = { (node: Int) in absences.indices.contains(node) && absences[node] != nil }
         guard quorum.nodes.allSatisfy({ votes[$0] != .pending || isAway($0) }) else { return .wait }
-        let (ours, others) = (count(of: .won) + count(of: .passed), outcomes.count { $0?.isHeldByOther == true })
+        let ours = count(of: .won) + count(of: .passed)
+        let others = outcomes.count { $0?.isHeldByOther == true }
         if quorum.isReached(by: ours) { return askForLaterTokens() }
         guard others > 0, quorum.isReached(by: ours + others) else { return .wait }
         for node in quorum.nodes where votes[node] == .pending {

@@ -156,7 +156,8 @@ final class NodeGroup {
     func connect() {
         guard state == .unconnected else { return }
         state = .connecting
-        var (answers, pongs) = (0, 0)
+        var answers = 0
+        var pongs = 0
         for node in quorum.nodes {
             send(.ping, to: node, deadline: timers.now + connectTimeout) { response in
                 answers += 1

@@ -36,7 +36,9 @@ struct AvailabilityTracker {
 
     mutating func answered(by node: Int, _ outcome: NodeReport.Outcome, at now: Instant) {
         switch outcome {
-        case .won: (views[node], wasSplit) = (.open, true)
+        case .won:
+            views[node] = .open
+            wasSplit = true
         // A change that was announced before this answer arrived is newer than the answer, so it counts.
         case .heldByOther where views[node] == .open: break
         case .heldByOther(let remaining): views[node] = .held(until: remaining.map { now + $0 })

@@ -35,7 +35,8 @@ struct ContentionHistory {
         for name in names {
             var counts = self[name] ?? GrantCounts()
             counts.ofOthers += 1
-            (counts.unopposed, counts.offered) = (0, 0)
+            counts.unopposed = 0
+            counts.offered = 0
             set(counts, for: name)
         }
     }

@@ -102,7 +102,8 @@ struct HandOffPolicy {
         guard !isSpent(isContended(next.terms.names) ? cohort.streak : cohort.own, at: now) else { return false }
         cohort.own.handOffs += 1
         cohort.streak.handOffs += 1
-        (cohorts[holder], cohorts[next.id]) = (nil, cohort)
+        cohorts[holder] = nil
+        cohorts[next.id] = cohort
         return true
     }
 

@@ -30,7 +30,10 @@ struct NotificationThrottle: Equatable {
         if let expiry, let known = self.expiry, max(expiry, known) - min(expiry, known) <= tolerance {
             count += 1
         } else {
-            (self.expiry, since, count, uncertainty) = (expiry, now, 0, latency)
+            self.expiry = expiry
+            since = now
+            count = 0
+            uncertainty = latency
         }
     }
 
@@ -47,6 +50,8 @@ struct NotificationThrottle: Equatable {
     func earliest(at now: Instant, isOneHolder: Bool) -> Instant? {
         guard count > Self.unthrottledAttempts, let since else { return nil }
         let earliest = since + .milliseconds(1 << min(count - Self.unthrottledAttempts, 40))
-        return earliest > now ? min(earliest, now + (isOneHolder ? Self.longest : Self.longestOfSeveral)) : nil
+        guard earliest > now else { return nil }
+        let longest: Duration = isOneHolder ? Self.longest : Self.longestOfSeveral
+        return min(earliest, now + longest)
     }
 }

@@ -45,7 +45,8 @@ struct WaitDiagnosis {
         guard let refusal else { return nil }
         let absences = nodes.health.absences
         let reports = nodes.reports(quorum.nodes.map { outcomes[$0] ?? absences[$0] })
-        let (names, waited) = (request.terms.nameStrings, now - request.started)
+        let names = request.terms.nameStrings
+        let waited = now - request.started
         switch refusal {
         case .unreachable: return .unreachable(request, reports, of: nodes, waited: waited)
         case .late: return .late(names, reports)
@@ -65,9 +66,9 @@ struct WaitDiagnosis {
         for request: LockRequest, behind heads: [Progress], nodes: NodeGroup,
         at now: Instant
     ) -> LockError {
-        let (names, waited, timeout) = (
-            request.terms.nameStrings, now - request.started, request.terms.times.nodeTimeout
-        )
+        let names = request.terms.nameStrings
+        let waited = now - request.started
+        let timeout = request.terms.times.nodeTimeout
         for case .tooFar(let roundTrip)? in heads.map(\.diagnosis.refusal) {
             return .tooFar(request.terms, [], roundTrip: roundTrip)
         }

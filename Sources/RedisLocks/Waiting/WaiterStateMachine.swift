@@ -205,7 +205,8 @@ struct WaiterStateMachine {
             guard outcomes.contains(.won),
                 let delay = retries.lateTry(latency: latency, timeout: conditions.timeout, using: &generator)
             else { return giveUp() }
-            (state, availability) = (.retrying, nil)
+            state = .retrying
+            availability = nil
             return .wait(until: now + delay)
         }
         let wasTracked = availability != nil
@@ -226,7 +227,8 @@ struct WaiterStateMachine {
     private mutating func register(_ conditions: Conditions) -> Action {
         guard isOneKey, !conditions.usesClaims else { return ask(conditions) }
         let deadline = conditions.now + conditions.timeout
-        (state, availability) = (.registering(until: deadline), AvailabilityTracker(quorum, watching: [0]))
+        state = .registering(until: deadline)
+        availability = AvailabilityTracker(quorum, watching: [0])
         retries.resetBackOff()
         return .register(nextQuery(), deadline: deadline, parkUntil: wakeUp(after: deadline))
     }
@@ -368,7 +370,9 @@ struct WaiterStateMachine {
 
     private mutating func inherit(_ state: State, from predecessor: WaiterStateMachine) {
         self.state = state
-        (diagnosis, query, availability) = (predecessor.diagnosis, predecessor.query, predecessor.availability)
+        diagnosis = predecessor.diagnosis
+        query = predecessor.query
+        availability = predecessor.availability
         claims = predecessor.claims
     }
 

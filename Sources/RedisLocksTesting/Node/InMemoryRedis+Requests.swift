@@ -135,7 +135,8 @@ extension InMemoryRedis {
 
     private func look(at name: LockName, at now: WallTime) -> NodeReply {
         let remaining = remaining(name.bytes, at: now)
-        return remaining == -2 ? .free : .held(remaining: remaining >= 0 ? remaining : nil)
+        guard remaining != -2 else { return .free }
+        return .held(remaining: remaining >= 0 ? remaining : nil)
     }
 
     private func decode(_ reply: Reply, _ convert: ([Reply]) -> NodeReply?) -> NodeResponse {

@@ -161,11 +161,13 @@ extension InMemoryRedis {
         }
 
         guard request.top < 9_007_199_254_740_991 else { return .error("EXHAUSTED fencing tokens") }
-        var (status, top) = (Int64(1), request.top)
+        var status = Int64(1)
+        var top = request.top
         if request.top == 0 {
             top = try takeBlock(of: request.block, at: now)
         } else if let last = try propose(request, lanesOf: names, runID: runID, at: now) {
-            (status, top) = (2, last)
+            status = 2
+            top = last
         }
         for name in request.names { set(name.bytes, request.owner.bytes, expiringIn: request.ttl, at: now) }
         return .array([.integer(status), .text(String(top)), .integer(request.ttl), .integer(now.microseconds)])

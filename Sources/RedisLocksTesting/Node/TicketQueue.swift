@@ -18,7 +18,8 @@ package struct TicketQueue: Sendable, Equatable {
 
         /// Compares by score and then by bytes, as a Redis sorted set does.
         func precedes(_ other: Member, by score: (Member) -> Int64) -> Bool {
-            let (own, others) = (score(self), score(other))
+            let own = score(self)
+            let others = score(other)
             return own == others ? owner.bytes.lexicographicallyPrecedes(other.owner.bytes) : own < others
         }
     }

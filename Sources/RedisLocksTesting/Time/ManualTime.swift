@@ -229,7 +229,10 @@ package final class ManualTime: TimerScheduler {
 
     private func timersChanged() {
         let next = timers.nextDeadline()
-        clock.withLock { ($0.pending, $0.next) = (timers.count, next) }
+        clock.withLock { clock in
+            clock.pending = timers.count
+            clock.next = next
+        }
         changes.notify()
     }
 

@@ -214,12 +214,16 @@ package struct CalendarDate: Hashable, Sendable {
             (bytes[0..<4] + bytes[5..<7] + bytes[8..<10]).allSatisfy(isDigit)
         else { return nil }
         let number = { (range: Range<Int>) in bytes[range].reduce(0) { $0 * 10 + Int($1 - 0x30) } }
-        (year, month, day) = (number(0..<4), number(5..<7), number(8..<10))
+        year = number(0..<4)
+        month = number(5..<7)
+        day = number(8..<10)
         guard year >= 1, (1...12).contains(month), day >= 1, day <= Self.days(in: month, of: year) else { return nil }
     }
 
     private init(year: Int, month: Int, day: Int) {
-        (self.year, self.month, self.day) = (year, month, day)
+        self.year = year
+        self.month = month
+        self.day = day
     }
 
     package var next: CalendarDate {

@@ -9,7 +9,8 @@
 extension String {
     package func hasSameBytes(as other: String) -> Bool {
         guard utf8.count == other.utf8.count else { return false }
-        var (left, right) = (self, other)
+        var left = self
+        var right = other
         return left.withUTF8 { left in
             right.withUTF8 { right in
                 // `memcmp` is fastest. An empty text may have no address.

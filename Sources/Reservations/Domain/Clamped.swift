@@ -2,12 +2,14 @@
 extension Int {
     func addingClamped(_ other: Int) -> Int {
         let (sum, didOverflow) = addingReportingOverflow(other)
-        return didOverflow ? (other < 0 ? .min : .max) : sum
+        guard didOverflow else { return sum }
+        return other < 0 ? .min : .max
     }
 
     func subtractingClamped(_ other: Int) -> Int {
         let (difference, didOverflow) = subtractingReportingOverflow(other)
-        return didOverflow ? (other < 0 ? .max : .min) : difference
+        guard didOverflow else { return difference }
+        return other < 0 ? .max : .min
     }
 }
 

@@ -235,7 +235,9 @@ public struct Reservation: Hashable, Sendable, Codable {
     ) -> Reservation {
         var linked = self
         linked.isExchange = isExchange
-        (linked.reference, linked.replaces, linked.replacedBy) = (reference, replaces, replacedBy)
+        linked.reference = reference
+        linked.replaces = replaces
+        linked.replacedBy = replacedBy
         return linked
     }
 }

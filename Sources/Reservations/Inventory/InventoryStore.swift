@@ -120,7 +120,8 @@ public struct StockLevel: Sendable, Hashable {
     ///   - bucket: the bucket whose capacity is set.
     ///   - capacity: the total number of units, including those that are held and sold.
     public init(_ bucket: Bucket, capacity: Int) {
-        (self.bucket, self.capacity) = (bucket, capacity)
+        self.bucket = bucket
+        self.capacity = capacity
     }
 
     /// Creates a level that sets the capacity and the location of a seat.
@@ -151,7 +152,9 @@ public struct CapacityChange: Sendable, Hashable {
     ///   - before: the previous capacity, or `nil` if the bucket is new.
     ///   - after: the capacity after the change.
     public init(bucket: Bucket, before: Int?, after: Int) {
-        (self.bucket, self.before, self.after) = (bucket, before, after)
+        self.bucket = bucket
+        self.before = before
+        self.after = after
     }
 }
 

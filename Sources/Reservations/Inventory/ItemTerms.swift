@@ -29,7 +29,9 @@ public struct ItemTerms: Sendable, Hashable {
     ///   - limitPerBuyer: the maximum number of units that one holder may have, or `nil` for no limit.
     ///   - attributes: your application's own data about the item.
     public init(_ item: String, limitPerBuyer: Int? = nil, attributes: [String: String] = [:]) {
-        (self.item, self.limitPerBuyer, self.attributes) = (item, limitPerBuyer, attributes)
+        self.item = item
+        self.limitPerBuyer = limitPerBuyer
+        self.attributes = attributes
     }
 
     /// Creates the terms of an item that is on sale only for a period.
@@ -77,7 +79,8 @@ public struct ItemState: Sendable, Hashable {
     ///   - terms: the item's terms.
     ///   - isClosed: whether the item is closed.
     public init(terms: ItemTerms, isClosed: Bool) {
-        (self.terms, self.isClosed) = (terms, isClosed)
+        self.terms = terms
+        self.isClosed = isClosed
     }
 }
 

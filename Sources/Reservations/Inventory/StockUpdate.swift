@@ -60,7 +60,8 @@ struct StockUpdate {
     private func checkTerms() throws(ReservationError) {
         var seen: Set<Bucket> = []
         for (index, terms) in terms.enumerated() {
-            let (item, pointer) = (Bucket.counted(terms.item), "/terms/\(index)")
+            let item = Bucket.counted(terms.item)
+            let pointer = "/terms/\(index)"
             if let flaw = item.flaw { throw .invalid(pointer, flaw) }
             guard seen.insert(item).inserted else {
                 throw .invalid(pointer, "The terms of \(item) are listed twice. Remove one of the entries.")

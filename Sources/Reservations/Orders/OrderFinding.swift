@@ -32,7 +32,8 @@ public struct OrderFinding: Sendable, Hashable, Codable {
     ///   - rule: the rule that is violated.
     ///   - reservation: the id of the reservation that violates it.
     public init(_ rule: Rule, _ reservation: ReservationID) {
-        (self.rule, self.reservation) = (rule, reservation)
+        self.rule = rule
+        self.reservation = reservation
     }
 
     /// An English sentence that describes the finding and names the reservation.

@@ -121,8 +121,13 @@ public struct Replacement: Sendable, Hashable {
         id: ReservationID, holder: String, isReturn: Bool, successor: ReservationID, cart: Cart, actor: String,
         request: RequestKey
     ) {
-        (self.id, self.holder, self.isReturn, self.successor) = (id, holder, isReturn, successor)
-        (self.cart, self.actor, self.request) = (cart, actor, request)
+        self.id = id
+        self.holder = holder
+        self.isReturn = isReturn
+        self.successor = successor
+        self.cart = cart
+        self.actor = actor
+        self.request = request
     }
 }
 
@@ -151,7 +156,10 @@ public struct ReservationQuery: Sendable, Hashable {
     ///   - item: an item that the reservation contains, or `nil` for any item.
     ///   - reference: the idempotency key of the reservation's confirmation, or `nil` for any reference or none.
     public init(holder: String? = nil, state: Reservation.State? = nil, item: String? = nil, reference: String? = nil) {
-        (self.holder, self.state, self.item, self.reference) = (holder, state, item, reference)
+        self.holder = holder
+        self.state = state
+        self.item = item
+        self.reference = reference
     }
 
     func matches(_ reservation: Reservation) -> Bool {

@@ -280,7 +280,8 @@ public struct Orders: Sendable {
         if let holder = query.holder { try limits.check(holder: holder, key: nil) }
         if let item = query.item { try limits.check(item: item) }
         if let reference = query.reference { try limits.check(reference: reference) }
-        let (store, limit) = (try caller.store(as: (any OrderStore).self), min(max(limit, 1), 1_000))
+        let store = try caller.store(as: (any OrderStore).self)
+        let limit = min(max(limit, 1), 1_000)
         let found = try await caller.query("find") { () async throws(StoreError) in
             try await store.reservations(matching: query, after: last, limit: limit + 1)
         }

@@ -66,7 +66,11 @@ public struct ReservationEvent: Sendable, Hashable, Codable {
     ///   - actor: who caused the event.
     ///   - at: the time of the event, by the store's clock.
     public init(cursor: Int64, kind: Kind, reservation: Reservation, actor: String, at: Date) {
-        (self.cursor, self.kind, self.reservation, self.actor, self.at) = (cursor, kind, reservation, actor, at)
+        self.cursor = cursor
+        self.kind = kind
+        self.reservation = reservation
+        self.actor = actor
+        self.at = at
     }
 }
 
@@ -90,7 +94,8 @@ public struct EventPage: Sendable, Hashable {
     ///   - events: the events, oldest first.
     ///   - cursor: the number up to which the store has read its events.
     public init(events: [ReservationEvent], cursor: Int64) {
-        (self.events, self.cursor) = (events, cursor)
+        self.events = events
+        self.cursor = cursor
         end = events.last.map(Bookmark.init)
     }
 
@@ -130,7 +135,8 @@ public struct EventPage: Sendable, Hashable {
         let isChange = reservation.replaces != nil && !isLate
         return switch step.kind {
         case .stock: nil
-        case .hold: isLate ? nil : isChange ? .changed : .held
+        case .hold where isLate: nil
+        case .hold: isChange ? .changed : .held
         case .confirm: reservation.continuesSale ? nil : .confirmed
         case .cancel: reservation.replacedBy == nil ? .cancelled : nil
         case .return: reservation.replacedBy == nil ? .returned : nil

@@ -359,7 +359,8 @@ public final class WaitingLine: Service, Sendable {
         let isBeingWithdrawn = submissions.beginSubmission(name)
         // A ticket's asker is 0, so that its request keeps its place. While an earlier call is withdrawing the same
         // request, a fresh asker protects this submission from that withdrawal.
-        claim.asker = limit == nil ? 0 : isBeingWithdrawn ? .random(in: 1...Int64.max) : asker
+        let waitingAsker: Int64 = isBeingWithdrawn ? .random(in: 1...Int64.max) : asker
+        claim.asker = limit == nil ? 0 : waitingAsker
         let partition = partition(of: claim.cart)
         var isIn = false
         defer { if let owed = submissions.endSubmission(name, isIn: isIn) { giveUp(name, asker: owed) } }

@@ -9,7 +9,8 @@ struct Admission {
     private var foreign: [Bucket: Holds] = [:]
 
     init(_ rows: any StoreTransaction, rule: ClaimRule = .atomic) {
-        (self.rows, self.rule) = (rows, rule)
+        self.rows = rows
+        self.rule = rule
     }
 
     /// Returns why the claim gets no new hold, checking in the order of ``ReservationStore/claim(_:by:)``. It writes

@@ -27,7 +27,9 @@ package struct LineRules {
             waiting += 1
             partition.accepted += 1
             var row = RequestRow(request, .queued, since: rows.now)
-            (row.place, row.claim, row.asker) = ((number, partition.accepted), StoredClaim(claim), claim.asker)
+            row.place = (number, partition.accepted)
+            row.claim = StoredClaim(claim)
+            row.asker = claim.asker
             try rows.write(row)
             return .waiting(number: partition.accepted)
         }

@@ -101,7 +101,8 @@ package struct Move {
 extension Move {
     /// Creates the move for one line of a reservation that enters this state.
     init(_ line: Line, to state: Reservation.State) {
-        let (bucket, quantity) = (line.bucket, line.quantity)
+        let bucket = line.bucket
+        let quantity = line.quantity
         switch state {
         case .held: self.init(bucket: bucket, kind: .hold, held: quantity)
         case .confirmed: self.init(bucket: bucket, kind: .confirm, held: -quantity, sold: quantity)
@@ -120,7 +121,9 @@ package struct Holds {
     package var release: Date?
 
     package init(own: Int = 0, others: Int = 0, release: Date? = nil) {
-        (self.own, self.others, self.release) = (own, others, release)
+        self.own = own
+        self.others = others
+        self.release = release
     }
 }
 
@@ -147,7 +150,9 @@ package struct RequestRow: Sendable {
     package var asker: Int64 = 0
 
     package init(_ key: RequestKey, _ state: State, since: Date) {
-        (self.key, self.state, self.since) = (key, state, since)
+        self.key = key
+        self.state = state
+        self.since = since
     }
 }
 

@@ -5,9 +5,10 @@ extension Bucket {
     /// end.
     package var lockName: String {
         let slash = UInt8(ascii: "/")
-        let item =
-            item.utf8.contains(slash)
-            ? String(decoding: item.utf8.flatMap { $0 == slash ? [slash, slash] : [$0] }, as: UTF8.self) : item
+        var item: String = item
+        if item.utf8.contains(slash) {
+            item = String(decoding: item.utf8.flatMap { $0 == slash ? [slash, slash] : [$0] }, as: UTF8.self)
+        }
         switch kind {
         // With the default prefixes, these names would collide with the key of the fencing tokens or with a partition's
         // lock.

@@ -47,9 +47,9 @@ final class OptimisticStrategy: BuiltInStrategy {
                 results[index] = result.following(results[index])
             }
         }
-        return results.map {
-            $0.isConflict
-                ? StrategyResult(.failure(batch.mode == .wait ? defeat : .leftOutOfBatch), attempts: $0.attempts) : $0
+        return results.map { result in
+            guard result.isConflict else { return result }
+            return StrategyResult(.failure(batch.mode == .wait ? defeat : .leftOutOfBatch), attempts: result.attempts)
         }
     }
 

@@ -81,8 +81,10 @@ package struct ConnectionOptions: Sendable {
                 throw DatabaseError(.invalidURL, "The database URL's port must be a number from 1 to 65535.")
             }
         }
-        hosts = (0..<count).map {
-            Host(name: names.count == 1 ? names[0] : names[$0], port: ports.count == 1 ? ports[0] : ports[$0])
+        hosts = (0..<count).map { index in
+            let name = names.count == 1 ? names[0] : names[index]
+            let port = ports.count == 1 ? ports[0] : ports[index]
+            return Host(name: name, port: port)
         }
         addresses = numeric
         keywords = given.merging(Self.defaults) { given, _ in given }

@@ -88,7 +88,8 @@ enum LibPQ {
     }
 
     private static func rows(of result: OpaquePointer) -> Rows {
-        let (rowCount, columnCount) = (PQntuples(result), PQnfields(result))
+        let rowCount = PQntuples(result)
+        let columnCount = PQnfields(result)
         var values: [String?] = []
         values.reserveCapacity(Int(rowCount) * Int(columnCount))
         for row in 0..<rowCount {

@@ -148,7 +148,9 @@ struct PoolMachine {
 
     mutating func opened(_ id: ConnectionID, at now: Instant) -> [Action] {
         guard connections[id]?.use == .opening else { return [.close(id)] }
-        (failures, lastFailure, retryAt) = (0, nil, nil)
+        failures = 0
+        lastFailure = nil
+        retryAt = nil
         guard !isClosing else { return remove(id) }
         // Random, so that connections opened together are not replaced together.
         let life = limits.lifetime * Double.random(in: 0.9...1, using: &generator)

@@ -293,7 +293,9 @@ final class Session: ReadinessHandler {
 
     /// Closes the session and reports the error. If the running batch may commit, its effect is unknown.
     private func fail(_ error: DatabaseError) {
-        let (state, outcome, onLoss) = (state, cancellation?.outcome, onLoss)
+        let state = state
+        let outcome = cancellation?.outcome
+        let onLoss = onLoss
         close()
         switch state {
         case .connecting(_, let completion): completion(.failure(error))

@@ -10,7 +10,11 @@ package enum SchemaSource {
 
     /// The tables that the steps after this version lock against all other use, in the order in which a claim locks them.
     static func alteredTables(after version: Int) -> [String] {
-        version < 7 ? ["reservation"] : version < 8 ? ["reservation_item", "reservation"] : []
+        switch version {
+        case ..<7: ["reservation"]
+        case 7: ["reservation_item", "reservation"]
+        default: []
+        }
     }
 
     /// The oldest schema version that can be upgraded.
@@ -22,8 +26,8 @@ package enum SchemaSource {
 
     static var latestVersion: Int { firstVersion + steps.count - 1 }
 
-    /// Raise the revision with every new step and every change to a function. Older programs keep calling the
-    /// functions, so use a new name if the parameters or results change. Do not drop an unused function at once,
+    /// Raise the revision with every new step and every change to a function's code. Older programs keep calling
+    /// the functions, so use a new name if the parameters or results change. Do not drop an unused function at once,
     /// because a call that is running during the migration may still need it.
     package static let revision = 11
 

@@ -67,7 +67,9 @@ struct TableChecks {
         }
         var remedies: [String] = []
         for row in all where row[3] == "t" {
-            let (table, column, sequence) = (row[0], row[1], row[2])
+            let table = row[0]
+            let column = row[1]
+            let sequence = row[2]
             // The table comes first, because a sale in between can then only put the sequence further ahead.
             let greatest: String? = try await rows("SELECT coalesce(max(\(column)), 0) FROM \(table)").first?.first
             let behind: [[String]] = try await rows(

@@ -49,7 +49,8 @@ struct Attendance {
     private(set) var since: ContinuousClock.Instant
 
     init(at now: ContinuousClock.Instant) {
-        (seenAt, since) = (now, now)
+        seenAt = now
+        since = now
     }
 
     /// Call this about once a second, while the process runs.

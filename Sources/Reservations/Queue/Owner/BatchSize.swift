@@ -13,7 +13,9 @@ package struct BatchSize: Sendable {
     private var marginalCost: Double?
 
     package init(maximum: Int, time: Duration) {
-        (limit, self.maximum, self.time) = (maximum, maximum, time / .seconds(1))
+        limit = maximum
+        self.maximum = maximum
+        self.time = time / .seconds(1)
     }
 
     /// Adjusts the limit after a transaction that decided `count` requests.

@@ -133,7 +133,8 @@ struct PartitionOwner {
             try await Task.sleep(for: .seconds(1))
             return false
         case .taken(let position, let served):
-            (ownership.position, ownership.served) = (position, served)
+            ownership.position = position
+            ownership.served = served
         }
         line.observer.took(partition, token: ownership.token)
         return try await hasLostEntries(ownership) ? rewind(&ownership) : true
@@ -171,7 +172,8 @@ struct PartitionOwner {
             try await requeue(through: .max, longerThan: line.configuration.intakeGrace, &ownership)
             return true
         }
-        let (start, before) = (ContinuousClock.now, ownership.served)
+        let start = ContinuousClock.now
+        let before = ownership.served
         let next = try await next(entries, ownership)
         var batches = [Batch(turns: try await turns(for: next, ownership))]
         var decided: [RequestName] = []
@@ -181,7 +183,8 @@ struct PartitionOwner {
             case .superseded: return false
             case .split(let halves): batches = halves + batches
             case .decided(let served, let verdicts, let through):
-                (ownership.position, ownership.served) = (through, max(ownership.served, served))
+                ownership.position = through
+                ownership.served = max(ownership.served, served)
                 decided += verdicts.map(\.request)
                 line.observer.decided(verdicts, in: partition)
                 line.board.settle(verdicts, in: partition, served: served)
@@ -282,7 +285,8 @@ struct PartitionOwner {
                     // This delays the whole partition, but the transaction that is ending the expired holds may have to
                     // wait this long for a row.
                     let last = end ?? line.now() + Self.patience
-                    (end, isFinal) = (last, line.now() >= last)
+                    end = last
+                    isFinal = line.now() >= last
                     // If no hold could be expired here, the sweeper is ending them, and their units are free once it
                     // commits.
                     if try await !expire(buckets), !isFinal { _ = await RetryDelay().wait(after: looks) }

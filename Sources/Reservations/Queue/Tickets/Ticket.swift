@@ -182,7 +182,8 @@ extension TicketBoard {
         let lines: [Line]
 
         init(_ claim: Claim) {
-            (id, lines) = (claim.id, claim.cart.lines)
+            id = claim.id
+            lines = claim.cart.lines
         }
     }
 }

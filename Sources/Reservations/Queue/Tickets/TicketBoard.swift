@@ -70,7 +70,8 @@ package final class TicketBoard: Sendable {
             state.phase = .closed
             let observers = state.lines.flatMap { $0.slots.values.flatMap { $0.waiters.values.map(\.observer) } }
             for index in state.lines.indices {
-                (state.lines[index].slots, state.lines[index].late) = ([:], [])
+                state.lines[index].slots = [:]
+                state.lines[index].late = []
                 state.lines[index].turns = Heap()
             }
             return observers
@@ -247,7 +248,8 @@ package final class TicketBoard: Sendable {
             let line = state.lines[partition]
             let now = ContinuousClock.now
             guard line.told != line.served, line.toldAt.map({ now - $0 >= interval }) ?? true else { return }
-            (state.lines[partition].told, state.lines[partition].toldAt) = (line.served, now)
+            state.lines[partition].told = line.served
+            state.lines[partition].toldAt = now
             for slot in line.slots.values {
                 let standing = TicketNews.standing(line.standing(of: slot.number))
                 for waiter in slot.waiters.values { waiter.observer.yield(standing) }

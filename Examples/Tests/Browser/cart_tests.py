@@ -1,4 +1,4 @@
-"""One cart, which is one reservation, and what becomes of it."""
+"""Tests of the cart, which is a single reservation, from the first click to the return."""
 
 from playwright.sync_api import expect
 
@@ -11,7 +11,7 @@ class OneCart(BrowserCase):
         page = self.open()
         labels = [f"C{number}" for number in range(5, 12)]
         names = [f"Seat {label}" for label in labels]
-        # All before the first answer.
+        # All clicks happen before the first response arrives.
         page.evaluate("labels => labels.forEach(label => document.querySelector(`[data-seat=${label}]`).click())", [*labels, "C12"])
         self.expect_cart(page, *names, "Seat C12")
         self.seat(page, "C12").click()
@@ -28,7 +28,7 @@ class OneCart(BrowserCase):
         page.get_by_role("button", name="Return: Seat C5").click()
         expect(page.locator(".order .entry strong")).to_have_text(names[1:])
         [rest] = self.reservations("confirmed")
-        # The cookie alone finds it again, without the reservations that it has replaced.
+        # The page finds the order with the cookie alone, and does not list the reservations that were replaced.
         page.evaluate("localStorage.clear(); sessionStorage.clear()")
         page.reload()
         expect(page.locator(".order code")).to_have_text([rest["id"]])
@@ -54,7 +54,7 @@ class OneCart(BrowserCase):
         self.expect_cart(page)
         self.assertEqual(self.service.item("concert")["held"], 1)
 
-    def test_change_without_answer_counts_once_after_a_reload(self):
+    def test_change_whose_response_is_lost_applies_once_after_a_reload(self):
         page = self.open()
         self.take(page, "A1")
 

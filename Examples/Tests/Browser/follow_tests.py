@@ -1,4 +1,4 @@
-"""The buyers' page follows what the shop's backend, the operator and other tabs do with the buyer's reservations."""
+"""The shop page shows the changes that the backend, the operator and other tabs make to the buyer's reservations."""
 
 import re
 
@@ -7,7 +7,7 @@ from playwright.sync_api import expect
 from browser_case import BrowserCase
 from service import ADMIN
 
-# Milliseconds between two looks of an idle page.
+# The polling interval of an idle page, in milliseconds.
 PAUSE = 20_000
 LISTING = "**/v1/reservations?*"
 
@@ -32,7 +32,7 @@ class FollowCase(BrowserCase):
         return self.service.ask("GET", "/v1/admin/reservations?limit=1", ADMIN)[1]["reservations"][0]
 
     def erase_buyer(self, page):
-        """To the page, that is the same as a cookie of somebody who has nothing: its lists are empty, its numbers unknown."""
+        """Swaps in a new buyer's cookie. As after an erasure, lists are empty and reservation ids are unknown."""
         token = self.service.ask("POST", "/v1/sessions")[1]["token"]
         page.context.add_cookies([{"name": "buyer", "value": token, "url": self.service.url}])
 
@@ -59,7 +59,7 @@ class LateConfirmation(FollowCase):
         expect(page.locator(".order")).to_have_count(1)
         expect(page.locator(".notice:not(.calm)")).to_have_count(0)
 
-    def test_late_confirmation_takes_the_place_of_the_expiry(self):
+    def test_late_confirmation_replaces_the_expiry_notice(self):
         for locale, expired, booked in (("en-US", "ran out", "Booked for you"), ("ko-KR", "시간이 지나", "완료되었습니다")):
             page = self.open_with_clock(locale=locale)
             hold = self.let_expire(page, self.add_button(page, "poster"), expired)
@@ -98,7 +98,7 @@ class LateConfirmation(FollowCase):
         self.set_hidden(page, False)
         self.expect_only_booking(page, sale)
 
-    def test_what_was_confirmed_late_is_not_held_again(self):
+    def test_hold_that_was_confirmed_late_is_not_reserved_again(self):
         page = self.open_with_clock()
         hold = self.let_expire(page, self.add_button(page, "poster"))
         page.clock.pause_at(page.evaluate("Date.now()") / 1000 + 5)
@@ -107,11 +107,11 @@ class LateConfirmation(FollowCase):
         page.on("request", lambda request: request.method == "POST" and posts.append(request.url))
         page.get_by_role("button", name=re.compile("again$")).click()
         self.expect_only_booking(page, sale)
-        # Disabled while anything remains to be sent.
+        # The button is disabled while any request remains to be sent.
         expect(page.locator(".order button")).to_be_enabled()
         self.assertEqual(posts, [])
 
-    def test_expiry_is_withdrawn_when_the_same_is_held_anew(self):
+    def test_expiry_notice_disappears_when_the_item_is_held_again(self):
         page = self.open_with_clock()
         hold = self.let_expire(page, self.add_button(page, "poster"))
         self.service.for_user(hold["holder"], body={**posters(1), "ttl": 600})
@@ -119,7 +119,7 @@ class LateConfirmation(FollowCase):
         self.expect_cart(page, "Signed poster × 1")
         expect(page.locator(".notice")).to_have_count(0)
 
-    def test_expiry_is_withdrawn_when_the_buyer_is_erased(self):
+    def test_expiry_notice_disappears_when_the_buyer_is_erased(self):
         page = self.open_with_clock()
         self.let_expire(page, self.add_button(page, "poster"))
         self.erase_buyer(page)
@@ -132,7 +132,7 @@ class ActsOfOthers(FollowCase):
 
     def setUp(self):
         super().setUp()
-        # Beside these, the stock does not betray what happens to one buyer's posters.
+        # With another buyer's posters in the counts, the page cannot infer its own buyer's state from the stock.
         self.service.for_user("other", body=posters(5))
         self.service.for_user("other", f"/{self.service.for_user('other', body=posters(5))['id']}/confirm")
         self.page = self.open_with_clock()
@@ -142,7 +142,7 @@ class ActsOfOthers(FollowCase):
         self.holder = self.last["holder"]
 
     def act(self, step, body=None):
-        """The backend acts on the buyer's latest reservation, or with `None` makes one. Then the page's pause passes."""
+        """The backend acts on the buyer's latest reservation, or makes one if `step` is None. Then the page polls."""
         path = "" if step is None else f"/{self.last['id']}{step}"
         self.last = self.service.for_user(self.holder, path, body)
         self.page.clock.fast_forward(PAUSE)
@@ -164,7 +164,7 @@ class ActsOfOthers(FollowCase):
 
     def test_backend_cancels_and_reserves_for_a_page_that_shows_nothing(self):
         self.service.for_user(self.holder, f"/{self.last['id']}", method="DELETE")
-        # Not by the clock: after two pauses the page would reconnect, and look for that reason.
+        # Do not advance the clock: after two intervals the page would reconnect, and reload for that reason.
         self.set_hidden(self.page, False)
         self.expect_cart(self.page)
         self.act(None, posters(2))
@@ -180,7 +180,7 @@ class ActsOfOthers(FollowCase):
         self.expect_cart(self.page)
         expect(self.page.locator(".order")).to_have_count(0)
 
-    def test_rest_of_a_return_is_not_called_booked_once_it_is_returned(self):
+    def test_partial_return_notice_disappears_once_the_rest_is_returned(self):
         page = self.page
         self.add_button(page, "poster").click()
         self.expect_cart(page, "Signed poster × 2")
@@ -193,7 +193,7 @@ class ActsOfOthers(FollowCase):
         expect(page.locator(".order h3")).to_have_text(["Returned"])
         expect(page.locator(".notice")).to_have_count(0)
 
-    def test_confirmation_without_answer_is_not_offered_for_another_cart(self):
+    def test_retry_of_a_lost_confirmation_is_not_offered_after_the_cart_changes(self):
         self.intercept(self.page, "**/confirm", lambda route: route.abort())
         self.page.get_by_role("button", name="Confirm").click()
         expect(self.page.locator(".notice")).to_contain_text("No answer")
@@ -212,7 +212,7 @@ class ActsOfOthers(FollowCase):
         self.act("/return")
         expect(self.page.locator(".order h3")).to_have_text(["Returned"])
 
-    def test_idle_page_asks_once_and_reads_no_catalogue(self):
+    def test_idle_page_polls_once_and_does_not_reload_the_catalogue(self):
         asked = []
         self.page.on("request", lambda request: "/v1/reservations" in request.url and asked.append(request.url))
         with self.page.expect_response("**/v1/shop") as shop:

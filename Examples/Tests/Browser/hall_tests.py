@@ -25,7 +25,7 @@ class LargeHall(BrowserCase):
         page.keyboard.press("Enter")
         page.keyboard.press("End")
         expect(self.seat(page, "R249-200")).to_be_focused()
-        # Into the part before.
+        # This moves into the previous part of the map.
         page.keyboard.press("ArrowUp")
         expect(self.seat(page, "R248-200")).to_be_focused()
         page.get_by_role("button", name="R003-1 – R005-200 600 free").click()

@@ -15,7 +15,7 @@ SHIRTS = "shirt-m,Shirt,,4\nshirt-l,Shirt,,6\n"
 class ManyItems(OperatorCase):
     stock = HEADER + SHIRTS + "".join(f"sku-{number},Tea {number},,{number}\n" for number in range(1, 301))
 
-    def test_stock_is_filtered_paged_and_read_only_where_shown(self):
+    def test_stock_is_filtered_and_paged_and_only_visible_items_are_fetched(self):
         page = self.open_desk()
         expect(page.locator("#board h2:visible")).to_have_text(["Orders", "Stock", "Diagnostics"])
         expect(page.get_by_label("Number")).to_be_focused()
@@ -37,7 +37,7 @@ class ManyItems(OperatorCase):
         expect(page.locator("#items-range")).to_contain_text("No item")
         self.assertEqual([query for query in asked if not 1 <= len(query.get("item", [])) <= 11], [])
 
-    def test_items_of_one_name_show_their_ids_on_both_pages(self):
+    def test_items_with_the_same_name_show_their_ids_on_both_pages(self):
         shop = self.open()
         expect(shop.locator(".item h2").first).to_have_text("Shirt (shirt-l)")
         shop.get_by_role("button", name="Add to cart: Shirt (shirt-m)").click()
@@ -59,7 +59,7 @@ class Hotel(OperatorCase):
 
     def test_rooms_are_shown_by_the_night(self):
         self.sell("pay-1", *({"item": "sea/2", "night": f"2041-03-0{day}"} for day in (2, 3)))
-        # West of Greenwich, a date that is taken for a moment is the day before.
+        # West of Greenwich, a date that is parsed as midnight UTC would be shown as the previous day.
         page = self.open_desk(timezone_id="America/Los_Angeles", **PHONE)
         expect(self.orders(page)).to_contain_text("Sea view × 1 (Mar 2, 2041 to Mar 4, 2041, 2 nights)")
         nights = page.locator("#nights tr")

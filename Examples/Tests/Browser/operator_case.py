@@ -1,4 +1,4 @@
-"""What the tests of the operator's page share."""
+"""The base class for tests of the operator's page."""
 
 from playwright.sync_api import expect
 
@@ -18,7 +18,7 @@ class OperatorCase(BrowserCase):
         return self.service.for_user(user, body={"lines": lines, **options})
 
     def act(self, reservation, step, *lines, key=None):
-        """The backend takes a step with a reservation. The reservation that results."""
+        """Performs `step` on the reservation as the backend, and returns the resulting reservation."""
         body = {"lines": lines} if lines else None
         return self.service.for_user(reservation["holder"], f"/{reservation['id']}/{step}", body, key=key)
 

@@ -38,7 +38,7 @@ class OperatorDesk(OperatorCase):
         expect(found).to_contain_text(reference)
         found.get_by_role("button", name="Return").click()
         page.get_by_label("Signed poster × 3").fill("1")
-        # The service does it, and its answer is lost.
+        # The service performs the return, but its response is lost.
         page.route("**/return", lambda route: (route.fetch(), route.abort()), times=1)
         self.give_reason(page, "torn")
         expect(page.locator("#dialog-error")).to_contain_text("did not answer")
@@ -119,7 +119,7 @@ class Operating(OperatorCase):
         self.expect_counts(page.locator("#items").get_by_role("row", name="Drop, locked"), 20, 0, 0)
         self.shot(page, "rush")
 
-    def test_operator_whose_browser_stores_nothing(self):
+    def test_operator_logs_in_without_browser_storage(self):
         page = self.open("/operator")
         self.forbid_storage(page)
         page.reload()
@@ -127,7 +127,7 @@ class Operating(OperatorCase):
         page.get_by_role("button", name="Enter").click()
         expect(page.locator("#items tr").first).to_be_visible()
 
-    def test_operator_without_administration(self):
+    def test_wrong_token_does_not_open_the_operator_page(self):
         page = self.open("/operator#wrong")
         expect(page.locator("#login-error")).to_contain_text("token is wrong")
         expect(page.locator("#board")).to_be_hidden()

@@ -36,11 +36,11 @@ class OperatorOrders(OperatorCase):
         expect(orders).not_to_contain_text("Cancelled")
         self.check_accessibility(page, "history")
 
-    def test_chains_across_pages_are_listed_once(self):
+    def test_orders_whose_reservations_span_pages_are_listed_once(self):
         cancelled = self.hold("gone", posters(1))
         self.service.for_user("gone", f"/{cancelled['id']}", method="DELETE")
         carts = [self.hold(f"user-{number}", seat(f"A{number}")) for number in range(1, 13)]
-        # More replaced reservations than one answer of the service has.
+        # Create more replaced reservations than fit in one response.
         for row in "BCDEFGHABC":
             carts = [self.act(cart, "change", seat(f"{row}{number}")) for number, cart in enumerate(carts, 1)]
         page = self.open_desk()
@@ -114,7 +114,7 @@ class OperatorOrders(OperatorCase):
         expect(page.locator("#dialog-error")).to_contain_text("Give the reference")
         self.check_accessibility(page, "confirmation")
         page.get_by_label("Payment reference").fill("receipt-1")
-        # The service does it, and its answer is lost.
+        # The service confirms the hold, but its response is lost.
         self.intercept(page, "**/confirm", lambda route: (route.fetch(), route.abort()))
         page.keyboard.press("Enter")
         expect(page.locator("#dialog-error")).to_contain_text("did not answer")

@@ -20,7 +20,7 @@ class Places(OperatorCase):
     stock = "item,section,row,seat,seat_id\n" + "".join(
         f"show,{section},A,{seat},{label(section, seat)}\n" for section, size in (("Stalls", 6), ("Box", 3)) for seat in range(1, size + 1))
 
-    def test_own_seats_make_room_for_a_larger_party(self):
+    def test_larger_party_can_reuse_the_buyers_own_seats(self):
         page = self.open()
         for count, seats in ((2, (3, 4)), (4, range(1, 5)), (6, range(1, 7))):
             page.get_by_label("Seats together").select_option(str(count))
@@ -28,7 +28,7 @@ class Places(OperatorCase):
             self.expect_cart(page, *(f"Stalls, Row A, Seat {seat}" for seat in seats))
         expect(page.locator(".notice")).to_have_count(0)
 
-    def test_buyer_reads_and_types_places(self):
+    def test_buyer_sees_and_enters_seats_by_section_and_row(self):
         page = self.open(**PHONE)
 
         def overtake(route):
@@ -45,7 +45,7 @@ class Places(OperatorCase):
         page.get_by_role("button", name="Take Stalls, Row A, Seat 2 instead").click()
         self.expect_cart(page, "Stalls, Row A, Seat 2")
 
-    def test_operator_reads_and_types_places(self):
+    def test_operator_sees_and_enters_seats_by_section_and_row(self):
         self.sell("pay-1", line("Stalls", 6))
         self.sell("pay-2", line("Stalls", 2), line("Stalls", 1))
         page = self.open_desk()
@@ -67,5 +67,5 @@ class EndedSales(BrowserCase):
     stock = "item,capacity,opens,closes\nshow 31,5,2099-01-01T00:00Z,\nshow 32,5,,\n" + "".join(
         f"show {day},5,,2020-01-01T00:00Z\n" for day in range(1, 31))
 
-    def test_what_is_on_sale_comes_first(self):
+    def test_items_on_sale_are_listed_first(self):
         expect(self.open().locator(".item h2")).to_have_text([f"show {day}" for day in (32, 31, *range(1, 9))])

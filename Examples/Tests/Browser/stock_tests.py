@@ -1,4 +1,4 @@
-"""A shop that sells what it has imported."""
+"""Tests of a shop whose stock was imported from a file."""
 
 import re
 from urllib.parse import quote
@@ -29,7 +29,7 @@ class OwnStock(BrowserCase):
         return self.card(page, item).locator("[data-seat]").evaluate_all("seats => seats.map(seat => seat.dataset.seat)")
 
     def test_every_kind_in_one_cart(self):
-        # West of Greenwich, a date that is taken for a moment is the day before.
+        # West of Greenwich, a date that is parsed as midnight UTC would be shown as the previous day.
         page = self.open(timezone_id="America/Los_Angeles")
         expect(page.locator(".item h2")).to_have_text(["Coach to Busan", "Hamlet", "Mug <b>XL</b>", "Sea view"])
         self.assertEqual(self.labels(page, "coach"), COACH)
@@ -98,7 +98,7 @@ class OwnStock(BrowserCase):
         self.shot(page, "many")
         page.get_by_label("Find an item").fill("tea 120")
         expect(page.locator(".item .left")).to_have_text(["120"])
-        # What is held of a closed item keeps its name, and can be bought.
+        # A held item that has been closed still shows its name, and the hold can be confirmed.
         page.reload()
         page.get_by_role("button", name="Confirm").click()
         expect(page.locator(".order.booked")).to_contain_text("Mug <b>XL</b> × 1")

@@ -102,7 +102,7 @@ class SecondSearch(BrowserCase):
         expect_row("A", range(3, 6))
         search(5)
         expect_row("B", range(1, 6))
-        # Together with the earlier seats, these pass the buyer's limit.
+        # Together with the earlier seats, these would exceed the buyer's limit.
         search(7)
         expect_row("A", range(1, 8))
         expect(page.get_by_role("button", name="Confirm")).to_be_in_viewport(ratio=1)

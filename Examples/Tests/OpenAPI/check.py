@@ -1,4 +1,4 @@
-"""Validates openapi.json, and lets schemathesis compare a service of its own with it. Run by scripts/test.d/openapi.sh."""
+"""Validates openapi.json, and has schemathesis test a private service against it. Run by scripts/test.d/openapi.sh."""
 
 import os
 import subprocess

@@ -3,14 +3,14 @@ import Testing
 
 @Suite("Arguments", .timeLimit(.minutes(5)))
 struct ArgumentTests {
-    /// A closed port: nobody is reached if a refusal fails to come.
+    /// A closed port, so that no server is contacted if the arguments are wrongly accepted.
     private static let node = "redis://127.0.0.1:1"
-    /// On loopback, too, but the guard takes this spelling of ::1 for another machine.
+    /// This is loopback too, but the plaintext password check treats this spelling of ::1 as a remote host.
     private static let remote = "redis://:pw@[0::1]:1"
     private static let tenNodes = (1...10).flatMap { ["--node", "redis://127.0.0.\($0):1"] }
 
     @Test(
-        "that make no sense are refused with status 64 and one line that says why",
+        "Invalid arguments are refused with status 64 and one line that says why",
         arguments: [
             (["run"], "--key"),
             (["run", "--key", "k", "--", "true"], "REDISLOCK_NODES"),
@@ -70,7 +70,7 @@ struct ArgumentTests {
     }
 
     @Test(
-        "of modes that cannot work are refused by their names",
+        "Invalid or conflicting mode options are refused with a message that names them",
         arguments: [
             ("-sx", "--shared and --exclusive cannot be combined"),
             ("-x --limit 2", "--limit and --exclusive cannot be combined"),
@@ -100,7 +100,7 @@ struct ArgumentTests {
     }
 
     @Test(
-        "Nor is that of a URL where none belongs",
+        "The password of a URL in the wrong position is masked in the error",
         arguments: [
             ["--node", node, "redis://me:s3/cr@et@127.0.0.1:1"], ["--maximum-ttl=redis://me:s3/cr@et@127.0.0.1:1"],
         ])
@@ -111,7 +111,7 @@ struct ArgumentTests {
     }
 
     @Test(
-        "--help says what a user needs, within 80 columns",
+        "Each subcommand's --help documents its exit statuses and --node, within 80 columns",
         arguments: ["run", "status", "leader", "break", "init", "demo", "acquire", "release"])
     func help(command: String) async throws {
         let result = try await Tool.run(command, "--help", environment: ["COLUMNS": "80"])
@@ -131,7 +131,7 @@ struct ArgumentTests {
         }
     }
 
-    @Test("The nodes are those of the command line, else those of the environment")
+    @Test("Nodes on the command line take precedence over those in the environment")
     func nodes() throws {
         #expect(try NodeList.resolve(options: ["redis://a"], environment: "redis://b") == ["redis://a"])
         #expect(

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// These test the library. They are here because this package is always built with TLS.
-@Suite("Certificates that are replaced, and those of a Cluster", .timeLimit(.minutes(5)))
+@Suite("TLS certificate rotation, and certificates in a Cluster", .timeLimit(.minutes(5)))
 struct CertificateTests {
     private func options(names: String = "DNS:localhost", isMutual: Bool = false) -> RedisTestServer.Options {
         var options = RedisTestServer.Options()
@@ -13,7 +13,8 @@ struct CertificateTests {
         return options
     }
 
-    @Test("A new connection uses the present files, and the last good pair while key and certificate do not match")
+    @Test(
+        "A new connection reloads the TLS files, and keeps the last valid pair while key and certificate do not match")
     func replacement() async throws {
         try await RedisTestServer.with(options(isMutual: true)) { server in
             // The second server only supplies another authority, certificate and key.
@@ -28,7 +29,7 @@ struct CertificateTests {
                 let url = server.tlsURL(query.joined(separator: "&"))
                 try await RedisLocks.with(.node(url), configuration: .patient) { locks in
                     let lease = try await locks.acquire("held")
-                    /// Changes the server, and runs `repair` when a handshake has failed because of that.
+                    /// Changes the server's settings, and runs `repair` once that has made a handshake fail.
                     func expectRecovery(from settings: String..., by repair: () throws -> Void) async throws {
                         let failures = server.log.ranges(of: "Error accepting").count
                         #expect(try server.send(["CONFIG", "SET"] + settings) == .text("OK"))

@@ -3,10 +3,10 @@
     import TestSupport
     import Testing
 
-    /// What the command finds around it. On Linux, whose /proc and script(1) these tests use.
-    @Suite("The command", .timeLimit(.minutes(5)))
+    /// Tests the process environment that the command inherits. They need Linux's /proc and script(1).
+    @Suite("The process environment of the command", .timeLimit(.minutes(5)))
     struct CommandSurroundingsTests {
-        @Test("finds default signal dispositions and an empty mask")
+        @Test("The command starts with default signal dispositions and an empty signal mask")
         func defaults() async throws {
             try await RedisTestServer.with { server in
                 let result = try await Tool.run(
@@ -26,7 +26,7 @@
             }
         }
 
-        @Test("keeps a signal ignored that redislock was started with, as nohup does")
+        @Test("A signal that was ignored when redislock started, as under nohup, is also ignored in the command")
         func ignored() async throws {
             try await RedisTestServer.with { server in
                 let script = """
@@ -39,7 +39,7 @@
             }
         }
 
-        @Test("has its status reported also when redislock was started with SIGCHLD ignored")
+        @Test("redislock reports the command's status even if it was started with SIGCHLD ignored")
         func childSignalIgnored() async throws {
             try await RedisTestServer.with { server in
                 let script = #"trap '' CHLD; exec "$0" run --node "$1" --key job \#(Tool.patience) -- sh -c 'exit 3'"#
@@ -48,7 +48,7 @@
             }
         }
 
-        @Test("has every descriptor that redislock was given, and none of its own")
+        @Test("The command inherits every descriptor that redislock was given, and none that redislock opened")
         func descriptors() async throws {
             try await RedisTestServer.with { server in
                 let script = """
@@ -60,7 +60,7 @@
         }
 
         @Test(
-            "gets Ctrl-C from its terminal, and not a second time from redislock, unless it has a process group of its own",
+            "The command gets Ctrl-C from the terminal, and redislock forwards it only to a command in another process group",
             arguments: ["", "timeout 60 ", "setsid "])
         func terminal(wrapper: String) async throws {
             try await RedisTestServer.with { server in
@@ -89,7 +89,7 @@
             }
         }
 
-        @Test("ends by Ctrl-C, and with it the script that redislock is a step of", arguments: [true, false])
+        @Test("Ctrl-C terminates both redislock and the script that called it", arguments: [true, false])
         func scriptInterrupted(isFree: Bool) async throws {
             try await RedisTestServer.with { server in
                 let folder = server.folder
@@ -99,7 +99,7 @@
                     echo next step
                     """
                 try writeText(steps, to: "\(folder)/steps")
-                // While the lock is somebody else's, redislock has asked whose it is.
+                // If the lock is held, a GET shows that redislock is waiting and has looked up the holder.
                 let sign =
                     isFree
                     ? "grep -q running seen" : "redis-cli -p \(server.port) info commandstats | grep -q cmdstat_get:"
@@ -116,11 +116,13 @@
             }
         }
 
-        @Test("leaves the terminal as it was, and to whom it was, when it is ended for a lost lock")
+        @Test(
+            "When a lost lock terminates the command, the terminal's settings and foreground process group are restored"
+        )
         func terminalRestored() async throws {
             try await RedisTestServer.with { server in
                 let folder = server.folder
-                // With -m, what bash starts has the terminal for itself.
+                // With -m, the processes that bash starts become the terminal's foreground group.
                 let command = "stty -echo; redis-cli -p \(server.port) del job > /dev/null; sleep 600"
                 let steps = """
                     \(Tool.path) run --node \(server.url) --key job \(Tool.renewing) -- bash -mc '\(command)'
@@ -138,7 +140,7 @@
             }
         }
 
-        @Test("is told when its terminal is closed, of which redislock alone hears")
+        @Test("When the terminal is closed, redislock forwards SIGHUP to the command")
         func terminalClosed() async throws {
             try await RedisTestServer.with { server in
                 let folder = server.folder
@@ -153,12 +155,12 @@
                     kill -KILL $!
                     """
                 #expect(try await Tool.run(.name("bash"), ["-c", outer]).errors == "")
-                try await waitUntil("the command has been told") { (try? readText("\(folder)/told")) == "told\n" }
+                try await waitUntil("the command has received SIGHUP") { (try? readText("\(folder)/told")) == "told\n" }
                 try await waitUntil("the lock is free") { try server.command("EXISTS", "job") == "0" }
             }
         }
 
-        @Test("can read from the terminal")
+        @Test("The command can read from the terminal")
         func readsTerminal() async throws {
             try await RedisTestServer.with { server in
                 let line =
@@ -169,7 +171,7 @@
             }
         }
 
-        @Test("is told when redislock is killed")
+        @Test("The command gets SIGTERM when redislock is killed")
         func killed() async throws {
             try await RedisTestServer.with { server in
                 let told = "\(server.folder)/told"
@@ -180,10 +182,10 @@
                     #expect(try await lines.next() == "ready")
                     try running.send(.kill)
                 }
-                try await waitUntil("the command has been told") { (try? readText(told)) == "told\n" }
+                try await waitUntil("the command has received SIGTERM") { (try? readText(told)) == "told\n" }
                 #expect(result.status == 137)
                 #expect(result.wasSignalled)
-                // Nobody released it; its ttl does.
+                // The lock was not released, so it stays until its ttl expires.
                 #expect(try server.command("EXISTS", "job") == "1")
             }
         }

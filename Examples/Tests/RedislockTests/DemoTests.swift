@@ -10,7 +10,8 @@ import Testing
 
 @Suite("redislock demo on several nodes", .timeLimit(.minutes(5)))
 struct DemoTests {
-    @Test("starts private nodes, kills some and shows that the lock lives on, in the end leaving nothing behind")
+    @Test(
+        "demo --private starts nodes, shows that the lock survives the loss of a minority, and leaves no files behind")
     func privateNodes() async throws {
         try await withTemporaryDirectory { folder in
             let result = try await Tool.run("demo", "--private", "3", "--seconds", "3", environment: ["TMPDIR": folder])
@@ -29,7 +30,7 @@ struct DemoTests {
         }
     }
 
-    @Test("shows two holders after a failover without the guard, one with it, and leaves nothing behind")
+    @Test("demo --failover shows two holders without the failover guard and one with it, and leaves no files behind")
     func failover() async throws {
         try await withTemporaryDirectory { folder in
             let result = try await Tool.run("demo", "--failover", environment: ["TMPDIR": folder])
@@ -41,8 +42,8 @@ struct DemoTests {
     }
 
     #if os(Linux)
-        /// Processes that were started, over however many others, with this value of TMPDIR, or work in that folder:
-        /// a redis-server writes its title over the environment that it was started with.
+        /// Finds the processes whose TMPDIR or working directory is this folder. The working directory is needed
+        /// because redis-server overwrites its environment with its process title.
         private static func processes(withTemporaryFolder folder: String) -> [Int] {
             let all = (try? FileManager.default.contentsOfDirectory(atPath: "/proc")) ?? []
             return all.compactMap { Int($0) }.filter { process in
@@ -56,7 +57,7 @@ struct DemoTests {
         }
 
         @Test(
-            "takes its nodes and its processes along when it is killed, a frozen one among them",
+            "When demo is killed, its nodes and child processes exit too, including a frozen one",
             arguments: [(Signal.kill, 137, "FROZEN"), (.kill, 137, "process"), (.terminate, 143, "FROZEN")])
         func killed(signal: Signal, status: Int32, moment: String) async throws {
             try await withTemporaryDirectory { folder in
@@ -64,23 +65,23 @@ struct DemoTests {
                     "demo", "--private", "3", "--seconds", "3", environment: ["TMPDIR": folder]
                 ) { running, lines in
                     while let line = try await lines.next(), !line.contains(moment) {}
-                    try await waitUntil("itself, a shell and three servers are seen") {
+                    try await waitUntil("the demo, a shell and three servers are running") {
                         Self.processes(withTemporaryFolder: folder).count >= 5
                     }
                     try running.send(signal)
                 }
                 #expect(result.status == status)
-                try await waitUntil("all its processes are gone") {
+                try await waitUntil("all processes of the demo have exited") {
                     Self.processes(withTemporaryFolder: folder).isEmpty
                 }
-                try await waitUntil("its folder is gone") {
+                try await waitUntil("the demo's folder is removed") {
                     try FileManager.default.contentsOfDirectory(atPath: folder) == []
                 }
             }
         }
     #endif
 
-    @Test("takes its locks on the nodes in REDISLOCK_NODES, and leaves them running")
+    @Test("demo uses the nodes in REDISLOCK_NODES, and leaves them running")
     func givenNodes() async throws {
         try await Quorum.with { quorum in
             let before = quorum.servers.map(\.processIdentifier)
@@ -98,7 +99,7 @@ struct DemoTests {
         }
     }
 
-    @Test("says at once that nodes which were given to it do not vote yet")
+    @Test("demo exits with 69 and suggests redislock init if the given nodes do not vote yet")
     func newNodes() async throws {
         try await Quorum.withNew { quorum in
             let result = try await Tool.run("demo", "--seconds", "3", environment: quorum.environment)
@@ -108,7 +109,7 @@ struct DemoTests {
         }
     }
 
-    @Test("says what is missing when there is no redis-server to start")
+    @Test("demo --private exits with 127 and names redis-server if that is not installed")
     func noServer() async throws {
         let result = try await Tool.run("demo", "--private", "3", environment: ["PATH": "/nowhere"])
         #expect(result.status == 127)

@@ -18,7 +18,7 @@ struct DetachedLockTests {
         return (String(match.1), try #require(Int64(match.2)))
     }
 
-    @Test("Each step takes the lock over once, with a greater token", arguments: [1, 3])
+    @Test("A handle resumes the lock only once, and the resumed lease has a greater token", arguments: [1, 3])
     func steps(_ nodes: Int) async throws {
         try await Quorum.with(nodes) { quorum in
             let environment = quorum.environment
@@ -39,7 +39,7 @@ struct DetachedLockTests {
         }
     }
 
-    @Test("A long step needs --maximum-ttl, and a handle that cannot be written leaves no lock")
+    @Test("acquire refuses a long --ttl without --maximum-ttl, and releases the lock if it cannot print the handle")
     func limits() async throws {
         try await JobLock.with { job in
             let refused = try await job.ask("acquire --ttl 20m")
@@ -53,7 +53,7 @@ struct DetachedLockTests {
     }
 
     @Test(
-        "A server that grants nothing leaves the handle valid, and still releases the lock",
+        "If the server grants no locks, a resume fails but leaves the handle valid, and release still works",
         arguments: [("0", "--replicas 0"), ("0", "--restart-guard"), ("1", "-n")])
     func noGrants(maxmemory: String, options: String) async throws {
         try await JobLock.with { job in
@@ -70,7 +70,7 @@ struct DetachedLockTests {
         }
     }
 
-    @Test("A resume keeps asking until a frozen replica confirms")
+    @Test("A resume retries until a frozen replica confirms the lock")
     func frozenReplica() async throws {
         try await RedisTestGroup.with(.init(replicas: 1)) { group in
             let environment = ["REDISLOCK_NODES": group.url]
@@ -80,13 +80,13 @@ struct DetachedLockTests {
             try replica.pause()
             try group.master.command("CONFIG", "RESETSTAT")
             async let resumed = ask("run --key job --replicas 1 --resume -- echo ran", handle, environment)
-            try await waitUntil("it has asked again") { try group.master.commandCounts()["wait"] ?? 0 >= 2 }
+            try await waitUntil("the resume has retried") { try group.master.commandCounts()["wait"] ?? 0 >= 2 }
             try replica.resume()
             #expect(try await resumed.output == "ran\n")
         }
     }
 
-    @Test("A resume shortens a lock only with --ttl, and says so")
+    @Test("A resume shortens a lock only if --ttl is given, and then prints a warning")
     func neverShorter() async throws {
         try await JobLock.with { job in
             var handle = try variables(await job.ask("acquire --maximum-ttl 30m")).handle
@@ -102,7 +102,7 @@ struct DetachedLockTests {
         }
     }
 
-    @Test("TERM releases a lock whose grant is on its way")
+    @Test("SIGTERM during acquire releases the lock on a node that has already granted it")
     func terminated() async throws {
         try await Quorum.with(3) { quorum in
             // One node grants, one refuses, and the deciding one does not respond.
@@ -111,7 +111,7 @@ struct DetachedLockTests {
             let isHeld = { try quorum.servers[0].command("EXISTS", "job") == "1" }
             let arguments = ["acquire", "--key", "job", "--node-timeout", "15s"]
             let result = try await Tool.run(arguments: arguments, environment: quorum.environment) { running, _ in
-                try await waitUntil("a node has granted it") { try isHeld() }
+                try await waitUntil("a node has granted the lock") { try isHeld() }
                 try running.send(.terminate)
             }
             #expect(try result.status == 143 && result.output.isEmpty && !isHeld(), "\(result)")

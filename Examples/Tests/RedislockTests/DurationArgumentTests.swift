@@ -4,7 +4,7 @@ import Testing
 @Suite("Durations on the command line")
 struct DurationArgumentTests {
     @Test(
-        "are what people type",
+        "Valid durations are parsed, with or without units, fractions and spaces",
         arguments: [
             ("500ms", Duration.milliseconds(500)), ("0.5s", .milliseconds(500)), ("10s", .seconds(10)),
             ("2m", .seconds(120)), ("1h", .seconds(3600)), ("0s", .zero), ("0ms", .zero), ("1.5h", .seconds(5400)),
@@ -20,7 +20,7 @@ struct DurationArgumentTests {
     }
 
     @Test(
-        "and nothing else",
+        "Malformed or out-of-range durations are refused",
         arguments: [
             "", " ", "s", ".", "-1s", "+1s", "1.s", "1..5s", "1.2.3s", "1e3s", "٣s", "0x1s", "10001h", "9999h61m",
             "99999999999999999999s", "0.1234567891s", "infs", "5ms5s", "1s1s", "1m30", "5 5", "1,5s",
@@ -30,7 +30,7 @@ struct DurationArgumentTests {
     }
 
     @Test(
-        "are told to people",
+        "Durations are formatted in readable units",
         arguments: [
             (Duration.milliseconds(12), "12 ms"), (.milliseconds(1250), "1.25 s"), (.seconds(10), "10 s"),
             (.milliseconds(1007), "1.007 s"), (.seconds(119), "119 s"), (.seconds(120), "2 min"),

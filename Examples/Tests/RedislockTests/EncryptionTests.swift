@@ -4,7 +4,7 @@ import Testing
 
 @Suite("redislock over TLS", .timeLimit(.minutes(5)))
 struct EncryptionTests {
-    @Test("takes a lock at a server whose authority ?cacert= names, and is refused without that")
+    @Test("run connects over TLS if ?cacert= names the server's authority, and exits with 78 otherwise")
     func authority() async throws {
         var options = RedisTestServer.Options()
         options.tls = RedisTestServer.TLS()
@@ -24,7 +24,7 @@ struct EncryptionTests {
         }
     }
 
-    @Test("keeps to a system that wants TLS 1.3")
+    @Test("run respects the minimum TLS version in the system's OpenSSL configuration")
     func systemMinimum() async throws {
         var options = RedisTestServer.Options()
         options.tls = RedisTestServer.TLS()
@@ -42,8 +42,8 @@ struct EncryptionTests {
         }
     }
 
-    // Of the library; it stands here because this package is always built with TLS.
-    @Test("a release wakes a waiter")
+    // This tests the library. It is here because this package is always built with TLS.
+    @Test("A release wakes a waiter that is connected over TLS")
     func release() async throws {
         var options = RedisTestServer.Options()
         options.tls = RedisTestServer.TLS()

@@ -1,9 +1,9 @@
 import TestSupport
 import Testing
 
-@Suite("redislock as people call it", .timeLimit(.minutes(5)))
+@Suite("redislock in common setups", .timeLimit(.minutes(5)))
 struct HabitTests {
-    @Test("takes the options of flock")
+    @Test("run accepts the options of flock(1)")
     func flock() async throws {
         try await RedisTestServer.with { server in
             let run = ["run", "--node", server.url + "\n", "--key", "job"]
@@ -20,7 +20,7 @@ struct HabitTests {
         }
     }
 
-    @Test("names the flag by which a server that may evict is used, and uses it then")
+    @Test("A server that may evict keys is refused with a hint at --unsafe-allow-eviction, and accepted with that flag")
     func eviction() async throws {
         var options = RedisTestServer.Options()
         (options.maxMemory, options.maxMemoryPolicy) = ("100mb", "volatile-lru")

@@ -27,7 +27,7 @@ struct HolderTests {
         }
     }
 
-    @Test("By default the name is the host and the process id, and an empty one is none")
+    @Test("The holder's name defaults to the host and process id, may be empty, and has at most 256 bytes")
     func defaultName() async throws {
         try await JobLock.with { job in
             let script = "echo \"$(uname -n)/$PPID\"; exec '\(Tool.path)' list --json --connect-timeout 20s"
@@ -42,7 +42,7 @@ struct HolderTests {
         }
     }
 
-    @Test("list says when it stops at its limit")
+    @Test("list stops at --maximum, and suggests --prefix")
     func limit() async throws {
         try await JobLock.with { job in
             for key in ["a", "b"] { try job.server.command("SET", key, String(repeating: "0", count: 40), "EX", "600") }
@@ -67,14 +67,18 @@ struct HolderTests {
         }
     }
 
-    @Test("A period that may mean months is refused", arguments: ["1M", "1 month", "3mo"])
+    @Test(
+        "--once-per refuses a period that may mean months, and suggests --occurrence",
+        arguments: ["1M", "1 month", "3mo"])
     func months(period: String) async throws {
         let result = try await Tool.run(
             "run", "--node", "redis://127.0.0.1:1", "--key", "a", "--once-per", period, "--", "true")
         #expect(result.status == 64 && result.errors.contains("--occurrence"), "\(result)")
     }
 
-    @Test("forget keeps the run before one that was never recorded", arguments: ["unfinished", "failed", "succeeded"])
+    @Test(
+        "If the last attempt was never recorded as done, forget keeps the record of the run before it",
+        arguments: ["unfinished", "failed", "succeeded"])
     func forgetUnrecorded(result: String) async throws {
         try await JobLock.with { job async throws in
             #expect(try await job.run("--occurrence 1 --until-done").status == 0)

@@ -4,7 +4,7 @@ import Testing
 
 @Suite("A lost lease", .timeLimit(.minutes(5)))
 struct LeaseLossTests {
-    @Test("ends the command with SIGTERM, and redislock with 74")
+    @Test("A lost lease terminates the command with SIGTERM, and redislock exits with 74")
     func terminates() async throws {
         try await RedisTestServer.with { server in
             let script = "trap 'echo told; exit 0' TERM; echo ready; while :; do sleep 0.05; done"
@@ -23,11 +23,11 @@ struct LeaseLossTests {
         }
     }
 
-    @Test("is told once to a command that hears of it from another in between, and has time to end in order")
+    @Test("Under nested redislocks, a lost outer lease sends the command only one SIGTERM, and lets it exit cleanly")
     func nested() async throws {
         try await RedisTestServer.with { server in
-            // The trap ends the first `wait`, even if it runs before that has begun. The second `wait` is the time in
-            // which another signal would count.
+            // The trap ends the first `wait`, even if it runs before that has begun. The second `wait` leaves time to
+            // detect a duplicate signal.
             let script = "sleep 600 & trap 'echo told; kill $!' TERM; echo ready; wait; sleep 1 & wait"
             let result = try await Tool.run(
                 "run", "--node", server.url, "--key", "outer", "--ttl", "15s", "--grace", "1m", "--maximum-ttl", "5m",
@@ -43,7 +43,7 @@ struct LeaseLossTests {
         }
     }
 
-    @Test("ends a command that ignores SIGTERM with SIGKILL after the grace")
+    @Test("After a lost lease, a command that ignores SIGTERM gets SIGKILL when the grace period ends")
     func kills() async throws {
         try await RedisTestServer.with { server in
             let script = "trap '' TERM; echo ready; exec sleep 600"
@@ -59,7 +59,7 @@ struct LeaseLossTests {
         }
     }
 
-    @Test("wakes a stopped command to end it")
+    @Test("After a lost lease, a stopped command is continued so that it can terminate")
     func stopped() async throws {
         try await RedisTestServer.with { server in
             let result = try await Tool.run(
@@ -74,7 +74,7 @@ struct LeaseLossTests {
         }
     }
 
-    @Test("is noticed without the server: by the deadline when Redis hangs")
+    @Test("If Redis hangs, redislock detects the loss of the lease by its deadline")
     func serverHangsInRealTime() async throws {
         try await RedisTestServer.with { server in
             let result = try await Tool.run(
@@ -89,7 +89,7 @@ struct LeaseLossTests {
         }
     }
 
-    @Test("ends the command also while nobody reads the log, whose pipe is full")
+    @Test("A lost lease terminates the command even if the log's pipe is full")
     func stuckLog() async throws {
         try await RedisTestServer.with { server in
             let folder = try makeTemporaryDirectory("log")
@@ -101,7 +101,7 @@ struct LeaseLossTests {
                 for _ in $(seq 600); do sleep 0.1; done
                 echo late; echo > "$GO_ON"
                 """#
-            // Who reads the log begins when the command has ended.
+            // The log's reader starts only when the command has ended.
             let script = #"""
                 mkfifo "$GO_ON"
                 "$0" run -v --node "$1" --key job \#(Tool.renewing) --grace 1m --maximum-ttl 5m -- sh -c "$2" \
@@ -115,13 +115,13 @@ struct LeaseLossTests {
         }
     }
 
-    @Test("ends redislock also without a log, while nobody reads the command's last words")
+    @Test("Without -v, redislock exits after a lost lease even if the pipe of stderr is full")
     func stuckErrors() async throws {
         try await RedisTestServer.with { server in
             let folder = try makeTemporaryDirectory("errors")
             defer { removeRecursively(folder) }
             let command = "timeout 0.5 yes >&2; redis-cli -p \(server.port) del job > /dev/null; exec sleep 600"
-            // Who reads them begins when redislock has ended.
+            // The reader of stderr starts only when redislock has exited.
             let script = #"""
                 mkfifo "$GO_ON"
                 timeout --foreground -s KILL 60 "$0" run --node "$1" --key job \#(Tool.renewing) -- sh -c "$2" \
@@ -135,7 +135,7 @@ struct LeaseLossTests {
         }
     }
 
-    @Test("is what --maximum-hold ends in")
+    @Test("The lease is lost when --maximum-hold is reached")
     func maximumHoldInRealTime() async throws {
         try await RedisTestServer.with { server in
             let result = try await Tool.run(
@@ -146,7 +146,7 @@ struct LeaseLossTests {
         }
     }
 
-    @Test("does not count when the command has ended well before, but does when its end finds the lock taken")
+    @Test("redislock exits with 74 if it finds at release that another holder has taken the lock")
     func atTheEnd() async throws {
         try await RedisTestServer.with { server in
             // The ttl is so long that no renewal notices it first.

@@ -7,10 +7,10 @@
 
     @testable import RedislockKit
 
-    /// What the command has started, and does not take along when it ends. On Linux, where it can be found.
-    @Suite("What a command has started", .timeLimit(.minutes(5)))
+    /// Tests the processes that a command starts and leaves running. redislock can find them only on Linux.
+    @Suite("Descendants of the command", .timeLimit(.minutes(5)))
     struct LeftBehindTests {
-        /// Whether it is there, also as one that has ended and was not reaped.
+        /// Whether the process exists, even as a zombie.
         private func exists(_ process: pid_t) -> Bool { kill(process, 0) == 0 }
 
         private func process(_ line: String?) throws -> pid_t { try #require(line.flatMap { pid_t($0) }) }
@@ -19,7 +19,7 @@
             cspawn_process(pid: pid, parent: parent, started: UInt64(pid) * 100)
         }
 
-        @Test("ends with it when the lock is lost")
+        @Test("The command's descendants are terminated when the lock is lost")
         func lockLost() async throws {
             try await RedisTestServer.with { server in
                 var started: pid_t = 0
@@ -37,11 +37,13 @@
             }
         }
 
-        @Test("ends with it after a signal, before the lock is free", arguments: [Signal.terminate, .interrupt])
+        @Test(
+            "After a signal, the command's descendants are terminated before the lock is released",
+            arguments: [Signal.terminate, .interrupt])
         func signalled(signal: Signal) async throws {
             try await RedisTestServer.with { server in
                 var started: pid_t = 0
-                // A shell starts what is in the background with SIGINT ignored.
+                // A shell starts background jobs with SIGINT ignored.
                 let result = try await Tool.run(
                     "run", "--node", server.url, "--key", "job", "--ttl", "55s", "--grace", "1m", "--maximum-ttl", "5m",
                     "--", "sh", "-c",
@@ -56,7 +58,7 @@
             }
         }
 
-        @Test("is told before the grace is over when the command waits for it")
+        @Test("A descendant that the command waits for gets SIGTERM before the grace period ends")
         func awaited() async throws {
             try await RedisTestServer.with { server in
                 // The first `wait` returns at the signal.
@@ -74,11 +76,11 @@
         }
 
         @Test(
-            "ends with it after a signal to all of them, whoever is told first",
+            "After a signal to the whole process group, descendants are terminated, whichever process handles it first",
             arguments: [("-", Int32(143)), ("'exit 0'", 0)])
         func groupSignalled(answer: String, status: Int32) async throws {
             try await RedisTestServer.with { server in
-                // What it starts ignores the signal, and the group is not that of these tests.
+                // The child ignores the signal. `setsid` keeps the signal away from the process group of these tests.
                 let script = """
                     trap '' TERM; sleep 600 >/dev/null 2>&1 & echo $!
                     trap \(answer) TERM; kill -TERM 0
@@ -86,7 +88,7 @@
                 let arguments = [
                     "run", "--node", server.url, "--key", "job", "--grace", "100ms", "--", "sh", "-c", script,
                 ]
-                // Whether redislock has fetched its signal when the command has ended is a matter of luck.
+                // Repeat, because redislock's handling of its own signal races with the command's exit.
                 for _ in 0..<10 {
                     let result = try await Tool.run(
                         .name("setsid"), ["--wait", "\(Tool.path)"] + Tool.patient(arguments))
@@ -97,7 +99,7 @@
             }
         }
 
-        @Test("ends with it when that is killed")
+        @Test("The command's descendants are terminated when the command is killed")
         func killed() async throws {
             try await RedisTestServer.with { server in
                 let result = try await Tool.run(
@@ -111,7 +113,7 @@
             }
         }
 
-        @Test("is killed after the grace when it ignores TERM, in a session of its own, too")
+        @Test("A descendant that ignores SIGTERM is killed after the grace period, even if it has its own session")
         func stubborn() async throws {
             try await RedisTestServer.with { server in
                 var started: pid_t = 0
@@ -127,7 +129,7 @@
             }
         }
 
-        @Test("goes on when the command has ended by itself")
+        @Test("A descendant keeps running if the command exits by itself")
         func daemon() async throws {
             try await RedisTestServer.with { server in
                 let result = try await Tool.run(
@@ -141,10 +143,10 @@
         }
 
         @Test(
-            "is told at once when the lock is lost, if it has not heard the last Ctrl-C",
+            "When the lock is lost, a descendant that did not get the last Ctrl-C is signalled at once",
             arguments: [
                 (early: "", late: "sleep 600 &"),
-                // It hears the key press until it has a session of its own: wait for that.
+                // Until the child has its own session it would get the Ctrl-C, so wait for that.
                 (
                     early: "setsid sh -c 'echo > there; exec sleep 600' & until [ -s there ]; do sleep 0.02; done",
                     late: ""
@@ -153,7 +155,7 @@
         func untoldByKeyPress(started: (early: String, late: String)) async throws {
             try await RedisTestServer.with { server in
                 let folder = server.folder
-                // Goes on after Ctrl-C, and starts something only when redislock has noted who heard it.
+                // The script survives Ctrl-C, and starts its late child only after redislock has logged the key press.
                 let inner = """
                     cd '\(folder)' || exit 1
                     trap 'heard=1' INT; \(started.early)
@@ -164,7 +166,7 @@
                     redis-cli -p \(server.port) del job > /dev/null; wait
                     """
                 try writeText(inner, to: "\(folder)/inner")
-                // Half of the grace is more than these tests may take.
+                // Half of this grace period is longer than these tests may take.
                 let options = "-v --node \(server.url) --key job \(Tool.renewing) --grace 2m --maximum-ttl 5m"
                 let line = "exec \(Tool.path) run \(options) -- sh \(folder)/inner 2> \(folder)/log"
                 let outer = """
@@ -177,12 +179,12 @@
             }
         }
 
-        @Test("may clean up after Ctrl-C with programs that it starts only then, also when the command ends before")
+        @Test("After Ctrl-C, a descendant may start programs to clean up, even if the command exits first")
         func cleanUp() async throws {
             try await RedisTestServer.with { server in
                 let folder = server.folder
-                // The command ends when the clean-up has begun. The clean-up ends when redislock has asked the others to end:
-                // one of them tells. It has not heard the key press, because it is in another session.
+                // The command exits when the clean-up has begun. The clean-up ends when `other` reports that redislock
+                // has sent it SIGTERM. `other` did not get the Ctrl-C, because it is in another session.
                 let scripts = [
                     "command": """
                     trap 'while [ ! -s cleaning ]; do sleep 0.02; done; exit 130' INT
@@ -212,7 +214,7 @@
             }
         }
 
-        @Test("is asked once, and not while it may be busy with what a key press has asked for")
+        @Test("Each descendant is asked to exit only once, and not while it may still be handling a Ctrl-C")
         func requests() {
             let (old, new) = (ProcessTree.Member(pid: 2, started: 200), ProcessTree.Member(pid: 3, started: 300))
             let tree = ProcessTree([process(2, of: 1), process(3, of: 1)])
@@ -223,12 +225,12 @@
             #expect(requests.next(of: [old, new], in: tree, patience: .seconds(2), at: start + .seconds(1)) == [new])
             #expect(requests.next(of: [old, new], in: tree, patience: .zero, at: start + .seconds(1)) == [old])
             #expect(requests.next(of: [old, new], in: tree, patience: .zero, at: start + .seconds(9)) == [])
-            // It has heard the key press long ago, and works on.
+            // This time the old process got the Ctrl-C long ago, and is still running.
             #expect(
                 later.next(of: [old, new], in: tree, patience: .seconds(2), at: start + .seconds(2)) == [old, new])
         }
 
-        @Test("is spared after a key press with what it starts then, not with what ran before and has missed it")
+        @Test("Processes that got Ctrl-C and their new children are spared at first, and those that missed it are not")
         func startedToCleanUp() {
             let tree = ProcessTree([process(2, of: 1), process(3, of: 2), process(4, of: 2), process(5, of: 3)])
             let all = tree.descendants(of: 1)
@@ -238,7 +240,7 @@
             #expect(Set(requests.next(of: all, in: tree, patience: .zero).map(\.pid)) == [2, 4])
         }
 
-        @Test("is asked when the command has ended after a signal, if the last key press was long before that")
+        @Test("Descendants are no longer spared when the last Ctrl-C is old enough to be forgotten")
         func oldKeyPress() {
             let tree = ProcessTree([process(2, of: 1), process(3, of: 2)])
             let all = tree.descendants(of: 1)
@@ -252,7 +254,7 @@
             #expect(Set(requests.next(of: all, in: tree, patience: nil)) == Set(all))
         }
 
-        @Test("has the age that /proc tells")
+        @Test("A process's age is computed from its start time in /proc")
         func age() async throws {
             let before = cspawn_now()
             let status = try await Tool.run(.name("cat"), ["/proc/self/stat"]).output.split(separator: " ")
@@ -261,7 +263,7 @@
             #expect(age >= .zero && age <= .nanoseconds(cspawn_now() - before) + .milliseconds(10))
         }
 
-        @Test("is told from what a shell had started before it became redislock")
+        @Test("Processes that a shell started before it exec'd redislock are not terminated")
         func strangers() async throws {
             try await RedisTestServer.with { server in
                 let script = """
@@ -275,7 +277,7 @@
             }
         }
 
-        @Test("is found at any depth, and a circle in what was read does no harm")
+        @Test("ProcessTree finds descendants at any depth, and tolerates a cycle of parents")
         func tree() {
             let tree = ProcessTree([
                 process(2, of: 1), process(3, of: 2), process(4, of: 3), process(5, of: 2), process(6, of: 5),
@@ -284,12 +286,13 @@
             #expect(Set(tree.descendants(of: 2).map(\.pid)) == [3, 4, 5, 6])
             #expect(tree.descendants(of: 2, except: [.init(pid: 5, started: 500)]).map(\.pid) == [3, 4])
             #expect(
-                tree.descendants(of: 2, except: [.init(pid: 5, started: 499)]).count == 4, "another with that number")
+                tree.descendants(of: 2, except: [.init(pid: 5, started: 499)]).count == 4,
+                "a different process with the same pid")
             #expect(Set(tree.descendants(of: 8).map(\.pid)) == [8, 9])
             #expect(tree.descendants(of: 4).isEmpty)
         }
 
-        @Test("gets no signal that was meant for who had its number before")
+        @Test("A signal is not sent to a process that has reused the target's pid")
         func numbers() throws {
             let own = try #require(ProcessTree.now().descendants(of: getppid()).first { $0.pid == getpid() })
             #expect(own.send(0))

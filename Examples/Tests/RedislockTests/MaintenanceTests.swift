@@ -4,14 +4,16 @@ import Testing
 
 @Suite("redislock through outages and maintenance", .timeLimit(.minutes(5)))
 struct MaintenanceTests {
-    @Test("A holder that is cut off has ended before its successor begins", arguments: ["", "--metadata a"])
+    @Test(
+        "A holder that is cut off from Redis terminates its command before the next holder starts",
+        arguments: ["", "--metadata a"])
     func noOverlapInRealTime(mode: String) async throws {
         try await RedisTestServer.with { server in
             let relay = try ByteRelay(to: server.port)
             defer { relay.stop() }
             let url = "redis://127.0.0.1:\(relay.port)"
             let options = "--key job --ttl 3s --grace 2s \(mode)".split(separator: " ").map(String.init)
-            // It ignores TERM, so it works for the whole grace.
+            // The command ignores SIGTERM, so it runs for the whole grace period.
             let first = ["run", "--node", url] + options + ["--", "sh", "-c", "trap '' TERM; echo $$; exec sleep 600"]
             let lost = try await Tool.run(arguments: first, environment: [:]) { _, lines in
                 let pid = try #require(try await lines.next())
@@ -25,7 +27,7 @@ struct MaintenanceTests {
     }
 
     @Test(
-        "The key outlives the ttl by the grace, as far as the maximum allows, and a grace that does not fit is warned of",
+        "The key's lifetime is the ttl plus the grace period, up to the maximum, with a warning if that is exceeded",
         arguments: [
             ("--ttl 20s --grace 30s", 50, false), ("--ttl 20s --grace 0", 20, false),
             ("--ttl 40s --grace 1h", 60, true),
@@ -36,7 +38,7 @@ struct MaintenanceTests {
     func lifetime(options: String, seconds: Int, isWarned: Bool) async throws {
         try await JobLock.with { job in
             #expect(try await Tool.run("init", "--replicas", "0", environment: job.environment).status == 0)
-            // The log then has the arguments of every command.
+            // With this setting, the slow log records the arguments of every command.
             try job.server.command("CONFIG", "SET", "slowlog-log-slower-than", "0")
             let line = "exec \"$0\" run --key job --connect-timeout 20s --node-timeout 4s \(options) -- true"
             let result = try await Tool.run(.name("sh"), ["-c", line, "\(Tool.path)"], environment: job.environment)
@@ -46,7 +48,7 @@ struct MaintenanceTests {
         }
     }
 
-    @Test("Without --wait, a pause is announced at once and waited out")
+    @Test("Without --wait, run reports a failover guard pause at once, and waits until it ends")
     func pause() async throws {
         try await JobLock.with { job in
             let line = """
@@ -63,7 +65,7 @@ struct MaintenanceTests {
     func oneReplicaInRealTime() async throws {
         try await RedisTestGroup.with(.init(replicas: 1, sentinels: 1)) { group in
             #expect(try await Tool.run("init", "--node", group.url).status == 0)
-            // The patient options would set a ttl, and this one changes nothing.
+            // --maximum-ttl has its default value. It is given so that `Tool.patient` does not set a ttl.
             let arguments = [
                 "run", "--node", group.url, "--key", "job", "--maximum-ttl", "60s", "-c", "echo up; exec sleep 600",
             ]
@@ -80,7 +82,7 @@ struct MaintenanceTests {
         }
     }
 
-    @Test("status names the flag for a surplus of replicas, and not the setting")
+    @Test("If there are more replicas than declared, status names the flag --replicas and not the library's setting")
     func surplus() async throws {
         try await RedisTestGroup.with(.init(replicas: 1)) { group in
             let result = try await Tool.run("status", "--node", group.url, "--key", "job", "--replicas", "0")

@@ -2,13 +2,13 @@ import Foundation
 import RedislockKit
 import Testing
 
-@Suite("What a message names exists", .timeLimit(.minutes(5)))
+@Suite("Settings, flags and documents that messages mention", .timeLimit(.minutes(5)))
 struct MessageTests {
     private static let root = URL(fileURLWithPath: #filePath).appendingPathComponent("../../../..").standardized
     private static let library = ["Sources/Hiredis", "Sources/RedisLocks"]
     private static let tool = ["Examples/Sources/redislock", "Examples/Sources/RedislockKit"]
 
-    /// Their Swift code without comments. A backtick in it is part of a message.
+    /// Returns the Swift code in these folders without comments, so any backtick in it belongs to a message.
     private func code(in folders: [String]) throws -> String {
         var lines: [Substring] = []
         for folder in folders.map({ Self.root.appendingPathComponent($0).path }) {
@@ -28,13 +28,13 @@ struct MessageTests {
         return Set(words)
     }
 
-    @Test("Each setting is declared, and redislock says its flag in its place")
+    @Test("Each setting that a library message names exists, and redislock replaces it with its flag")
     func settings() throws {
         let library = try code(in: Self.library)
         let declared = try matches(of: #"public (?:static )?(?:var|let|func) (\w+)"#, in: library)
         let named = try matches(of: #"`\.?(?:\w+\.)?([a-z]+[A-Z]\w*)`"#, in: library)
         #expect(named.count > 10 && named.subtracting(declared).isEmpty, "\(named.subtracting(declared))")
-        // redislock leaves these at values that are never refused, and names the others together with their settings.
+        // redislock never gives these settings invalid values, or replaces them only as part of a longer phrase.
         let unreachable: Set = [
             "maximumWaiters", "maximumNamesPerLock", "maximumCount", "maximumTime", "maximumBlocking", "clientName",
             "shutdownGrace", "minimumValidity", "earlyWarning", "unsafePauseOnly", "unsafeOff", "restartGuard",
@@ -45,7 +45,7 @@ struct MessageTests {
         }
     }
 
-    @Test("Each flag and each command is one of redislock's")
+    @Test("Each flag and subcommand that a message names exists in redislock")
     func flags() async throws {
         let known = try Released.commandLine(try await Tool.run("--experimental-dump-help").output).flatMap {
             $0.split(separator: " ")
@@ -53,14 +53,14 @@ struct MessageTests {
         let text = try code(in: Self.library + Self.tool)
         let named = try matches(of: #"[ "](--[a-z][a-z-]+)"#, in: text).union(
             matches(of: #"`redislock (\w+)"#, in: text))
-        // Those of redis-cli, timeout, reservation-service and the argument parser.
+        // These flags belong to redis-cli, timeout, reservation-service and the argument parser.
         let unknown = named.subtracting(known.map(String.init)).subtracting([
             "--cluster", "--foreground", "--maximum-token-lead", "--generate-completion-script",
         ])
         #expect(named.count > 30 && unknown.isEmpty, "\(unknown)")
     }
 
-    @Test("Each document is a page of the manual, with that heading")
+    @Test("Each page and heading that a message links to exists in the manual")
     func documents() throws {
         let text = try code(in: Self.library + Self.tool)
         #expect(!text.contains("in the documentation"))

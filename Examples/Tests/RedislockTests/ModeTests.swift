@@ -37,7 +37,7 @@ struct ModeTests {
         }
     }
 
-    @Test("A semaphore admits what fits, and status shows the permits")
+    @Test("A semaphore admits requests up to its limit, and status shows the permits")
     func semaphore() async throws {
         try await JobLock.with { job in
             try await job.hold("--limit 3 --permits 2") { token in
@@ -72,9 +72,9 @@ struct ModeTests {
         }
     }
 
-    @Test("A full queue is a conflict, without a wait")
+    @Test("run exits with 75 at once if the queue is full")
     func fullQueue() async throws {
-        // Only the count is raised: so many processes would take minutes.
+        // Only raise the count, because starting that many processes would take minutes.
         let fill = """
             local tickets = redis.call('SCAN', 0, 'COUNT', 1000, 'MATCH', '*job*', 'TYPE', 'hash')[2][1]
             local queue = cjson.decode(redis.call('HGET', tickets, 'queue'))

@@ -11,13 +11,15 @@ struct PasswordFileTests {
         }
     }
 
-    @Test("is its one line, as editors save it", arguments: ["a #b ", "a #b \n", "\u{FEFF}a #b \r\n", "\na #b \n\n"])
+    @Test(
+        "The password is the file's one non-empty line, without a byte order mark or line ending",
+        arguments: ["a #b ", "a #b \n", "\u{FEFF}a #b \r\n", "\na #b \n\n"])
     func saved(text: String) async throws {
         try await withFile(text) { path throws in #expect(try PasswordFile(path).password == "a #b ") }
     }
 
     @Test(
-        "is refused with the reason, and not shown",
+        "An invalid password file is refused with the reason, and its contents are not shown",
         arguments: [
             ("\n", 1, "0 lines"), ("geheim\n", 2, "2 lines"), ("g\0", 1, "UTF-8"), ("geheim", 20_000, "64 KiB"),
         ])
@@ -28,7 +30,7 @@ struct PasswordFileTests {
         }
     }
 
-    @Test("is read anew, and kept while the file is being rewritten")
+    @Test("The password file is reread, and the last password is kept while the file is being rewritten")
     func rotation() async throws {
         try await withFile("first") { path in
             let file = try PasswordFile(path)
@@ -40,7 +42,7 @@ struct PasswordFileTests {
         }
     }
 
-    @Test("lets a command release its lock after the password has changed, and the connection is gone")
+    @Test("run releases its lock after the password in the file has changed and the connection was closed")
     func run() async throws {
         var options = RedisTestServer.Options()
         options.users = ["locks on >first ~* &* +@all"]

@@ -4,7 +4,7 @@ import Testing
 
 @Suite("redislock with periodic jobs", .timeLimit(.minutes(5)))
 struct PeriodicRunTests {
-    @Test("A period has one run, even one that fails; the next is a conflict")
+    @Test("A job runs once per period even if it fails, and a second run exits with 75")
     func oncePerPeriod() async throws {
         // The period began twelve hours ago, so it does not end during the test.
         let start = Int(Date().timeIntervalSince1970) - 43_200
@@ -23,7 +23,7 @@ struct PeriodicRunTests {
         }
     }
 
-    @Test("With --until-done, neither a failure nor a signal counts, and status 0 does")
+    @Test("With --until-done, only a run that exits with 0 counts as done, not one that fails or is signalled")
     func untilDone() async throws {
         let options = "--occurrence 1000 --until-done"
         try await JobLock.with { job in
@@ -40,7 +40,7 @@ struct PeriodicRunTests {
         }
     }
 
-    @Test("A run that was told to end is not done, though it exits with 0")
+    @Test("With --until-done, a run that got SIGTERM is not done, even if it exits with 0")
     func toldToEnd() async throws {
         let options = ["--occurrence", "1000", "--until-done"]
         let arguments = ["run", "--key", "job"] + options + ["-c", "trap 'exit 0' TERM; sleep 600 & echo up; wait"]
@@ -54,7 +54,7 @@ struct PeriodicRunTests {
         }
     }
 
-    @Test("A run whose lease is lost keeps its key while the command is being ended")
+    @Test("A run whose lease is lost keeps its key while the command is being terminated")
     func keyOutlastsLoss() async throws {
         try await JobLock.with { job in
             let redis = "redis-cli -p \(job.server.port)"
@@ -68,7 +68,7 @@ struct PeriodicRunTests {
         }
     }
 
-    @Test("A run that is ended for the loss of its lock is not done, whatever its status")
+    @Test("With --until-done, a run that lost its lock is not done, even if it exits with 0")
     func loss() async throws {
         let options = "--occurrence 1000 --until-done"
         let script = "trap 'exit 0' TERM; '\(Tool.path)' break --key job --yes; sleep 600 & wait"

@@ -8,7 +8,7 @@ struct QuorumTests {
             .path(Tool.path), ["run", "--key", "job"] + options + ["--"] + command, environment: quorum.environment)
     }
 
-    @Test("holds the lock on all of them, releases it on all, and gives tokens that rise")
+    @Test("run holds and releases the lock on all nodes, and its tokens increase")
     func holds() async throws {
         try await Quorum.with(5) { quorum in
             var tokens: [Int64] = []
@@ -19,7 +19,7 @@ struct QuorumTests {
                 ) { running, lines in
                     let token = try #require(Int64(try await lines.next() ?? ""))
                     tokens.append(token)
-                    try await waitUntil("all nodes hold it") {
+                    try await waitUntil("all nodes hold the lock") {
                         try quorum.ask("EXISTS", "job").allSatisfy { $0 == "1" }
                     }
                     let last = try quorum.ask("ZREVRANGE", "{redis-locks:lanes}:fence", "0", "0", "WITHSCORES")
@@ -33,7 +33,7 @@ struct QuorumTests {
         }
     }
 
-    @Test("takes --node repeatedly")
+    @Test("run accepts --node several times")
     func repeated() async throws {
         try await Quorum.with { quorum in
             let nodes = quorum.servers.flatMap { ["--node", $0.url] }
@@ -43,7 +43,7 @@ struct QuorumTests {
         }
     }
 
-    @Test("keeps the lock for longer than its ttl although one of three nodes dies")
+    @Test("run keeps the lock for longer than its ttl although one of three nodes dies")
     func oneDiesInRealTime() async throws {
         try await Quorum.with { quorum in
             let result = try await Tool.run(
@@ -61,7 +61,7 @@ struct QuorumTests {
         }
     }
 
-    @Test("says 69 and what each node did when a majority is dead")
+    @Test("run exits with 69 and reports on each node if a majority is dead")
     func majorityDead() async throws {
         try await Quorum.with { quorum in
             for server in quorum.servers.dropFirst() { try server.kill() }
@@ -74,7 +74,7 @@ struct QuorumTests {
         }
     }
 
-    @Test("loses the lock in time when a majority dies")
+    @Test("run loses the lock and exits with 74 when a majority of the nodes dies")
     func majorityDiesInRealTime() async throws {
         try await Quorum.with { quorum in
             let result = try await Tool.run(
@@ -89,7 +89,7 @@ struct QuorumTests {
         }
     }
 
-    @Test("says 69 on nodes that do not vote yet: which, for how long, and what to do about new ones")
+    @Test("run exits with 69 on quarantined nodes, names them and the time left, and suggests redislock init")
     func quarantined() async throws {
         try await Quorum.withNew { quorum in
             let result = try await run(quorum, ["--wait", "0s"], ["echo", "never"])
@@ -102,7 +102,7 @@ struct QuorumTests {
         }
     }
 
-    @Test("waits until new nodes vote, for a time that --maximum-ttl sizes")
+    @Test("run waits until new nodes leave their quarantine, whose length depends on --maximum-ttl")
     func waitsForQuarantineInRealTime() async throws {
         try await Quorum.withNew { quorum in
             let options = ["--maximum-ttl", "2s", "--ttl", "2s", "--grace", "0", "--wait", "50s"]
@@ -121,7 +121,7 @@ struct QuorumTests {
         }
     }
 
-    @Test("--restart-guard: a single new node does not vote, either")
+    @Test("With --restart-guard, a single new node is quarantined too")
     func lonelyGuard() async throws {
         try await Quorum.withNew(1) { quorum in
             let result = try await run(quorum, ["--restart-guard", "--wait", "0s"], ["echo", "never"])
@@ -132,7 +132,7 @@ struct QuorumTests {
         }
     }
 
-    @Test("--durable: nodes that kept everything vote right after a restart, others not")
+    @Test("Persistent nodes vote right after a restart with --durable, and are quarantined without it")
     func durable() async throws {
         var options = RedisTestServer.Options()
         options.isPersistent = true
@@ -143,14 +143,14 @@ struct QuorumTests {
             for server in quorum.servers { try server.restart() }
             let second = try await run(quorum, ["--durable", "--wait", "0s"], ["echo", "second"])
             #expect(second.output == "second\n", "\(second)")
-            // To those who do not know it, a restart is a restart.
+            // Without --durable, the client cannot know that the servers have kept their data.
             for server in quorum.servers { try server.restart() }
             let volatile = try await run(quorum, ["--wait", "0s"], ["echo", "third"])
             #expect(volatile.status == 69)
         }
     }
 
-    @Test("--durable refuses nodes that do not write what they acknowledge")
+    @Test("--durable refuses nodes that do not sync every write to disk")
     func notDurable() async throws {
         try await Quorum.withNew { quorum in
             let result = try await run(quorum, ["--durable", "--wait", "0s"], ["echo", "never"])
@@ -160,7 +160,7 @@ struct QuorumTests {
         }
     }
 
-    @Test("warns with -v, and only then, that an even number of nodes is no better")
+    @Test("Only with -v, run warns that an even number of nodes tolerates no more failures than one node fewer")
     func even() async throws {
         try await Quorum.with(2) { quorum in
             let quiet = try await run(quorum, [], ["true"])
@@ -172,7 +172,7 @@ struct QuorumTests {
         }
     }
 
-    @Test("No password is shown, whatever goes wrong with the node that needs it")
+    @Test("No output contains a node's password, whether the subcommand succeeds or fails")
     func passwords() async throws {
         var options = RedisTestServer.Options()
         options.password = "s3cret"

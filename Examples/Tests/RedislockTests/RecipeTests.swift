@@ -10,7 +10,7 @@ struct RecipeTests {
         }
     }
 
-    @Test("Each job in the help is the one of the manual", arguments: ["", "run", "acquire", "forget", "leader"])
+    @Test("Each example in the help also appears in the manual", arguments: ["", "run", "acquire", "forget", "leader"])
     func oneVersion(_ subcommand: String) async throws {
         let help = try await Tool.run(.path(Tool.path), [subcommand, "--help"].filter { !$0.isEmpty }).output
         let examples = commands(in: help).filter { $0.contains(#/redislock (run|acquire|release|forget) --key/#) }
@@ -19,7 +19,7 @@ struct RecipeTests {
     }
 
     @Test(
-        "A recipe runs its jobs",
+        "Each recipe of the manual runs its jobs, and leaves no lock held",
         arguments: [
             ("--limit 4", "encode"), ("redis://redis.internal\n", "deploy"), ("--once-per 1w", "vacuum backup"),
             ("redislock release", "migrate"), ("--resume", "test"),
@@ -92,7 +92,7 @@ struct RecipeTests {
             }
             let status = try await Manual.run("redislock status --key nightly-report", on: server.url).output
             #expect(status.contains(#/last start: 20\S+ by \S+, for occurrence \d+; it failed/#), "\(status)")
-            // The second time, the first response was lost.
+            // The second call is a retry, as if the first response had been lost.
             for _ in 1...2 {
                 let forgotten = try await Manual.run(Manual.recipe(with: "redislock forget"), on: server.url)
                 #expect(forgotten.output.hasSuffix("--occurrence \(yesterday)\n"), "\(forgotten)")

@@ -3,9 +3,9 @@ import Subprocess
 import TestSupport
 import Testing
 
-@Suite("What was released of redislock", .timeLimit(.minutes(5)))
+@Suite("Compatibility of redislock with its released versions", .timeLimit(.minutes(5)))
 struct ReleasedCommandTests {
-    @Test("Its commands and flags are still there")
+    @Test("All released subcommands and flags of redislock still exist")
     func flags() async throws {
         let dump = try await Tool.run("--experimental-dump-help").output
         try Released.expect("command", "flag", of: "redislock.txt", in: Released.commandLine(dump))
@@ -21,7 +21,7 @@ struct ReleasedCommandTests {
         #expect(numbers(in: released).lexicographicallyPrecedes(numbers(in: printed)), "\(printed), after \(released)")
     }
 
-    @Test("Its variables are still read and set")
+    @Test("redislock still reads and sets all released environment variables")
     func variables() async throws {
         try await RedisTestServer.with { server in
             let result = try await Tool.run(
@@ -33,11 +33,11 @@ struct ReleasedCommandTests {
         }
     }
 
-    @Test("Its exit statuses still mean the same")
+    @Test("All released exit statuses of redislock keep their meaning")
     func statuses() async throws {
         try await RedisTestServer.with { server in
             try server.command("SET", "held", "by another")
-            // The status that the list has for it, and what a shell gives to redislock.
+            // Each pair is an expected status and the arguments that cause it, in shell syntax.
             var causes = [
                 (0, "run --key a -- true"), (3, "run --key a -- sh -c 'exit 3'"),
                 (9, "run --key held --wait 0s --conflict-exit-code 9 -- true"), (64, "run --key a"),
@@ -64,7 +64,7 @@ struct ReleasedCommandTests {
             }
             var found: [String] = []
             for (status, words) in causes {
-                // Its own options come later, and win.
+                // The case's own options come later, and override these.
                 let line = words.contains(nobody) ? words : words.replacing(#/^run /#, with: "run \(Tool.patience) ")
                 let result = try await Tool.run(
                     .name("sh"), ["-c", "exec \"$0\" \(line)", "\(Tool.path)"],
@@ -72,7 +72,7 @@ struct ReleasedCommandTests {
                 #expect(Int(result.status) == status, "redislock \(words): \(result.errors)")
                 if result.status == status { found.append("status \(words.prefix { $0 != " " }) \(status)") }
             }
-            // Only a mistake of ours causes the first, and the others take a whole demonstration.
+            // These are not provoked: the first needs a bug in redislock, and the others need a whole demonstration.
             found.append("status run \(ExitStatus.software.code)")
             let help = try await Tool.run("demo", "--help").output
             found += [0, 1].filter { help.contains(" \($0) when ") }.map { "status demo \($0)" }

@@ -5,8 +5,9 @@ import Testing
 
 @Suite("A rolling restart of every server, with redislock's default settings", .timeLimit(.minutes(10)))
 struct RollingRestartTortureTests {
-    /// For one key: a long job, two candidates, and two loops of short jobs that wait for each other. Each command stays in a
-    /// folder that only one can make. It prints what went wrong, and ends when the file `stop` is there.
+    /// For one key, this script runs a long job, two leader candidates, and two loops of short jobs that contend. Each
+    /// job creates a folder while it runs, so an overlap makes `mkdir` fail. The script prints any failures, and ends
+    /// when the file `stop` exists.
     private static let workload = #"""
         tool=$0 key=$1
         cd "$2" || exit
@@ -73,8 +74,8 @@ struct RollingRestartTortureTests {
         }
     }
 
-    /// A replica that has just restarted may lack a link or the latest epoch, and so lose its election. Its master then stands still
-    /// for seconds, which is an outage and no orderly failover.
+    /// A replica that has just restarted may lack a link or the latest epoch, and so lose its election. Its master then
+    /// stalls for seconds, which is an outage and not an orderly failover.
     private func waitForBus(of cluster: RedisTestCluster) async throws {
         try await waitUntil("all servers are linked, and know one epoch") {
             let epochs = try cluster.servers.map { server in

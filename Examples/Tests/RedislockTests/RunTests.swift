@@ -4,7 +4,7 @@ import Testing
 
 @Suite("redislock run", .timeLimit(.minutes(5)))
 struct RunTests {
-    /// Words that every run of these tests begins with.
+    /// Runs `command` under the lock "job" on `server`.
     private func run(
         _ server: RedisTestServer, _ options: [String] = [], command: [String],
         environment: [String: String] = [:], input: String = ""
@@ -15,7 +15,7 @@ struct RunTests {
     }
 
     @Test(
-        "answers with the command's own status, and 128 + n for a signal",
+        "run exits with the command's status, or with 128 + n after signal n",
         arguments: [("exit 0", 0), ("exit 7", 7), ("exit 74", 74), ("kill -TERM $$", 143), ("kill -KILL $$", 137)])
     func status(script: String, status: Int32) async throws {
         try await RedisTestServer.with { server in
@@ -28,7 +28,7 @@ struct RunTests {
         }
     }
 
-    @Test("passes stdin, stdout and stderr through")
+    @Test("run passes stdin, stdout and stderr through")
     func streams() async throws {
         try await RedisTestServer.with { server in
             let result = try await run(server, command: ["sh", "-c", "cat; echo oops >&2"], input: "line 1\nline 2\n")
@@ -38,7 +38,7 @@ struct RunTests {
         }
     }
 
-    @Test("tells the command its key, its fencing token and its deadline, and leaves the rest of the environment alone")
+    @Test("run exports the key, the fencing token and the deadline, and leaves the rest of the environment unchanged")
     func environment() async throws {
         try await RedisTestServer.with { server in
             let script = """
@@ -57,7 +57,7 @@ struct RunTests {
         }
     }
 
-    @Test("runs the command while the lock is held, with tokens that rise from run to run")
+    @Test("run holds the lock while the command runs, and tokens increase from run to run")
     func holds() async throws {
         try await RedisTestServer.with { server in
             var tokens: [Int64] = []
@@ -75,7 +75,7 @@ struct RunTests {
         }
     }
 
-    @Test("keeps the lock for longer than its ttl")
+    @Test("run renews the lock, and so keeps it for longer than its ttl")
     func renewsInRealTime() async throws {
         try await RedisTestServer.with { server in
             let script = "sleep 5; exec redis-cli -p \(server.port) get job"
@@ -85,7 +85,7 @@ struct RunTests {
         }
     }
 
-    @Test("gives the command's arguments as they were typed, bytes that are no UTF-8 included")
+    @Test("run passes the command's arguments unchanged, including bytes that are not valid UTF-8")
     func arguments() async throws {
         try await RedisTestServer.with { server in
             let result = try await run(server, command: ["printf", "%s|", "a b", "", "--", "-x", "é"])
@@ -98,7 +98,7 @@ struct RunTests {
         }
     }
 
-    @Test("says 127 for a command that is not there and 126 for one that cannot be run")
+    @Test("run exits with 127 if the command does not exist, and with 126 if it cannot be executed")
     func notRunnable() async throws {
         try await RedisTestServer.with { server in
             let missing = try await run(server, command: ["no-such-command-anywhere"])
@@ -116,7 +116,7 @@ struct RunTests {
         }
     }
 
-    @Test("gives up with 75 when somebody else holds the lock for the whole wait", arguments: ["0s", "300ms"])
+    @Test("run exits with 75 if somebody else holds the lock for the whole wait", arguments: ["0s", "300ms"])
     func timesOut(wait: String) async throws {
         try await RedisTestServer.with { server in
             try server.command("SET", "job", "somebody", "PX", "60000")
@@ -129,7 +129,7 @@ struct RunTests {
         }
     }
 
-    @Test("answers what it was told to when somebody else holds the lock, without a word")
+    @Test("With --conflict-exit-code 0, run exits with 0 and prints nothing if the lock is held")
     func conflict() async throws {
         try await RedisTestServer.with { server in
             try server.command("SET", "job", "somebody", "PX", "60000")
@@ -140,7 +140,7 @@ struct RunTests {
         }
     }
 
-    @Test("keeps the lock for the least time, also when the command ends sooner, until a signal comes")
+    @Test("--minimum-hold keeps the lock after the command has exited, until SIGTERM arrives")
     func minimumHold() async throws {
         try await RedisTestServer.with { server in
             let result = try await Tool.run(
@@ -158,7 +158,7 @@ struct RunTests {
         }
     }
 
-    @Test("does not keep the lock for the least time after a signal that came while the command ran")
+    @Test("--minimum-hold does not apply if SIGTERM arrived while the command ran")
     func minimumHoldInterrupted() async throws {
         try await RedisTestServer.with { server in
             let result = try await Tool.run(
@@ -174,7 +174,7 @@ struct RunTests {
     }
 
     @Test(
-        "keeps the lock for the least time also when a signal comes that does not ask for the end",
+        "SIGUSR1 and SIGUSR2 do not cut --minimum-hold short",
         arguments: [Signal.userDefinedOne, .userDefinedTwo])
     func minimumHoldOtherSignal(signal: Signal) async throws {
         try await RedisTestServer.with { server in
@@ -193,7 +193,7 @@ struct RunTests {
         }
     }
 
-    @Test("has the command's status when the lock is lost after it, for the least time is the longest, too")
+    @Test("If --minimum-hold equals --maximum-hold, run exits with the command's status although the lease ends later")
     func minimumIsMaximumHoldInRealTime() async throws {
         try await RedisTestServer.with { server in
             let result = try await run(
@@ -202,7 +202,7 @@ struct RunTests {
         }
     }
 
-    @Test("waits for the lock and then gets it")
+    @Test("run waits for a held lock, and runs the command once the lock is free")
     func waits() async throws {
         try await RedisTestServer.with { server in
             try server.command("SET", "job", "somebody", "PX", "300")
@@ -212,9 +212,9 @@ struct RunTests {
         }
     }
 
-    @Test("says 69 when Redis cannot be reached")
+    @Test("run exits with 69 if Redis is unreachable")
     func unreachable() async throws {
-        // Not a port: a killed server's may be another test's by now.
+        // Use a socket path, because another test may have reused the port of a killed server.
         try await withTemporaryDirectory { folder in
             let result = try await Tool.run(
                 "run", "--node", "unix://\(folder)/none", "--key", "job", "--wait", "500ms", "--", "echo", "never")
@@ -224,7 +224,7 @@ struct RunTests {
         }
     }
 
-    @Test("says 78 when Redis refuses the password, and does not repeat it")
+    @Test("run exits with 78 if Redis refuses the password, and does not print the password")
     func wrongPassword() async throws {
         var options = RedisTestServer.Options()
         options.password = "right"
@@ -240,7 +240,7 @@ struct RunTests {
         }
     }
 
-    @Test("says 78 when Redis may evict locks")
+    @Test("run exits with 78 if Redis may evict locks")
     func evicting() async throws {
         var options = RedisTestServer.Options()
         options.maxMemory = "50mb"
@@ -252,7 +252,7 @@ struct RunTests {
         }
     }
 
-    @Test("takes the node from the environment")
+    @Test("run reads the node from REDISLOCK_NODES")
     func nodeFromEnvironment() async throws {
         try await RedisTestServer.with { server in
             let result = try await Tool.run(
@@ -261,7 +261,7 @@ struct RunTests {
         }
     }
 
-    @Test("logs with -v what happened, to stderr")
+    @Test("With -v, run logs the acquisition, renewal and release to stderr")
     func verboseInRealTime() async throws {
         try await RedisTestServer.with { server in
             let result = try await run(server, ["-v", "--ttl", "3s"], command: ["sh", "-c", "sleep 2; echo out"])

@@ -8,7 +8,7 @@ struct SharedServerTests {
             .path(Tool.path), line.split(separator: " ").map(String.init), environment: ["REDISLOCK_NODES": url])
     }
 
-    @Test("list finds all locks among many other keys, also among those that look like locks")
+    @Test("list finds all locks among many other keys, including keys that look like locks")
     func list() async throws {
         try await RedisTestServer.with { server in
             let fill = """
@@ -65,7 +65,7 @@ struct SharedServerTests {
         }
     }
 
-    @Test("That user can also read a Cluster under the failover guard, even before a term is recorded")
+    @Test("A read-only user can inspect a Cluster under the failover guard, even before a term is recorded")
     func guardedReader() async throws {
         try await RedisTestCluster.with(.init(replicas: 1)) { cluster in
             for server in cluster.servers { try Manual.addUser("ACL SETUSER viewer", to: server) }
@@ -81,7 +81,8 @@ struct SharedServerTests {
         }
     }
 
-    @Test("The manual's user may lock the manual's name with a hash tag, and a refusal names the keys")
+    @Test(
+        "The manual's Redis user may lock the manual's hash-tagged name, and a refusal of another name lists the keys")
     func hashTag() async throws {
         try await RedisTestServer.with { server in
             try Manual.addUser("ACL SETUSER locks reset", to: server)
@@ -93,7 +94,7 @@ struct SharedServerTests {
         }
     }
 
-    @Test("The commands work under --key-prefix or its variable, for the manual's user who is limited to it")
+    @Test("The subcommands work with --key-prefix or its variable, for a Redis user who is limited to that prefix")
     func keyPrefix() async throws {
         try await RedisTestServer.with { server in
             try Manual.addUser("ACL SETUSER shop", to: server)

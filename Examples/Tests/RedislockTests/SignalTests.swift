@@ -5,7 +5,7 @@ import Testing
 @Suite("Signals", .timeLimit(.minutes(5)))
 struct SignalTests {
     @Test(
-        "are passed on to the command, and redislock waits for it",
+        "redislock forwards signals to the command, and waits for it to exit",
         arguments: [
             (Signal.interrupt, "INT"), (.terminate, "TERM"), (.terminalClosed, "HUP"), (.quit, "QUIT"),
             (.userDefinedOne, "USR1"), (.userDefinedTwo, "USR2"),
@@ -25,7 +25,7 @@ struct SignalTests {
         }
     }
 
-    @Test("end a command that does not expect them, and then redislock by the same signal")
+    @Test("If a forwarded signal terminates the command, redislock terminates itself with the same signal")
     func defaultAction() async throws {
         try await RedisTestServer.with { server in
             let result = try await Tool.run(
@@ -39,14 +39,16 @@ struct SignalTests {
         }
     }
 
-    @Test("end a redislock that still waits, which leaves no key behind", arguments: [Signal.terminate, .interrupt])
+    @Test(
+        "A signal terminates a redislock that is waiting for the lock, and no key is left behind",
+        arguments: [Signal.terminate, .interrupt])
     func whileWaiting(signal: Signal) async throws {
         try await RedisTestServer.with { server in
             try server.command("SET", "job", "somebody")
             let result = try await Tool.run(
                 "run", "-v", "--node", server.url, "--key", "job", "--wait", "1h", "--", "echo", "never"
             ) { running, lines in
-                try await waitUntil("it has asked for the lock") {
+                try await waitUntil("redislock has tried to acquire the lock") {
                     try (server.commandCounts()["get"] ?? 0) > 0
                 }
                 try running.send(signal)
@@ -62,14 +64,16 @@ struct SignalTests {
 
     #if os(Linux)
         @Test(
-            "have a handler in the other subcommands, without which a container's first process would not get them",
+            "leader, forget and acquire handle SIGTERM and SIGINT, which PID 1 in a container would otherwise not get",
             arguments: ["leader --follow", "forget --yes", "acquire -w 1h"], [Signal.terminate, .interrupt])
         func handled(subcommand: String, signal: Signal) async throws {
             try await JobLock.with { job in
                 try job.server.command("SET", "job", "somebody")
                 let arguments = "\(subcommand) --key job".split(separator: " ").map(String.init)
                 let result = try await Tool.run(arguments: arguments, environment: job.environment) { running, _ in
-                    try await waitUntil("it has asked the server") { try job.server.commandCounts()["evalsha"] != nil }
+                    try await waitUntil("redislock has sent a request") {
+                        try job.server.commandCounts()["evalsha"] != nil
+                    }
                     let status = try readText("/proc/\(running.pid)/status")
                     let caught = status.firstMatch(of: #/SigCgt:\s*(\w+)/#).flatMap { UInt64($0.1, radix: 16) } ?? 0
                     #expect(caught >> (signal.rawValue - 1) & 1 == 1)
@@ -80,7 +84,7 @@ struct SignalTests {
         }
     #endif
 
-    @Test("do not come from a log that nobody reads any more")
+    @Test("redislock does not die of SIGPIPE when the reader of its log has exited")
     func brokenLog() async throws {
         try await RedisTestServer.with { server in
             let script =

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-@Suite("A job that does not run says so", .timeLimit(.minutes(5)))
+@Suite("redislock does not skip a job silently by mistake", .timeLimit(.minutes(5)))
 struct SilentSkipTests {
     private func run(_ line: String) async throws -> Tool.Finished {
         try await Tool.run(
@@ -11,7 +11,7 @@ struct SilentSkipTests {
     }
 
     @Test(
-        "A command beside a request for help, and a time that is missing, are usage errors",
+        "A help flag next to a command, or an occurrence whose time is missing, is a usage error",
         arguments: [
             "run --key k df -h", "run --key k git --version", "run --key k -n ls -lh", "run --key k job --help",
             "run --key k job -help", "run --key k job --help-hidden", "run --key k job --experimental-dump-help",
@@ -25,7 +25,7 @@ struct SilentSkipTests {
     }
 
     @Test(
-        "A request for help is answered, also after options",
+        "A request for help is answered, even after other options",
         arguments: [
             "", "-h", "--version", "help run", "--help run", "run -h", "run --key k -n -E 0 --ttl 5 --help",
             "status --node redis://a --json -h", "--generate-completion-script bash",
@@ -53,7 +53,7 @@ struct SilentSkipTests {
         }
     }
 
-    @Test("A run of a released version is honoured in silence, and outdates the last attempt")
+    @Test("A run recorded by a released version skips the job silently, and hides the older last attempt")
     func releasedRecord() async throws {
         try await JobLock.with { job in
             #expect(try await job.run("--occurrence 1").status == 0)
@@ -66,7 +66,7 @@ struct SilentSkipTests {
     }
 
     @Test(
-        "A redislock that waits for its own parent says so",
+        "A nested redislock reports when it is waiting for a lock that its own parent holds",
         arguments: [
             ("", "", true), ("-s", "", true), ("", "-s", true), ("--holder=", "--fair", true), ("-s", "-s", false),
             ("--limit 2", "--limit 2", false), ("--limit 2", "--limit 2 --permits 2", true),
@@ -82,7 +82,7 @@ struct SilentSkipTests {
         }
     }
 
-    @Test("The same key on another server is no deadlock")
+    @Test("A nested redislock does not report a deadlock for the same key on another server")
     func otherServer() async throws {
         try await JobLock.with { job in
             try await RedisTestServer.with { other in
@@ -95,7 +95,7 @@ struct SilentSkipTests {
     }
 
     @Test(
-        "An unfinished run explains a skip only while it holds the lock",
+        "A skipped job warns that an unfinished run was cut off, unless that run still holds the lock",
         arguments: [("--holder a", false), ("--holder a --fair", false), ("--holder b", true), ("--shared", true)])
     func crashedRun(holder: String, isWarned: Bool) async throws {
         try await JobLock.with { job in

@@ -17,19 +17,19 @@ struct SupervisionTests {
         return machine
     }
 
-    @Test("ends with the command's own end")
+    @Test("Supervision finishes with the command's status when the command exits")
     func plain() {
         var machine = Self.running()
         #expect(machine.handle(.ended(.exited(3))) == [.finish(.ended(.exited(3)))])
     }
 
-    @Test("reports a command that cannot be started")
+    @Test("Supervision reports a command that cannot be started")
     func notStarted() {
         var machine = Self.running()
         #expect(machine.handle(.notStarted(ENOENT)) == [.finish(.notStarted(ENOENT))])
     }
 
-    @Test("stops acquiring at the first signal, starts nothing then, and ends when the attempt is over")
+    @Test("A signal while acquiring stops the acquisition, and supervision finishes without starting the command")
     func interrupted() {
         var machine = Supervision()
         #expect(machine.handle(.signal(SIGTERM, fromTerminal: false)) == [.stopAcquiring])
@@ -37,13 +37,13 @@ struct SupervisionTests {
         #expect(machine.handle(.acquired) == [.finish(.interrupted(SIGTERM))])
     }
 
-    @Test("heeds Ctrl-C while it waits, although the terminal sends it")
+    @Test("Ctrl-C from the terminal stops the acquisition")
     func interruptedFromTerminal() {
         var machine = Supervision()
         #expect(machine.handle(.signal(SIGINT, fromTerminal: true)) == [.stopAcquiring])
     }
 
-    @Test("forwards signals, except those that the terminal has sent to the command already")
+    @Test("Supervision forwards signals, except those that the terminal has already sent to the command")
     func forwards() {
         var machine = Self.running()
         #expect(machine.handle(.signal(SIGHUP, fromTerminal: false)) == [.send(SIGHUP)])
@@ -51,7 +51,7 @@ struct SupervisionTests {
         #expect(machine.handle(.signal(SIGINT, fromTerminal: false)) == [.send(SIGINT)])
     }
 
-    @Test("answers a lost lease by ending all, and waits until nothing is left")
+    @Test("After a lost lease, supervision terminates all processes, and waits until none is left")
     func lost() {
         var machine = Self.running()
         #expect(machine.handle(.leaseLost(.taken)) == [.endAll])
@@ -61,7 +61,7 @@ struct SupervisionTests {
         #expect(machine.handle(.noneLeft) == [.finish(.leaseLost(.taken, .signalled(SIGKILL)))])
     }
 
-    @Test("asks what is left of a command that was ended for a lost lease, whatever key was pressed before")
+    @Test("After a lost lease, the command's descendants are asked to exit even if Ctrl-C was pressed before")
     func lostAfterKeyPress() {
         var machine = Self.running()
         #expect(machine.handle(.signal(SIGINT, fromTerminal: true)) == [.noteKeyPress(SIGINT)])
@@ -72,7 +72,7 @@ struct SupervisionTests {
     }
 
     @Test(
-        "ends what outlives a command that was told to end, whoever told it",
+        "Descendants are terminated when the command exits after a termination signal, whoever sent it",
         arguments: [SIGINT, SIGTERM, SIGHUP, SIGQUIT], [true, false])
     func leftBehind(signal: Int32, fromTerminal: Bool) {
         var machine = Self.running()
@@ -86,7 +86,8 @@ struct SupervisionTests {
     }
 
     @Test(
-        "ends what outlives a command that did not end by itself", arguments: [.signalled(SIGKILL), CommandEnd.unseen])
+        "Descendants are terminated when the command did not exit by itself",
+        arguments: [.signalled(SIGKILL), CommandEnd.unseen])
     func killed(end: CommandEnd) {
         var machine = Self.running()
         #expect(machine.handle(.ended(end)) == [.endAll, .askOthers(isHeld: true)])
@@ -94,11 +95,11 @@ struct SupervisionTests {
         #expect(machine.handle(.signal(SIGUSR1, fromTerminal: false)) == [])
         #expect(!machine.isToldToEnd)
         #expect(machine.handle(.signal(SIGTERM, fromTerminal: false)) == [])
-        #expect(machine.isToldToEnd, "the lock is not kept for longer")
+        #expect(machine.isToldToEnd, "SIGTERM cancels the minimum hold")
         #expect(machine.handle(.noneLeft) == [.finish(.ended(end))])
     }
 
-    @Test("does not take every signal for a wish to end", arguments: [SIGUSR1, SIGUSR2])
+    @Test("SIGUSR1 and SIGUSR2 do not count as requests to terminate", arguments: [SIGUSR1, SIGUSR2])
     func otherSignals(signal: Int32) {
         var machine = Self.running()
         _ = machine.handle(.signal(signal, fromTerminal: false))
@@ -106,7 +107,7 @@ struct SupervisionTests {
         #expect(machine.handle(.ended(.exited(0))) == [.finish(.ended(.exited(0)))])
     }
 
-    @Test("counts a lease as lost that was over before the command could be started")
+    @Test("A lease that expired before the command could start is reported as lost")
     func tooLate() {
         var machine = Self.running()
         #expect(machine.handle(.notStarted(ETIMEDOUT)) == [.finish(.leaseLostBeforeStart)])
@@ -115,7 +116,7 @@ struct SupervisionTests {
         #expect(other.handle(.notStarted(ETIMEDOUT)) == [.finish(.leaseLostBeforeStart)])
     }
 
-    @Test("A command is not started too late")
+    @Test("A command is not started if the lease has no time left")
     func notStartedTooLate() async {
         let command = Command(CommandLineBytes("sh", "-c", "exit 0"), variables: [])
         let error: Int32? = await withCheckedContinuation { continuation in
@@ -127,7 +128,7 @@ struct SupervisionTests {
         #expect(error == ETIMEDOUT)
     }
 
-    @Test("is deaf once it has ended")
+    @Test("Supervision ignores all events after it has finished")
     func finished() {
         var machine = Self.running()
         _ = machine.handle(.ended(.exited(0)))
@@ -136,7 +137,7 @@ struct SupervisionTests {
         #expect(machine.handle(.noneLeft) == [])
     }
 
-    @Test("reads what waitpid answers")
+    @Test("CommandEnd decodes the status that waitpid returns")
     func waitStatus() {
         #expect(CommandEnd(waitStatus: 0) == .exited(0))
         #expect(CommandEnd(waitStatus: 74 << 8) == .exited(74))

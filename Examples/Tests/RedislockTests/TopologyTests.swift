@@ -13,7 +13,7 @@ struct TopologyTests {
     }
 
     @Test(
-        "A list of nodes is not split between the hosts of one URL, also when it is passed on",
+        "A list of nodes is not split between the hosts of one URL, even after a round trip through the environment",
         arguments: [
             ("redis+sentinel://a,b:1,c/main", ["redis+sentinel://a,b:1,c/main"]),
             (" Rediss+Cluster://:p,,w@a, [::1]:2 , ", ["Rediss+Cluster://:p,,w@a, [::1]:2"]),
@@ -30,7 +30,7 @@ struct TopologyTests {
     }
 
     @Test(
-        "Options that cannot work are refused by their names",
+        "Invalid or conflicting failover options are refused with a message that names them",
         arguments: [
             ("--replicas 17", "--replicas must be"), ("--replicas 2 --unsafe-no-failover-guard", "cannot be combined"),
             ("--restart-guard", "leave --restart-guard out"),
@@ -42,7 +42,7 @@ struct TopologyTests {
     }
 
     @Test(
-        "A URL in the wrong place is repeated without the passwords among its parameters",
+        "The error for a misplaced URL does not show the passwords in its query parameters",
         arguments: [
             "redis+sentinel://127.0.0.1:1/main?sentinel_password=secret",
             "redis+sentinel://:secret@127.0.0.1:1/main?sentinel_password=a@secret&db=1",
@@ -53,7 +53,7 @@ struct TopologyTests {
         #expect(result.status == 64 && !result.errors.contains("secret"), "\(result)")
     }
 
-    @Test("A new group says what to run, and then a command keeps its lock through the master's death")
+    @Test("A new Sentinel group asks for redislock init, and afterwards a command keeps its lock when the master dies")
     func sentinel() async throws {
         var options = RedisTestGroup.Options(sentinels: 3)
         (options.server.password, options.sentinel.password) = ("secret1", "secret2")
@@ -107,7 +107,7 @@ struct TopologyTests {
         }
     }
 
-    @Test("init names the one shard that lacks its replica, and succeeds when that is back")
+    @Test("init names the shard that lacks its replica, and succeeds once the replica is back")
     func lateReplica() async throws {
         try await RedisTestCluster.with(.init(replicas: 1)) { cluster in
             let (master, replica) = (cluster.shards[2][0], cluster.shards[2][1])
@@ -120,7 +120,7 @@ struct TopologyTests {
         }
     }
 
-    @Test("Masters without replicas are refused with the option that helps, and each option has its effect")
+    @Test("Masters without replicas are refused with a hint at --replicas 0, and each override option takes effect")
     func noReplicas() async throws {
         try await RedisTestCluster.with { cluster in
             let once = "run --key k -n --ttl 55s"

@@ -7,7 +7,7 @@ import Testing
 @Suite("A shop's backend", .timeLimit(.minutes(5)))
 struct BackendTests {
     @Test(
-        "It holds, changes, confirms and returns for a user, unthrottled, and hears of it",
+        "The backend holds, changes, confirms and returns for a user without rate limits, and the feed reports each step",
         arguments: StoreKind.allCases)
     func order(kind: StoreKind) async throws {
         try await TestService.with(kind) {
@@ -46,7 +46,7 @@ struct BackendTests {
         }
     }
 
-    @Test("A buyer acts for nobody else, sees only their own, and may have to leave confirming to the backend")
+    @Test("A buyer cannot see or act on others' reservations, and cannot confirm if only the backend may")
     func rights() async throws {
         try await TestService.with {
             $0.buyersConfirm = false
@@ -84,7 +84,7 @@ struct BackendTests {
         }
     }
 
-    @Test("An empty token opens nothing")
+    @Test("An empty backend token disables the backend's routes")
     func off() async throws {
         try await TestService.with {
             $0.backendToken = ""
@@ -95,10 +95,10 @@ struct BackendTests {
         }
     }
 
-    @Test("A long poll takes no buyer's place, and ends with an event or with the service")
+    @Test("A long poll does not count against the buyers' request limit, and ends on an event or at shutdown")
     func longPoll() async throws {
         let (answers, teller) = AsyncStream<TestService.Answer?>.makeStream()
-        // It outlives the service.
+        // This client outlives the service.
         let http = WebClient()
         defer { http.close() }
         try await TestService.with {
@@ -106,18 +106,18 @@ struct BackendTests {
         } _: { service in
             let listener = TestService(running: service.running, http: http)
             async let first = listener.backend(.GET, "/v1/backend/events?wait=600")
-            try await waitUntil("it waits") { service.shop.admission.backend.count == 1 }
+            try await waitUntil("the long poll is waiting") { service.shop.admission.backend.count == 1 }
             #expect(try await service.seat("A1", as: Buyer(), ttl: 3_600).status == 201)
             let page = try await first
             #expect(page.each("kind", of: "events") == ["held"])
             let cursor = try #require(page.json["cursor"] as? Int)
             Task { teller.yield(try? await listener.backend(.GET, "/v1/backend/events?wait=600&after=\(cursor)")) }
-            try await waitUntil("it waits again") { service.shop.admission.backend.count == 1 }
+            try await waitUntil("the second long poll is waiting") { service.shop.admission.backend.count == 1 }
         }
         for await last in answers.prefix(1) { #expect(last?.text.hasPrefix(#"{"events":[],"#) == true) }
     }
 
-    @Test("A hold is no longer than the longest, and a late payment may take the units again")
+    @Test("A ttl above the longest hold is refused, and a late confirmation can reserve the units again")
     func lateInRealTime() async throws {
         try await TestService.with {
             ($0.hold, $0.limits.longestHold, $0.lateConfirmation) = (.seconds(1), .seconds(30 * 86_400), .rehold)
@@ -127,7 +127,7 @@ struct BackendTests {
             #expect(try await service.seat("A2", as: buyer, ttl: 30 * 86_400 + 1).status == 422)
             let long = try await service.seat("A2", as: buyer, ttl: 30 * 86_400)
             #expect(long.status == 201 && long.json["expiresAt"] as? String == long.json["hardDeadline"] as? String)
-            try await waitUntil("it is over") {
+            try await waitUntil("the hold has expired") {
                 try await service.send(.GET, short.path(), as: buyer).state == "expired"
             }
             let paid = try await service.send(.POST, short.path() + "/confirm", as: buyer, key: "pay")

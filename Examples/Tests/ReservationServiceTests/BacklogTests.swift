@@ -7,7 +7,7 @@ struct BacklogTests {
     private let start = ContinuousClock.now
     private let shirt = "shirt"
 
-    /// Runs `body` while so many requests for shirts are waiting.
+    /// Runs `body` while `count` requests for shirts are waiting.
     private func whileWaiting(_ count: Int, _ body: () async throws -> Void) async throws {
         guard count > 0 else { return try await body() }
         try await backlog.admit(shirt, at: start) { try await whileWaiting(count - 1, body) }
@@ -21,7 +21,7 @@ struct BacklogTests {
         }
     }
 
-    @Test("A crowd that has waited for too long closes its own item, until it is answered")
+    @Test("New requests for an item are refused while many have waited too long for it, and other items are unaffected")
     func crowd() async throws {
         try await whileWaiting(Backlog.smallestCrowd) {
             #expect(await answer(shirt, after: .seconds(1)) == "admitted")
@@ -31,7 +31,7 @@ struct BacklogTests {
         #expect(await answer(shirt, after: .seconds(2)) == "admitted")
     }
 
-    @Test("A few slow requests keep nobody out")
+    @Test("A few slow requests do not cause new requests to be refused")
     func few() async throws {
         try await whileWaiting(Backlog.smallestCrowd - 1) {
             #expect(await answer(shirt, after: .seconds(60)) == "admitted")

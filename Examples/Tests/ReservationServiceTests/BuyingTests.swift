@@ -6,7 +6,8 @@ import Testing
 @Suite("Buying over HTTP")
 struct BuyingTests {
     @Test(
-        "A seat is held, confirmed and given back, and every answer says how it stands", arguments: StoreKind.allCases)
+        "A seat can be held, confirmed and returned, and each response reports its state", arguments: StoreKind.allCases
+    )
     func lifeOfASeat(kind: StoreKind) async throws {
         try await TestService.with(kind) { service in
             let buyer = Buyer()
@@ -29,7 +30,7 @@ struct BuyingTests {
     }
 
     @Test(
-        "What was claimed under the lock shows its fencing token, and the ledger has the same",
+        "A hold made under a lock returns its fencing token, and the ledger records the same token",
         arguments: StoreKind.allCases)
     func fencingToken(kind: StoreKind) async throws {
         try await TestService.with(kind) { service in
@@ -50,7 +51,7 @@ struct BuyingTests {
     }
 
     @Test(
-        "The same key answers the same reservation, once, and says that it is a repetition",
+        "Requests with the same key create one reservation, and the repeats are marked as replayed",
         arguments: StoreKind.allCases)
     func idempotency(kind: StoreKind) async throws {
         try await TestService.with(kind) { service in
@@ -65,12 +66,14 @@ struct BuyingTests {
             let reused = try await service.seat("B2", as: buyer, key: "click")
             #expect(reused.status == 422)
             #expect(reused.code == "idempotency-key-reused")
-            // Keys belong to their caller.
+            // Idempotency keys are scoped to the caller.
             #expect(try await service.seat("B2", as: Buyer(), key: "click").status == 201)
         }
     }
 
-    @Test("Many want one seat: one gets it, the others are told which are free near by", arguments: StoreKind.allCases)
+    @Test(
+        "When many buyers race for one seat, one gets it and the others are offered free seats nearby",
+        arguments: StoreKind.allCases)
     func race(kind: StoreKind) async throws {
         try await TestService.with(kind) { service in
             let answers = try await withThrowingTaskGroup(of: TestService.Answer.self) { group in
@@ -91,7 +94,7 @@ struct BuyingTests {
         }
     }
 
-    @Test("Nobody sees or changes what belongs to somebody else", arguments: StoreKind.allCases)
+    @Test("A buyer can neither see nor change another buyer's reservation", arguments: StoreKind.allCases)
     func privacy(kind: StoreKind) async throws {
         try await TestService.with(kind) { service in
             let owner = Buyer()
@@ -110,7 +113,7 @@ struct BuyingTests {
         }
     }
 
-    @Test("A hold that is over cannot be confirmed, and can be had by others", arguments: StoreKind.allCases)
+    @Test("An expired hold cannot be confirmed, and another buyer can reserve its seat", arguments: StoreKind.allCases)
     func expiryInRealTime(kind: StoreKind) async throws {
         try await TestService.with(kind) { settings in
             settings.limits.shortestHold = .seconds(1)
@@ -128,14 +131,16 @@ struct BuyingTests {
         }
     }
 
-    @Test("Too few: the numbers, who holds them, and when to come back", arguments: StoreKind.allCases)
+    @Test(
+        "An out-of-stock refusal reports the available units, the units held by others, and when to retry",
+        arguments: StoreKind.allCases)
     func outOfStock(kind: StoreKind) async throws {
         try await TestService.with(kind) { service in
             #expect(try await service.hold("{\"item\":\"poster\",\"quantity\":20}", as: Buyer()).status == 201)
             let answer = try await service.hold("{\"item\":\"poster\",\"quantity\":5}", as: Buyer())
             #expect(answer.status == 409)
             #expect(answer.code == "out-of-stock")
-            // By its title, as the page shows it.
+            // The message names the item by its title, as the page does.
             #expect((answer.json["detail"] as? String ?? "").contains("of \"Signed poster\";"), "\(answer.text)")
             #expect(answer.json["available"] as? Int == 4)
             #expect(answer.json["heldByOthers"] as? Int == 20)
@@ -145,12 +150,12 @@ struct BuyingTests {
         }
     }
 
-    @Test("How long a hold lasts is told by the clock by which it ends: the store's, and not the service's")
+    @Test("A hold's remaining time is computed with the store's clock, not the service's")
     func clocks() async throws {
         try await TestService.with { service in
             let buyer = Buyer()
             let id = try #require(try await service.seat("F1", as: buyer, ttl: 180).id)
-            // As if the store had answered that it is a minute later there.
+            // Simulate a store whose clock is a minute ahead.
             let now = Date()
             service.shop.observer.clock.note(now + 60, askedAt: now, answeredAt: now)
             let found = try await service.send(.GET, "/v1/reservations/\(id)", as: buyer)
@@ -159,7 +164,7 @@ struct BuyingTests {
         }
     }
 
-    @Test("A hold can be extended; a buyer can hold only so many")
+    @Test("A hold can be extended, and a buyer cannot exceed the limit of live holds")
     func limitsOfHolds() async throws {
         try await TestService.with { settings in
             settings.limits.liveHolds = 2

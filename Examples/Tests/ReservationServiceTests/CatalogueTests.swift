@@ -5,9 +5,9 @@ import Reservations
 import TestSupport
 import Testing
 
-@Suite("The catalogue is the store's")
+@Suite("The service's catalogue follows the store")
 struct CatalogueTests {
-    @Test("A request is repeated after an import has taken its item off sale, and a new one is refused")
+    @Test("After an import takes an item off sale, a repeated request is replayed and a new one is refused")
     func repeatedAfterImport() async throws {
         try await TestService.with { service in
             let buyer = Buyer()
@@ -21,7 +21,7 @@ struct CatalogueTests {
     }
 
     @Test(
-        "An imported store gets no demonstration, and sells 50 seats or 21 nights under one lock",
+        "A store with imported items gets no demonstration stock, and sells 50 seats or 21 nights under one lock",
         arguments: StoreKind.allCases)
     func imported(kind: StoreKind) async throws {
         try await withTemporaryDirectory { folder in
@@ -46,7 +46,8 @@ struct CatalogueTests {
         }
     }
 
-    @Test("A running service follows imports: items, names, limits and strategies, also under a demonstration's name")
+    @Test(
+        "A running service picks up imported items, names, limits and strategies, even under a demonstration item's id")
     func follows() async throws {
         try await TestService.with { service in
             #expect(try await service.send(.GET, "/v1/shop").json["demo"] as? Bool == true)
@@ -65,17 +66,17 @@ struct CatalogueTests {
             let attributes = ["name": "Standing", "strategy": "queued"]
             try await service.shop.service.importItem([.counted("concert")], capacity: 5, attributes)
             let known = [("If-None-Match", try #require(item.header("ETag")))]
-            try await waitUntil("the new name is told, though the stock is the same") {
+            try await waitUntil("the new name is served, although the stock is unchanged") {
                 try await service.send(.GET, "/v1/items/concert", headers: known).json["title"] as? String == "Standing"
             }
             #expect(try await service.hold(#"{"item":"concert"}"#, as: Buyer()).status == 202)
-            // A new item has its line from the first request on.
+            // A newly imported queued item uses its waiting line from the first request.
             try await service.shop.service.importItem([.counted("new")], attributes)
             #expect(try await service.hold(#"{"item":"new"}"#, as: Buyer()).status == 202)
         }
     }
 
-    @Test("An item of any name is read, watched, closed and reopened")
+    @Test("An item whose id has special characters can be read, watched, closed and reopened")
     func closing() async throws {
         try await TestService.with { service in
             let (id, encoded) = ("a/b, 표+%", "a%2Fb%2C%20%ED%91%9C%2B%25")

@@ -12,15 +12,15 @@ import Testing
     import SystemPackage
 #endif
 
-@Suite("The commands")
+@Suite("The subcommands of reservation-service")
 struct CommandTests {
-    /// Without the servers that happen to be exported: they are no place for tests.
+    /// Tests must not use any real servers that the environment names.
     private static let environment = Environment.inherit.updating([
         "REDISLOCK_NODES": nil, "RESERVATION_STORE": nil, "RESERVATION_ADMIN_TOKEN": nil,
         "RESERVATION_BACKEND_TOKEN": nil,
     ])
 
-    /// Where the environment names a proxy, too, which knows nothing of this machine.
+    /// Sets an unreachable proxy, to check that local requests bypass it.
     private func run(_ arguments: [String]) async throws -> (status: TerminationStatus, output: String, errors: String)
     {
         let result = try await Subprocess.run(
@@ -30,7 +30,7 @@ struct CommandTests {
         return (result.terminationStatus, result.standardOutput, result.standardError)
     }
 
-    @Test("migrate makes the schema, audit finds it in order, and says so when it is not")
+    @Test("migrate creates the schema, and audit passes a consistent store and reports an inconsistent one")
     func audit() async throws {
         let folder = try makeTemporaryDirectory("service")
         defer { removeRecursively(folder) }
@@ -42,7 +42,7 @@ struct CommandTests {
         try await TestService.with(store: store) { _ in
         } _: { _ in
         }
-        // Somebody sells past the book: the constraints allow it, the ledger does not know of it.
+        // Record a sale directly in the database. The constraints allow it, but the ledger has no entry for it.
         let script =
             "import sqlite3,sys; d=sqlite3.connect(sys.argv[1]); d.execute('UPDATE bucket SET sold = 1 WHERE id = 1'); d.commit()"
         let changed = try await Subprocess.run(
@@ -53,7 +53,7 @@ struct CommandTests {
         #expect(broken.output.contains("soldByLines"))
     }
 
-    @Test("backup copies a store that sells, and restore puts it back once that has stopped")
+    @Test("backup copies a store that is in use, and restore works only after the service has stopped")
     func backup() async throws {
         try await withTemporaryDirectory { folder in
             let store = "sqlite:\(folder)/r.sqlite"
@@ -77,7 +77,7 @@ struct CommandTests {
     }
 
     @Test(
-        "A prefix or a number that cannot work is a bad argument, and is named",
+        "An invalid prefix or number exits with 64 and names the option",
         arguments: [
             "--prefix={a}", "--line-partitions=0", "--trusted-proxies=-1", "--maximum-requests=0", "--maximum-wait=0",
             "--pool-size=0",
@@ -88,7 +88,7 @@ struct CommandTests {
         #expect(result.errors.contains("Error: \(option.prefix { $0 != "=" }) "), "\(result.errors)")
     }
 
-    @Test("An empty RESERVATION_STORE counts as none")
+    @Test("An empty RESERVATION_STORE is treated as unset")
     func emptyVariable() async throws {
         let folder = try makeTemporaryDirectory("service")
         defer { removeRecursively(folder) }
@@ -100,7 +100,7 @@ struct CommandTests {
         #expect(FileManager.default.fileExists(atPath: "\(folder)/reservations.sqlite"))
     }
 
-    @Test("audit of a database that does not exist names it, and makes none")
+    @Test("audit names a database that does not exist, and does not create it")
     func auditOfNothing() async throws {
         let folder = try makeTemporaryDirectory("service")
         defer { removeRecursively(folder) }
@@ -111,7 +111,7 @@ struct CommandTests {
     }
 
     @Test(
-        "An address that is not this machine's, or that is forbidden, is a bad argument",
+        "A listening address that is not local or not permitted is a usage error",
         arguments: [EADDRNOTAVAIL, EACCES, EPERM])
     func foreignAddress(code: Int32) {
         var settings = ServiceSettings(store: "sqlite:unused", nodes: NodeSet([]))
@@ -122,7 +122,7 @@ struct CommandTests {
     }
 
     #if os(Linux)
-        @Test("serve says that it cannot listen at an address that nobody knows")
+        @Test("serve reports that it cannot listen on a host that does not resolve")
         func badAddress() async throws {
             let folder = try makeTemporaryDirectory("service")
             defer { removeRecursively(folder) }
@@ -135,13 +135,13 @@ struct CommandTests {
             #expect(result.errors.contains("cannot listen on \(host)"), "\(result.errors)")
         }
 
-        /// Not the default, so that the demonstration must follow `--host`, and go past the proxy there too.
+        /// Not the default host, to check that the demonstration follows `--host` and bypasses the proxy there too.
         private static let otherHost = "127.0.0.2"
     #else
         private static let otherHost = "localhost"
     #endif
 
-    @Test("The demonstration sells everything once, and has a late write refused")
+    @Test("The demonstration sells each unit once, and shows a stale write being refused")
     func demonstration() async throws {
         let result = try await run([
             "demo", "--once", "--host", Self.otherHost, "--port", "0", "--buyers", "80", "--units", "10", "--log-level",
@@ -152,7 +152,7 @@ struct CommandTests {
         #expect(result.output.contains("oversell 0, lost 0, duplicates 0"))
     }
 
-    @Test("The demonstration pauses no lock holder under a strategy that has none")
+    @Test("The demonstration pauses no lock holder under a strategy without locks")
     func demonstrationWithoutLock() async throws {
         let result = try await run([
             "demo", "--once", "--port", "0", "--buyers", "2", "--units", "1", "--strategy", "atomic",
@@ -163,7 +163,7 @@ struct CommandTests {
     }
 
     @Test(
-        "The demonstration leaves no file behind when its terminal is closed, nor when it is killed",
+        "The demonstration leaves no files behind when its terminal is closed or it is killed",
         arguments: [Signal.terminalClosed, .kill])
     func demonstrationEnded(signal: Signal) async throws {
         let folder = try makeTemporaryDirectory("demo")
@@ -182,7 +182,7 @@ struct CommandTests {
         try await waitUntil("nothing is left") { try FileManager.default.contentsOfDirectory(atPath: folder) == [] }
     }
 
-    @Test("serve says where it listens, answers, and ends in order at SIGTERM, with listeners connected")
+    @Test("serve prints its address, answers requests, and exits cleanly on SIGTERM with event streams open")
     func serve() async throws {
         let http = WebClient()
         defer { http.close() }
@@ -194,14 +194,14 @@ struct CommandTests {
         #expect(status == .exited(0))
     }
 
-    @Test("serve answers, and ends in good order, also while nobody reads its log, whose pipe is full")
+    @Test("serve answers requests and exits cleanly even if the log's pipe is full")
     func stuckLog() async throws {
         let http = WebClient()
         defer { http.close() }
         let status = try await serve(["--log-level", "info", "--rate", "100000"]) { url in
             var request = WebClient.Request(.POST, "\(url)/v1/sessions")
             request.patience = .seconds(20)
-            // Each is logged, and a pipe has room for about 300.
+            // Each request is logged, and a pipe holds about 300 log lines.
             for _ in 0..<600 {
                 let status = try await http.send(request).head.status
                 #expect(status == 201)
@@ -210,9 +210,9 @@ struct CommandTests {
         #expect(status == .exited(0))
     }
 
-    /// Runs `body` beside a service whose log nobody reads, and returns how SIGTERM has ended that.
+    /// Runs `body` against a service whose log is never read, sends SIGTERM, and returns the service's status.
     ///
-    /// - Parameter prelude: what a shell does before it becomes the service.
+    /// - Parameter prelude: Shell commands to run before the shell execs the service.
     private func serve(
         _ options: [String], after prelude: String = "", _ body: (_ url: Substring) async throws -> Void = { _ in }
     ) async throws -> TerminationStatus {
@@ -233,7 +233,7 @@ struct CommandTests {
         return result.terminationStatus
     }
 
-    @Test("The password of a URL that is where none belongs is not repeated")
+    @Test("The password of a URL in the wrong position is masked in the error")
     func strayPassword() async throws {
         let result = try await run(["serve", "--port", "0", "postgresql://me:s3/cr@et@127.0.0.1:1/shop"])
         #expect(result.status == .exited(64))
@@ -241,13 +241,13 @@ struct CommandTests {
         #expect(result.errors.contains("Usage:"))
     }
 
-    @Test("A port that somebody else listens on is named")
+    @Test("serve exits with 69 and names the port if that is already in use")
     func busyPort() async throws {
         try await TestService.with { service in
             let folder = try makeTemporaryDirectory("service")
             defer { removeRecursively(folder) }
             let port = try #require(service.running.url.split(separator: ":").last)
-            // What ends then with the service may be quicker with a reason of its own: mostly, but not every time.
+            // Repeat, because other parts of the service stop too, and their errors race with this one.
             for _ in 0..<5 {
                 let result = try await run(["serve", "--store", "sqlite:\(folder)/r.sqlite", "--port", "\(port)"])
                 #expect(result.status == .exited(69))
@@ -257,7 +257,7 @@ struct CommandTests {
     }
 
     @Test(
-        "Mistakes are named and have a status",
+        "Invalid arguments and unreachable servers exit with the right status and name the cause",
         arguments: [
             (["serve", "--port", "0", "--store", "mysql://127.0.0.1:1"], Int32(64), "--store"),
             (["serve", "--port", "70000"], 64, "--port"),
@@ -266,7 +266,7 @@ struct CommandTests {
             (["audit", "--store", "sqlite:/nowhere/at/all.sqlite"], 78, "reservation-service:"),
             (["rush", "--url", "http://127.0.0.1:1", "--units", "0"], 69, "cannot be reached"),
             (["serve", "--port", "0", "--store", "postgres://u@127.0.0.1:1/x"], 69, "connect"),
-            // With the address given, what libpq takes for the host is never looked up.
+            // `hostaddr` keeps libpq from looking up the text that it mistakes for the host.
             (["audit", "--store", "postgres://u:p@ss@127.0.0.1:1/x?hostaddr=127.0.0.1"], 78, "write it as %40"),
             (["serve", "--port", "0", "--maximum-hold", "31d"], 64, "--maximum-hold must be from"),
             (["serve", "--port", "0", "--maximum-hold", "1m", "--hold", "2m"], 64, "--hold must be from"),
@@ -282,10 +282,10 @@ struct CommandTests {
     }
 
     @Test(
-        "serve refuses servers that make no sense as bad arguments, and names the option that helps",
+        "serve refuses invalid Redis settings with status 64, and names the option that helps",
         arguments: [
             (["--node", "127.0.0.1:1"], "scheme"),
-            // The guard takes this spelling of ::1 for another machine.
+            // The plaintext password check treats this spelling of ::1 as a remote host.
             (["--node", "redis://:pw@[0::1]:1"], "--unsafe-plaintext-password"),
             (["--node", "redis://127.0.0.1:1", "--node-timeout", "2"], "--node-timeout is 2 s"),
             (["--node", "redis://127.0.0.1:1", "--drift-factor", "2"], "--drift-factor is 2"),
@@ -300,13 +300,13 @@ struct CommandTests {
         #expect(result.errors.hasPrefix("reservation-service: ") && result.errors.contains(word), "\(result.errors)")
     }
 
-    @Test("serve ends in order also when it was started with SIGCHLD ignored, and takes its private Redis along")
+    @Test("serve stops its private Redis and exits cleanly even if it was started with SIGCHLD ignored")
     func childSignalIgnored() async throws {
         let status = try await serve(["--log-level", "critical"], after: "trap '' CHLD;")
         #expect(status == .exited(0))
     }
 
-    @Test("More connections than there may be open files: serve goes on, and answers when they are gone")
+    @Test("serve survives more connections than its limit of open files, and answers again once they are closed")
     func fewOpenFiles() async throws {
         let status = try await serve(["--log-level", "critical", "--rate", "100000"], after: "ulimit -n 256;") { url in
             try await Self.crowd(300, at: try #require(url.split(separator: ":").last))
@@ -314,7 +314,7 @@ struct CommandTests {
         #expect(status == .exited(0))
     }
 
-    /// So many connections at once for some seconds, a third of them busy, and then one that must be answered.
+    /// Keeps `count` connections open for some seconds, a third of them busy. Then a new request must be answered.
     private static func crowd(_ count: Int, at port: Substring) async throws {
         let script = """
             import socket, sys, time, urllib.request

@@ -7,12 +7,12 @@ import Synchronization
 import TestSupport
 import Testing
 
-@Suite("What every request goes through")
+@Suite("Admission, limits and logging of all requests")
 struct FrontTests {
     private static let poster = "{\"item\":\"poster\"}"
 
     @Test(
-        "The client is so many from the right of X-Forwarded-For, without its port",
+        "The client's address is read from X-Forwarded-For, counting trusted proxies from the right, without its port",
         arguments: [
             (["9.9.9.9, 1.2.3.4"], 1, "1.2.3.4"), (["9.9.9.9, 1.2.3.4:555", "10.0.0.1"], 2, "1.2.3.4"),
             (["[2001:db8::1]:443,10.0.0.1"], 2, "2001:db8::1"), (["[2001:db8::1]"], 1, "2001:db8::1"),
@@ -22,7 +22,9 @@ struct FrontTests {
         #expect(ForwardedFor.client(in: fields, behind: proxies) == client)
     }
 
-    @Test("Newcomers are limited by that address; TLS alone means one proxy", arguments: [nil, 2])
+    @Test(
+        "Anonymous callers are rate-limited by their forwarded address, and being behind TLS implies one proxy",
+        arguments: [nil, 2])
     func limitedByAddress(proxies: Int?) async throws {
         try await TestService.with { settings in
             (settings.isBehindTLS, settings.trustedProxies) = (proxies == nil, proxies)
@@ -36,7 +38,7 @@ struct FrontTests {
         }
     }
 
-    @Test("When all places are taken, newcomers get 503; monitoring, holders and operators are answered")
+    @Test("At the limit of concurrent requests, new buyers get 503, but monitoring, holders and operators are served")
     func overloaded() async throws {
         try await TestService.with {
             $0.limits.requests = 1
@@ -64,7 +66,7 @@ struct FrontTests {
         }
     }
 
-    @Test("Behind a crowd that has waited for too long, a buyer gets 503 for that item alone")
+    @Test("When many requests have waited too long for an item, a new buyer gets 503 for that item only")
     func backlog() async throws {
         let arrival = ContinuousClock.now - .seconds(600)
         try await TestService.with { service in
@@ -85,7 +87,7 @@ struct FrontTests {
         }
     }
 
-    @Test("The operator's view starts no audit, and shows the latest that was requested")
+    @Test("The operator's overview starts no audit, and shows the latest one that was requested")
     func auditOnRequest() async throws {
         try await TestService.with { service in
             for _ in 0..<20 { #expect(try await service.admin(.GET, "/v1/admin/overview").json["invariants"] == nil) }
@@ -95,7 +97,7 @@ struct FrontTests {
         }
     }
 
-    @Test("Who sends a body slowly takes no place meanwhile")
+    @Test("A request whose body is still arriving does not count against the limit of concurrent requests")
     func slowSenders() async throws {
         try await TestService.with {
             ($0.limits.requests, $0.limits.requestTime) = (4, .seconds(120))
@@ -139,7 +141,7 @@ struct FrontTests {
     @Test("Each limit of a reservation in openapi.json is accepted, and one beyond it is refused")
     func documentedLimits() async throws {
         try await TestService.with {
-            // The document has the most that the settings allow.
+            // The document states the greatest limits that the settings allow.
             ($0.limits.cartLines, $0.limits.longestHold) = (128, .seconds(30 * 86_400))
         } _: { service in
             let document = try JSONSerialization.jsonObject(with: Data(PageFile.openAPI.bytes))

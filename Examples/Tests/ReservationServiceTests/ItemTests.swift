@@ -5,7 +5,9 @@ import Testing
 
 @Suite("Items and their live events")
 struct ItemTests {
-    @Test("Whoever has the version already is told so in a line", arguments: StoreKind.allCases)
+    @Test(
+        "A request with the current ETag gets 304, and a change of stock gives a new ETag",
+        arguments: StoreKind.allCases)
     func tags(kind: StoreKind) async throws {
         try await TestService.with(kind) { service in
             let first = try await service.send(.GET, "/v1/items/concert/seats")
@@ -22,7 +24,7 @@ struct ItemTests {
         }
     }
 
-    @Test("Nights are found by their dates, and an item has only what it has")
+    @Test("Nights can be filtered by date, and a resource that an item does not have gets 404")
     func nights() async throws {
         try await TestService.with { service in
             let some = try await service.send(
@@ -31,7 +33,7 @@ struct ItemTests {
             #expect(nights == ["2027-05-03", "2027-05-04", "2027-05-05"])
             for query in ["from=2027-5-3", "to=tomorrow"] {
                 let answer = try await service.send(.GET, "/v1/items/harbour-room/nights?\(query)")
-                #expect(answer.status == 422, "not an answer without nights: \(answer.text)")
+                #expect(answer.status == 422, "an invalid date must not give an empty list: \(answer.text)")
             }
             for path in ["/v1/items/poster/seats", "/v1/items/concert/nights", "/v1/items/none", "/nothing"] {
                 let answer = try await service.send(.GET, path)
@@ -42,7 +44,7 @@ struct ItemTests {
     }
 
     @Test(
-        "A listener gets everything, then what changes; one that comes back gets what it missed",
+        "A listener gets the full state and then changes, and one that reconnects gets the changes it missed",
         arguments: StoreKind.allCases)
     func liveEvents(kind: StoreKind) async throws {
         try await TestService.with(kind) { service in
@@ -69,10 +71,10 @@ struct ItemTests {
         }
     }
 
-    @Test("One connection tells of several items, and counts once")
+    @Test("One event stream can carry several items, and counts as one listener")
     func severalItems() async throws {
         try await TestService.with { settings in
-            // So that the service notices soon that nobody listens any more.
+            // A short heartbeat lets the service notice quickly that a listener has gone.
             settings.limits.heartbeat = .seconds(1)
         } _: { service in
             try await Listener.with(service, "concert,poster", after: 1) { listener in
@@ -88,20 +90,20 @@ struct ItemTests {
                     #expect(change.name == "delta")
                     #expect(change.item == item)
                 }
-                // A version is one item's: compared with another's, it would leave something out.
+                // Versions are per item. Resuming several items from one version could skip changes.
                 let version = try #require(whole.map(\.version).max())
                 try await Listener.with(service, "concert,poster", after: version) { second in
                     let again = [try await second.next(), try await second.next()]
                     #expect(again.map(\.name) == ["state", "state"])
                 }
             }
-            try await waitUntil("nobody listens any more") { await service.shop.hub.count == 0 }
+            try await waitUntil("all streams are closed") { await service.shop.hub.count == 0 }
             #expect(try await service.send(.GET, "/v1/items/concert,none/events").status == 404)
             #expect(try await service.send(.GET, "/v1/items/,/events").status == 404)
         }
     }
 
-    @Test("Who may not listen any more is told when to come back")
+    @Test("A listener beyond the limit of streams gets 503 with Retry-After")
     func tooManyListeners() async throws {
         try await TestService.with { settings in
             settings.limits.streams = 1

@@ -5,9 +5,10 @@ import Subprocess
 import TestSupport
 import Testing
 
-@Suite("The client of a rush")
+@Suite("The HTTP client of the rush load test")
 struct KeptConnectionsTests {
-    /// A server that answers with the client's port. At /last it hangs up at the next request; at /never it says nothing.
+    /// Runs a server that answers with the client's port. After /last it closes the connection at the next request, and
+    /// it never answers /never.
     private static func withServer(most: Int, _ body: (KeptConnections) async throws -> Void) async throws {
         let script = """
             import http.server
@@ -37,7 +38,7 @@ struct KeptConnectionsTests {
         Array(try await client.send(.GET, path, within: .seconds(60)).body.readableBytesView)
     }
 
-    @Test("Many requests share as many connections as they may have")
+    @Test("Concurrent requests share at most the maximum number of connections")
     func kept() async throws {
         try await Self.withServer(most: 3) { client in
             let ports = try await withThrowingTaskGroup(of: [UInt8].self) { group in
@@ -48,7 +49,7 @@ struct KeptConnectionsTests {
         }
     }
 
-    @Test("A connection that the service closes is replaced, and silence or cancellation ends a request")
+    @Test("A connection that the server closes is replaced, and a request ends on timeout or cancellation")
     func failures() async throws {
         try await Self.withServer(most: 1) { client in
             let first = try await Self.port(client, "/last")
@@ -61,7 +62,7 @@ struct KeptConnectionsTests {
         }
     }
 
-    @Test("An address that is more than plain HTTP is left to Foundation")
+    @Test("For a URL with TLS or a user name, the rush falls back to Foundation's client")
     func otherAddresses() async throws {
         #expect(KeptConnections("https://127.0.0.1:1", most: 1) == nil)
         try await TestService.with { service in
@@ -74,7 +75,9 @@ struct KeptConnectionsTests {
         }
     }
 
-    @Test("In the service's own process it keeps within the files that are left", arguments: [256, 1_024, 10_240])
+    @Test(
+        "A rush inside the service's process uses no more connections than the limit of open files leaves",
+        arguments: [256, 1_024, 10_240])
     func files(limit: Int) {
         var limits = ServiceSettings.Limits()
         limits.fit(openFiles: limit)

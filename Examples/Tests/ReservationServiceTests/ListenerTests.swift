@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Listeners and connections")
 struct ListenerTests {
-    @Test("A listener is told that the connection lives, though nothing changes")
+    @Test("An item's event stream sends heartbeats while nothing changes")
     func heartbeat() async throws {
         try await TestService.with { settings in
             settings.limits.heartbeat = .seconds(1)
@@ -20,7 +20,7 @@ struct ListenerTests {
         }
     }
 
-    @Test("Whoever waits in a line is told so, too")
+    @Test("The event stream of a request in a waiting line sends heartbeats")
     func heartbeatInLine() async throws {
         try await RedisTestServer.with { redis in
             try await TestService.with(
@@ -36,7 +36,7 @@ struct ListenerTests {
                     var text = ""
                     for try await part in try service.events("/v1/requests/a/events", as: buyer) {
                         text += part
-                        // In whatever order they come.
+                        // The two events may arrive in either order.
                         if text.contains("event: standing\n"), text.contains("event: heartbeat\n") { break }
                     }
                     #expect(text.contains("event: standing\n") && !text.contains("event: decided\n"), "\(text)")
@@ -44,7 +44,7 @@ struct ListenerTests {
         }
     }
 
-    @Test("Those who listen to items and to lines share one limit, and one caller cannot use it up in lines")
+    @Test("Item streams and waiting line streams share one limit, and each caller has a limit of line streams")
     func sharedLimit() async throws {
         try await RedisTestServer.with { redis in
             try await TestService.with(
@@ -63,7 +63,7 @@ struct ListenerTests {
                     let path = "/v1/requests/a/events"
                     var line = try service.events(path, as: buyers[0]).makeAsyncIterator()
                     #expect(try await line.next() != nil)
-                    // A listener's answer has no end, and nothing comes after its beginning.
+                    // The timeout is short because a wrongly accepted stream would never end.
                     let refused = try await service.send(.GET, path, as: buyers[0], within: .seconds(10))
                     #expect(refused.code == "too-many-streams")
                     var item = try service.events("/v1/items/poster/events").makeAsyncIterator()
@@ -72,13 +72,13 @@ struct ListenerTests {
                         let refused = try await service.send(.GET, other, as: buyers[1], within: .seconds(10))
                         #expect(refused.code == "too-many-streams")
                     }
-                    // Both still listen.
+                    // Keep both streams open until here.
                     withExtendedLifetime((line, item)) {}
                 })
         }
     }
 
-    @Test("A listener who does not read is let go, and the others are not")
+    @Test("A listener that does not read is disconnected, and other listeners stay connected")
     func slowListener() async throws {
         try await TestService.with { settings in
             settings.limits.bufferedEvents = 1
@@ -87,26 +87,26 @@ struct ListenerTests {
             let hub = service.shop.hub
             let slow = try await hub.listen(to: ["poster"], after: nil)
             var quick = try await hub.listen(to: ["poster"], after: nil).makeAsyncIterator()
-            // The greeting, which the other one leaves lying.
+            // Consume the initial state, which the slow listener leaves in its buffer.
             #expect(await quick.next() != nil)
             #expect(await hub.count == 2)
             let more = try await service.admin(
                 .POST, "/v1/admin/items/poster/stock", key: "more", body: "{\"delta\":1,\"reason\":\"more\"}")
             #expect(more.status == 200)
             #expect(await quick.next() != nil)
-            try await waitUntil("the slow one is let go") { await hub.count == 1 }
-            // The oldest: it comes back for what came after, and would never hear of what was lost before.
+            try await waitUntil("the slow listener is disconnected") { await hub.count == 1 }
+            // The oldest event must be kept: a client resumes after its last event, and would miss any earlier gap.
             var left: [String] = []
             for await case .text(let text) in slow { left.append(text) }
             #expect(left.count == 1 && left.first?.hasPrefix("event: state\n") == true, "\(left)")
         }
     }
 
-    @Test("There are as many connections as there may be: the next one waits until one is closed")
+    @Test("At the connection limit, a new connection waits until another is closed")
     func connectionsInRealTime() async throws {
         try await TestService.with { settings in
             settings.limits.connections = 1
-            // So that the service notices soon that nobody listens any more.
+            // A short heartbeat lets the service notice quickly that a listener has gone.
             settings.limits.heartbeat = .seconds(1)
         } _: { service in
             do {

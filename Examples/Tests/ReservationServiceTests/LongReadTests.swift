@@ -11,10 +11,10 @@ import Testing
     import SystemPackage
 #endif
 
-@Suite("No read is cut off in silence")
+@Suite("Long results are never truncated silently")
 struct LongReadTests {
-    /// One more page than the library answers at once. The seats are written past the ledger, which is much faster; the
-    /// demonstration's own sort behind them.
+    /// The hall needs one page more than the library returns at once. Its seats are inserted without ledger entries,
+    /// which is much faster. The demonstration's own seats sort after them.
     private static func withHall(_ body: @escaping @Sendable (TestService) async throws -> Void) async throws {
         try await withTemporaryDirectory { folder in
             let store = try await StoreChoice.open("sqlite:\(folder)/r.sqlite")
@@ -30,7 +30,7 @@ struct LongReadTests {
                 .name("python3"), arguments: ["-c", script, "\(folder)/r.sqlite"], output: .discarded,
                 error: .string(limit: 4_096))
             try #require(made.terminationStatus == .exited(0), "\(made.standardError)")
-            // It would not start if it took H12 for a seat that was never stocked.
+            // The service would fail to start if it missed H12 and tried to stock it again.
             try await TestService.with(store: "sqlite:\(folder)/r.sqlite", { _ in }, body)
         }
     }
@@ -53,7 +53,7 @@ struct LongReadTests {
         }
     }
 
-    @Test("An audit that has more findings than a report takes says so")
+    @Test("An audit says so if it has more findings than fit in a report")
     func findings() async throws {
         try await Self.withHall { service in
             let report = try await service.admin(.GET, "/v1/admin/invariants")

@@ -5,12 +5,12 @@ import Reservations
 import TestSupport
 import Testing
 
-@Suite("What callers and operators get wrong", .timeLimit(.minutes(5)))
+@Suite("Mistakes of callers and operators", .timeLimit(.minutes(5)))
 struct MistakeTests {
     private static let stock = "/v1/admin/items/poster/stock"
 
     @Test(
-        "A key adds stock once, whatever the reason; so does one that was stored with its reason",
+        "A restock key applies once even with another reason, including a key that was stored with its reason",
         arguments: StoreKind.allCases)
     func stockKey(kind: StoreKind) async throws {
         try await TestService.with(kind) { service in
@@ -29,7 +29,7 @@ struct MistakeTests {
     }
 
     @Test(
-        "A body that asks for a part of a reservation is refused, and changes nothing",
+        "Confirm, return and cancel refuse a body that asks for a part of the reservation, and change nothing",
         arguments: ["confirm", "return", ""])
     func part(action: String) async throws {
         try await TestService.with { service in
@@ -54,7 +54,7 @@ struct MistakeTests {
         }
     }
 
-    @Test("A member of another type is told which one it must have")
+    @Test("The error for a JSON member of the wrong type names the expected type")
     func types() async throws {
         try await TestService.with { service in
             let lines = [
@@ -67,7 +67,7 @@ struct MistakeTests {
         }
     }
 
-    @Test("It is not ready without Redis, if only some items need that")
+    @Test("The service is not ready without Redis, even if only some items need it")
     func readiness() async throws {
         try await RedisTestServer.with { redis in
             try await TestService.with(nodes: [redis.url]) {
@@ -81,7 +81,7 @@ struct MistakeTests {
         }
     }
 
-    @Test("Nor without the server of its waiting lines")
+    @Test("The service is not ready if the Redis server of its waiting lines is unreachable")
     func queueAway() async throws {
         try await TestService.with {
             $0.queueNode = "redis://127.0.0.1:1"

@@ -13,7 +13,7 @@ struct OpenAPITests {
             try JSONSerialization.jsonObject(with: Data(PageFile.openAPI.bytes)) as? [String: Any])
     }
 
-    @Test("It has every route of the service, and no other")
+    @Test("The OpenAPI document describes exactly the routes that the service has")
     func routes() async throws {
         try await TestService.with { service in
             let assets = Set(PageFile.assets.map { "/\($0.name)" }).union(["/favicon.ico"])
@@ -26,7 +26,7 @@ struct OpenAPITests {
         }
     }
 
-    @Test("Every code of a problem has a page, and every reference leads somewhere")
+    @Test("The OpenAPI document mentions every problem code, and all its references resolve")
     func references() async throws {
         let document = try Self.document()
         let text = String(decoding: PageFile.openAPI.bytes, as: UTF8.self)
@@ -37,7 +37,7 @@ struct OpenAPITests {
         for code in ProblemCodes.all { #expect(text.contains("`\(code)`") == true, "\(code)") }
     }
 
-    @Test("What the service answers is what it says", arguments: StoreKind.allCases)
+    @Test("The service's responses match the OpenAPI document", arguments: StoreKind.allCases)
     func answers(kind: StoreKind) async throws {
         try await TestService.with(kind) { settings in
             settings.limits.shortestHold = .seconds(1)
@@ -48,14 +48,14 @@ struct OpenAPITests {
             try await walk.operate()
             try await walk.order()
             try await walk.seat()
-            // A walk that leaves something out proves less than it seems to.
+            // The walk must cover every operation except the event streams.
             let left = walk.unseen.filter { !$0.hasSuffix("/events") }
             #expect(left == [])
         }
     }
 }
 
-/// Asks for everything that there is, and compares each answer with what the document promises.
+/// Calls every operation, and checks each response against the document.
 private final class Walk {
     let service: TestService
     private let schema: Schema
@@ -68,7 +68,7 @@ private final class Walk {
         paths = document["paths"] as? [String: [String: Any]] ?? [:]
     }
 
-    /// Operations that no answer has come from.
+    /// The operations that have not been called yet.
     var unseen: [String] {
         paths.flatMap { path, operations in operations.keys.map { "\($0) \(path)" } }.filter { !seen.contains($0) }
             .sorted()
@@ -145,7 +145,7 @@ private final class Walk {
         try await waitUntil("the hold is over") {
             try await service.send(.GET, "/v1/reservations/\(shortID["id"] ?? "")", as: buyer).state == "expired"
         }
-        // A hold counts as expired from its last instant; the sweeper returns its units, and changes the tag, later.
+        // A hold reads as expired at once, but the sweeper frees its units and changes the ETag later.
         try await waitUntil("its night is free again") {
             try await service.send(.GET, "/v1/items/harbour-room").json["held"] as? Int == 0
         }
@@ -167,21 +167,21 @@ private final class Walk {
         try await ask(
             .POST, "/v1/admin/items/{id}/stock", drop, token: TestService.adminToken, key: "more",
             body: "{\"delta\":1,\"reason\":\"more\"}", expect: 200)
-        // Who has too many holds is refused in the line.
+        // A buyer with too many holds joins the line, and is refused there.
         let hoarder = Buyer()
         for number in 1...service.shop.settings.limits.liveHolds {
             let seat = "{\"lines\":[{\"item\":\"concert\",\"seat\":\"G\(number)\"}]}"
             try await ask(.POST, "/v1/reservations", as: hoarder, key: "\(number)", body: seat, expect: 201)
         }
         try await ask(.POST, "/v1/reservations", as: hoarder, key: "in-line", body: none, expect: 202)
-        try await waitUntil("it was refused") {
+        try await waitUntil("the request is refused") {
             try await service.send(.GET, "/v1/requests/in-line", as: hoarder).state == "refused"
         }
         try await ask(.GET, request, name, as: hoarder, expect: 200)
         try await ask(.GET, request + "/events", name, as: hoarder, expect: 200)
         try await ask(.DELETE, request, name, as: hoarder, expect: 409)
         try await ask(.POST, "/v1/reservations", as: buyer, key: "held", body: none, expect: 202)
-        try await waitUntil("it was decided") {
+        try await waitUntil("the request is decided") {
             try await service.send(.GET, "/v1/requests/held", as: buyer).status == 303
         }
         try await ask(.GET, request, ["key": "held"], as: buyer, expect: 303)
@@ -258,7 +258,7 @@ private final class Walk {
         let window = SaleWindow(opensAt: Date() + 3_600, closesAt: Date() + 7_200)
         try await service.shop.service.inventory.set(terms: [ItemTerms("concert", window: window)], actor: "test")
         try await ask(.POST, "/v1/reservations", token: backend, key: "4", body: best(2), headers: user, expect: 409)
-        try await waitUntil("the shop tells the window") {
+        try await waitUntil("/v1/shop shows the window of sale") {
             try await service.send(.GET, "/v1/shop").text.contains("opensAt")
         }
         for path in ["/v1/shop", "/v1/items"] { try await ask(.GET, path, expect: 200) }

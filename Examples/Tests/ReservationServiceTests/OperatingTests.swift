@@ -8,7 +8,7 @@ import Testing
 
 @Suite("Operating the service")
 struct OperatingTests {
-    @Test("Without a token there is no administration, nor with an empty one", arguments: [nil, ""])
+    @Test("The operator's routes are disabled if the admin token is missing or empty", arguments: [nil, ""])
     func offByDefault(token: String?) async throws {
         try await TestService.with { settings in
             settings.adminToken = token
@@ -21,7 +21,7 @@ struct OperatingTests {
         }
     }
 
-    @Test("Metrics have the outcomes and the requests, in Prometheus' format")
+    @Test("/metrics reports outcomes and requests in the Prometheus format")
     func metrics() async throws {
         try await TestService.with { service in
             #expect(try await service.hold("{\"item\":\"poster\"}", as: Buyer()).status == 201)
@@ -53,14 +53,14 @@ struct OperatingTests {
                 output: .discarded, error: .discarded)
             #expect(caller.terminationStatus == .exited(0))
             let counted = "http_requests_total{method=\"POST\",route=\"/v1/admin/rush\",status=\"400\"}"
-            try await waitUntil("it is counted as the caller's") {
+            try await waitUntil("the request is counted with status 400") {
                 try await service.send(.GET, "/metrics").text.contains(counted)
             }
         }
     }
 
     @Test(
-        "A change of stock that makes no sense is refused, and says where the flaw is",
+        "An invalid stock change is refused with a pointer to the invalid member",
         arguments: [
             ("{\"delta\":1.5,\"reason\":\"x\"}", "/delta"), ("{\"delta\":1,\"reason\":\"a\\nb\"}", "/reason"),
             ("{\"delta\":1,\"reason\":\"x\",\"nihgt\":\"2027-05-01\"}", "/nihgt"),
@@ -74,7 +74,7 @@ struct OperatingTests {
         }
     }
 
-    @Test("A change of stock needs a key; repeated with it, it adds nothing")
+    @Test("A stock change needs an idempotency key, and repeating it adds nothing")
     func repeatedStock() async throws {
         try await TestService.with { service in
             let path = "/v1/admin/items/poster/stock"
@@ -91,7 +91,8 @@ struct OperatingTests {
         }
     }
 
-    @Test("It is ready with a Redis user who may use only the keys of its locks and lines, and a password in a file")
+    @Test(
+        "The service is ready with a password file and a Redis user who is limited to the keys of its locks and lines")
     func narrowUser() async throws {
         var options = RedisTestServer.Options()
         options.users = ["shop on >secret ~rsv:* ~{rsv:* ~{redis-locks:*}:fence ~redis-locks:boot &* +@all"]
@@ -106,7 +107,7 @@ struct OperatingTests {
         }
     }
 
-    @Test("The timeouts that it is given also apply to its private lock server")
+    @Test("The configured timeouts also apply to the service's private lock server")
     func timeoutsOfPrivateServer() async throws {
         try await TestService.with {
             $0.nodes.nodeTimeout = .milliseconds(1_500)
@@ -118,14 +119,14 @@ struct OperatingTests {
         }
     }
 
-    @Test("It sells in a fleet whose longest ttl is shorter than its own")
+    @Test("The service sells even if the fleet's maximum ttl is shorter than the service's default ttl")
     func shortTTLInRealTime() async throws {
         try await RedisTestServer.with { redis in
             try await TestService.with(nodes: [redis.url]) {
                 ($0.strategy, $0.nodes.maximumTTL, $0.nodes.nodeTimeout) = (.locked, .seconds(4), .seconds(1))
             } _: { service async throws in
                 let buyer = Buyer()
-                try await waitUntil("it is granted") {
+                try await waitUntil("the hold is granted") {
                     try await service.hold("{\"item\":\"poster\"}", as: buyer, key: "one").status == 201
                 }
                 #expect(try await service.send(.GET, "/readyz").status == 200)
@@ -133,7 +134,7 @@ struct OperatingTests {
         }
     }
 
-    @Test("Without its lock servers the service lives, says that it is not ready, and refuses for the moment")
+    @Test("Without its lock servers, the service stays alive, is not ready, and refuses locked items as retryable")
     func locksAway() async throws {
         try await RedisTestServer.with { redis in
             let url = redis.url
@@ -143,7 +144,9 @@ struct OperatingTests {
             } _: { service in
                 #expect(try await service.send(.GET, "/readyz").status == 200)
                 try await RedisTestServer.blocking { try redis.kill() }
-                try await waitUntil("it is not ready") { try await service.send(.GET, "/readyz").status == 503 }
+                try await waitUntil("the service is not ready") {
+                    try await service.send(.GET, "/readyz").status == 503
+                }
                 #expect(try await service.send(.GET, "/healthz").status == 200)
                 let buyer = Buyer()
                 let refused = try await service.hold("{\"item\":\"poster\"}", as: buyer, key: "patient")
@@ -161,7 +164,7 @@ struct OperatingTests {
     }
 
     @Test(
-        "What was answered before the end is there after it, and requests under way are answered",
+        "Holds that were answered before or during a shutdown still exist after a restart",
         arguments: StoreKind.allCases)
     func gracefulShutdown(kind: StoreKind) async throws {
         let folder = try makeTemporaryDirectory("service")
@@ -173,7 +176,7 @@ struct OperatingTests {
             for buyer in buyers {
                 await requests.add(buyer) { try? await service.hold("{\"item\":\"poster\"}", as: buyer).id }
             }
-            // The first has its answer: the service ends now, with the others under way.
+            // Shut down once the first request is answered, while the others are still in flight.
             _ = await requests.first?.value
         }
         let answered = await requests.answered
@@ -188,7 +191,7 @@ struct OperatingTests {
         }
     }
 
-    /// What the drill says of a holder that fails, and says its arguments before.
+    /// Runs the drill with a holder that prints its arguments and fails, and returns the drill's error message.
     private func failingDrill(_ shop: Shop) async throws -> String {
         let folder = try makeTemporaryDirectory("holder")
         defer { removeRecursively(folder) }
@@ -202,17 +205,19 @@ struct OperatingTests {
         return try #require(failure?.description)
     }
 
-    @Test("A paused holder that fails is quoted with what it said last")
+    @Test("If the stale fence drill's holder fails, the error quotes its last output")
     func failingHolder() async throws {
         try await TestService.with { service in
             let description = try await failingDrill(service.shop)
             #expect(description.hasSuffix(": no connection is left"), "\(description)")
-            // Everybody may read a process's arguments.
+            // Any user can read a process's arguments, so they must not contain the store's URL.
             #expect(!description.contains(service.shop.settings.store), "\(description)")
         }
     }
 
-    @Test("A paused holder knows whether the nodes are durable, as all that use them must", arguments: [true, false])
+    @Test(
+        "The stale fence drill passes --durable to its holder exactly when the service's nodes are durable",
+        arguments: [true, false])
     func durableNodes(areDurable: Bool) async throws {
         var options = RedisTestServer.Options()
         options.isPersistent = true
@@ -244,7 +249,7 @@ struct OperatingTests {
     }
 }
 
-/// Requests that go on while the service ends.
+/// Requests that are in flight while the service shuts down.
 private actor Requests {
     private var tasks: [(Buyer, Task<String?, Never>)] = []
 
@@ -254,7 +259,7 @@ private actor Requests {
         tasks.append((buyer, Task { await ask() }))
     }
 
-    /// Ids of what was answered, and whose it is.
+    /// The reservation id and the buyer of each request that was answered.
     var answered: [(String, Buyer)] {
         get async {
             var answered: [(String, Buyer)] = []

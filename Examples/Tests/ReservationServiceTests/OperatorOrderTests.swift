@@ -5,7 +5,7 @@ import Testing
 
 @Suite("The operator and the buyers' reservations")
 struct OperatorOrderTests {
-    @Test("Each action needs a reason, which the ledger keeps; all is found in pages, and exported")
+    @Test("Operator actions need a reason, which the ledger records, and reservations can be searched and exported")
     func actions() async throws {
         try await TestService.with { service in
             func act(_ name: String, on one: TestService.Answer, _ body: String) async throws -> TestService.Answer {
@@ -41,7 +41,8 @@ struct OperatorOrderTests {
     }
 
     @Test(
-        "A buyer is erased once the hold has ended, and the backend's bookmark goes on", arguments: StoreKind.allCases)
+        "A buyer can be erased only after the hold has ended, and the backend's bookmark stays valid",
+        arguments: StoreKind.allCases)
     func erasure(kind: StoreKind) async throws {
         try await TestService.with(kind) { service in
             let erase = { try await service.admin(.POST, "/v1/admin/holders/erase", body: #"{"holder":"ann"}"#) }
@@ -61,7 +62,7 @@ struct OperatorOrderTests {
         }
     }
 
-    @Test("Items are listed without stock, have a label that tells namesakes apart, and can be chosen for the overview")
+    @Test("The operator's item list has labels that distinguish equal names, and the overview can be filtered by item")
     func items() async throws {
         try await TestService.with { service in
             for (id, name) in [("shirt-s", "Shirt"), ("shirt+m", "Shirt"), ("cap", "Cap")] {

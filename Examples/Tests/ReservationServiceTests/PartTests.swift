@@ -7,7 +7,7 @@ import Testing
 
 @Suite("Parts of the service")
 struct PartTests {
-    @Test("A bucket of tokens fills with time, and a stranger's is full")
+    @Test("The rate limiter refills a caller's tokens over time, and a new caller starts with a full burst")
     func rateLimiter() throws {
         let limiter = RateLimiter(perSecond: 2, burst: 2)
         let start = ContinuousClock.now
@@ -22,7 +22,7 @@ struct PartTests {
     }
 
     @Test(
-        "The language that is preferred among ours",
+        "Accept-Language selects the most preferred supported language, and English by default",
         arguments: [
             (nil, ReservationError.Language.english), ("ko", .korean), ("en, ko;q=0.9", .english),
             ("fr, ko;q=0.1", .korean),
@@ -32,7 +32,7 @@ struct PartTests {
         #expect(ReservationError.Language(acceptLanguage: field) == language)
     }
 
-    @Test("Metrics are written as Prometheus reads them, labels with quotes among them")
+    @Test("Metrics are written in the Prometheus format, with special characters in labels escaped")
     func metrics() {
         let registry = PrometheusRegistry()
         registry.makeCounter(label: "sold.total", dimensions: [("item", "a \"b\"\\\n")]).increment(by: 3)
@@ -49,7 +49,7 @@ struct PartTests {
         #expect(registry.total("sold_total") == 3)
     }
 
-    @Test("Percentiles are of what was measured")
+    @Test("Latency percentiles are computed from the measured values")
     func percentiles() {
         var latencies = Latencies()
         #expect(latencies.percentile(50) == nil)
@@ -59,7 +59,7 @@ struct PartTests {
         #expect(latencies.percentile(100) == 100)
     }
 
-    @Test("The store's clock is known from its answers, however far it is from ours")
+    @Test("The store's clock is estimated from its responses, however far it is from the local clock")
     func storeClock() async throws {
         let start = Date(timeIntervalSince1970: 1_000_000)
         let observer = ShopObserver()
@@ -70,19 +70,19 @@ struct PartTests {
         await #expect(throws: ReservationError.self) {
             try await service.reserve([Line(.counted("x"))], for: "ann", key: "click")
         }
-        // Within the hour that this test does not take; by our own clock it is half a century later.
+        // An hour is ample for this test, and the local clock is half a century ahead.
         #expect(abs(observer.clock.now.timeIntervalSince(start)) < 3_600)
 
         let clock = StoreClock()
         let noon = Date()
-        // An answer that took two seconds proves no difference of one.
+        // A response that took two seconds does not prove an offset of one second.
         clock.note(noon + 1, askedAt: noon, answeredAt: noon + 2)
         #expect(clock.now <= Date())
         clock.note(noon + 62, askedAt: noon, answeredAt: noon + 2)
         #expect(clock.now >= noon + 60)
     }
 
-    @Test("A store that cannot be reached ends a command with the same status, whoever asked it")
+    @Test("An unreachable store gives the same exit status for a StoreError and a ReservationError")
     func unreachableStore() {
         #expect(Failure(StoreError(.unavailable, "gone")).status == .unreachable)
         #expect(Failure(StoreError(.unavailable, "gone", effect: .unknown)).status == .unreachable)
@@ -90,7 +90,7 @@ struct PartTests {
         #expect(Failure(ReservationError(.outcomeUnknown, "gone")).status == .unreachable)
     }
 
-    @Test("JSON is written so that others can read it")
+    @Test("The JSON writer's output is valid, including escapes and non-finite numbers")
     func json() throws {
         let value = JSON.members([
             ("text", .string("\"\\\n\u{1}é")), ("none", nil), ("list", .array([.int(-1), .bool(true), .null])),
@@ -103,13 +103,14 @@ struct PartTests {
         #expect(read["number"] is NSNull)
     }
 
-    @Test("A secret is one that was made here, and its holder does not show it")
+    @Test("Only well-formed secrets identify a caller, and the holder id does not reveal the secret")
     func callers() throws {
         let secret = Caller.makeSecret()
         let caller = try #require(Caller(secret: secret))
         #expect(Caller(secret: secret) == caller)
         #expect(Caller(secret: Caller.makeSecret()) != caller)
-        // SHA-256, as Python has it: whoever holds something keeps it when the service is built anew.
+        // The expected value is Python's SHA-256. Holder ids must not change between builds, or buyers lose their
+        // reservations.
         let known = Caller(secret: "byr_AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8")
         #expect(known?.holder == "b-8977a59b0f975b8deea5794ab0596cc9")
         #expect(!secret.contains(caller.holder.dropFirst(2)))

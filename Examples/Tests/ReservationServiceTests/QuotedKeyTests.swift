@@ -11,7 +11,7 @@ struct QuotedKeyTests {
     private static let stock = "/v1/admin/items/poster/stock"
     private static let delivery = "{\"delta\":5,\"reason\":\"found\"}"
 
-    @Test("It equals the bare one, whichever comes first", arguments: StoreKind.allCases)
+    @Test("A quoted key equals the same key without quotes, whichever is sent first", arguments: StoreKind.allCases)
     func equal(kind: StoreKind) async throws {
         try await TestService.with(kind) { service in
             for (first, second) in [("a", #""a""#), (#""b""#, "b"), (#""c\"\\ d""#, #"c"\ d"#)] {
@@ -32,7 +32,7 @@ struct QuotedKeyTests {
         }
     }
 
-    @Test("What is no string of RFC 8941 is a key as it stands")
+    @Test("A key that is not a valid RFC 8941 string is used verbatim")
     func malformed() async throws {
         try await TestService.with { service in
             let buyer = Buyer()
@@ -45,12 +45,12 @@ struct QuotedKeyTests {
         }
     }
 
-    @Test("What earlier versions have stored with its quotes is replayed", arguments: StoreKind.allCases)
+    @Test("A key that an earlier version stored with its quotes is still replayed", arguments: StoreKind.allCases)
     func stored(kind: StoreKind) async throws {
         try await TestService.with(kind) { service in
             let library = service.shop.service
             let key = #""old""#
-            // Several, for the stored name depends on a random bit of the id.
+            // Try several, because the stored name depends on a random bit of the id.
             for _ in 0..<8 {
                 let buyer = Buyer()
                 let holder = try #require(Caller(secret: buyer.token)).holder

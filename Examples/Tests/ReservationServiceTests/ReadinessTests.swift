@@ -7,7 +7,7 @@ import Testing
 
 @Suite("The service on limited or failing servers", .timeLimit(.minutes(5)))
 struct ReadinessTests {
-    /// A setting that makes Redis refuse writes while it is 1.
+    /// Each of these settings makes Redis refuse writes while it is 1.
     static let settings = ["maxmemory", "min-replicas-to-write"]
 
     @Test("With a pool of two, the service sells to ten buyers at once")
@@ -43,7 +43,7 @@ struct ReadinessTests {
                 #expect(answer.status == (fallsBack ? 200 : 503))
 
                 _ = try redis.send(["CONFIG", "SET", setting, "0"])
-                try await waitUntil("it locks again") {
+                try await waitUntil("locks are available again") {
                     try await service.send(.GET, "/readyz").json["locks"] as? Bool == true
                 }
             }

@@ -14,10 +14,10 @@ import Testing
     import SystemPackage
 #endif
 
-@Suite("What was released of the service", .timeLimit(.minutes(5)))
+@Suite("Compatibility of the service with its released versions", .timeLimit(.minutes(5)))
 struct ReleasedServiceTests {
     private static let list = "reservation-service.txt"
-    /// Without the servers that happen to be exported: they are no place for tests.
+    /// Tests must not use any real servers that the environment names.
     private static let environment = Subprocess.Environment.inherit.updating([
         "REDISLOCK_NODES": nil, "RESERVATION_STORE": nil, "RESERVATION_ADMIN_TOKEN": nil,
         "RESERVATION_BACKEND_TOKEN": nil,
@@ -32,7 +32,7 @@ struct ReleasedServiceTests {
         return (result.terminationStatus, result.standardOutput, result.standardError)
     }
 
-    /// The line of the list, if the program ends so.
+    /// Expects the program to exit with `status`, and if it does, returns the matching line of the released list.
     private static func expect(
         _ status: Int32, _ arguments: String..., in environment: Subprocess.Environment = environment
     ) async throws -> [String] {
@@ -41,13 +41,13 @@ struct ReleasedServiceTests {
         return result.status == .exited(status) ? ["status \(arguments[0]) \(status)"] : []
     }
 
-    @Test("Its commands and flags are still there")
+    @Test("All released subcommands and flags of reservation-service still exist")
     func flags() async throws {
         let dump = try await Self.run(["--experimental-dump-help"]).output
         try Released.expect("command", "flag", "choice", of: Self.list, in: Released.commandLine(dump))
     }
 
-    @Test("What scripts/chaos-service passes on is still taken")
+    @Test("service-chaos still accepts all released options of scripts/chaos-service")
     func chaos() async throws {
         let program = FilePath(Program.path).removingLastComponent().appending("service-chaos").string
         let dump = try await Self.run(["--experimental-dump-help"], program: program).output
@@ -55,21 +55,21 @@ struct ReleasedServiceTests {
         try Released.expect(name, of: "scripts.txt", in: Released.commandLine(dump).map { "\(name) \($0)" })
     }
 
-    @Test("Its routes are still there")
+    @Test("All released routes of the service still exist")
     func routes() async throws {
         try await TestService.with { service in
             var found = ShopRouter.make(service.shop).routes.map { "route \($0.method.rawValue) \($0.path)" }
-            // The router makes these last, and does not list them.
+            // The router adds HEAD routes last, and does not list them.
             if try await service.send(.HEAD, "/healthz").status == 200 { found.append("route HEAD /healthz") }
             try Released.expect("route", of: Self.list, in: found)
         }
     }
 
-    @Test("Its own metrics are still served")
+    @Test("All released metrics of the service are still served")
     func metrics() async throws {
         try await TestService.with { service in
             _ = try await service.send(.GET, "/healthz")
-            // The lines are left out while the store is slow.
+            // Read the lag first, because /metrics omits the waiting lines while the store is slow.
             _ = try await LineWatch(line: service.shop.line).lags()
             var found: [String] = []
             var (kind, name) = ("", "")
@@ -77,7 +77,7 @@ struct ReleasedServiceTests {
                 if let type = line.wholeMatch(of: /# TYPE (\w+) (\w+)/) {
                     (kind, name) = (String(type.2), String(type.1))
                 } else if !name.contains(/^(redis_locks_|reservations_(?!line_))/) {
-                    // Not the libraries' metrics, which are there or not as other tests have run.
+                    // Skip the libraries' metrics, whose presence depends on which other tests have run.
                     let labels = line.matches(of: /[{,](\w+)="/).map { String($0.1) }
                     found += Released.metric("service", kind, name, labels: labels)
                 }
@@ -86,9 +86,9 @@ struct ReleasedServiceTests {
         }
     }
 
-    @Test("Its variables are still read, and its exit statuses still mean the same")
+    @Test("The service still reads all released variables, and all released exit statuses keep their meaning")
     func statuses() async throws {
-        // Each tries for ten seconds.
+        // These run concurrently, because each retries for ten seconds.
         let nobody = "postgres://u@127.0.0.1:1/x"
         async let serve = Self.expect(69, "serve", "--store", nobody)
         async let migrate = Self.expect(69, "migrate", "--store", nobody)
@@ -112,7 +112,7 @@ struct ReleasedServiceTests {
         found += try await withTemporaryDirectory { try await Self.erasures(in: $0) }
         found += try await serve + migrate + audit
         found += try await export + stock + erase
-        // No store does these at will.
+        // A real store cannot be made to throw these errors on demand.
         for (code, status) in [(StoreError.Code.failed, Int32(70)), (.busy, 75)]
         where Failure(ending: StoreError(code, "released"))?.status.code == status {
             found.append("status \(status)")
@@ -159,7 +159,7 @@ struct ReleasedServiceTests {
         return found
     }
 
-    /// A service that is set up by variables alone sells, and somebody sells past its book.
+    /// Runs a service that is configured only by variables, sells through it, and then corrupts its counters.
     private static func life(in folder: String, _ redis: RedisTestServer) async throws -> [String] {
         let file = "\(folder)/named.sqlite"
         let given = environment.updating([
@@ -181,7 +181,7 @@ struct ReleasedServiceTests {
                 try await expect(
                     status, "rush", "--url", url, "--units", "1", "--buyers", "2", "--seconds", "0.1", in: given)
             }
-            // Only an operator adds units.
+            // The rush adds units, which needs the admin token.
             found += try await rush(0)
             if !found.isEmpty { found.append("variable RESERVATION_ADMIN_TOKEN") }
             found.append("variable RESERVATION_STORE")

@@ -5,9 +5,11 @@ import Subprocess
 import TestSupport
 import Testing
 
-@Suite("What a request must be like")
+@Suite("Validation and security of requests")
 struct RequestRulesTests {
-    @Test("A reservation without a key, without JSON or without sense is refused, and says where the flaw is")
+    @Test(
+        "A request without a key, with malformed JSON or with invalid values is refused, and the error points to the flaw"
+    )
     func flaws() async throws {
         try await TestService.with { service in
             let buyer = Buyer()
@@ -62,7 +64,7 @@ struct RequestRulesTests {
         }
     }
 
-    @Test("A problem speaks the language that is asked for")
+    @Test("Problem details use the language that Accept-Language asks for")
     func languages() async throws {
         try await TestService.with { service in
             for (field, language, word) in [
@@ -78,7 +80,7 @@ struct RequestRulesTests {
         }
     }
 
-    @Test("One caller's haste is slowed down, and nobody else's")
+    @Test("The rate limit applies to each caller separately")
     func rateLimit() async throws {
         try await TestService.with { settings in
             settings.limits.requestsPerSecond = 0.1
@@ -92,7 +94,7 @@ struct RequestRulesTests {
             #expect((1...10).contains(try #require(refused.header("Retry-After").flatMap { Int($0) })))
             #expect(try await service.send(.GET, "/v1/items/poster", as: Buyer()).status == 200)
             for _ in 0..<5 { #expect(try await service.send(.GET, "/healthz").status == 200) }
-            // Whoever reloads the page again and again must not end with one that lacks a script.
+            // The page's files are exempt, so that repeated reloads never leave a page without its script.
             for path in ["/", "/shop.js", "/style.css"] {
                 #expect(try await service.send(.GET, path, as: hasty).status == 200)
             }
@@ -112,12 +114,12 @@ struct RequestRulesTests {
         }
     }
 
-    @Test("A request that takes too long is given up without effect, and may be sent again")
+    @Test("A request that exceeds its time limit has no effect, and can be retried")
     func timeLimitInRealTime() async throws {
         try await TestService.with { settings in
             settings.limits.requestTime = .milliseconds(300)
         } _: { service in
-            // Somebody has the seat's lock for now.
+            // Hold the seat's lock, so that the request has to wait.
             let lease = try await service.shop.locks.acquire("rsv:concert/seat/G1")
             let buyer = Buyer()
             let answer = try await service.seat("G1", as: buyer, key: "patient")
@@ -130,7 +132,7 @@ struct RequestRulesTests {
         }
     }
 
-    @Test("Another site cannot act for whoever has the page open")
+    @Test("Cross-site requests are refused, so another site cannot act for a buyer")
     func otherSites() async throws {
         try await TestService.with { service in
             let shop = ("Origin", "https://shop.example")
@@ -144,13 +146,13 @@ struct RequestRulesTests {
             }
             let own = ("Origin", service.running.url)
             #expect(try await service.hold("{\"item\":\"poster\"}", as: Buyer(), headers: [own]).status == 201)
-            // Behind a proxy that does not pass on by which name the browser knows the shop.
+            // A proxy may rewrite Host, so that it no longer matches the browser's Origin.
             let proxied = [shop, ("Sec-Fetch-Site", "same-origin")]
             #expect(try await service.hold("{\"item\":\"poster\"}", as: Buyer(), headers: proxied).status == 201)
         }
     }
 
-    @Test("Behind a proxy newcomers are told apart")
+    @Test("Behind a proxy, anonymous callers with different addresses have separate rate limits")
     func newcomersBehindProxy() async throws {
         try await TestService.with { settings in
             settings.isBehindTLS = true
@@ -173,7 +175,7 @@ struct RequestRulesTests {
         }
     }
 
-    @Test("The page brings an identity that only this browser has, and a made-up one is nobody")
+    @Test("The page sets an HttpOnly identity cookie, and a made-up cookie gets 401")
     func identities() async throws {
         try await TestService.with { service in
             let page = try await service.send(.GET, "/")
@@ -186,7 +188,7 @@ struct RequestRulesTests {
                 headers: [("Cookie", "other=1; buyer=of-a-parent-domain; \(pair)")])
             #expect(held.status == 201)
             let again = try await service.send(.GET, "/", headers: [("Cookie", pair)])
-            // For a month from now on.
+            // Each visit renews the cookie for a month.
             #expect(again.header("Set-Cookie") == cookie)
             for invented in ["buyer=byr_1", "buyer=guest", "buyer="] {
                 let answer = try await service.send(
@@ -198,14 +200,14 @@ struct RequestRulesTests {
     }
 
     @Test(
-        "Behind TLS no other site of the same domain can say who a buyer is",
+        "Behind TLS, a cookie planted by another site of the same domain cannot set the buyer's identity",
         arguments: ["", "\u{2000}__Host-", "x=1\u{37E}__Host-"])
     func foreignIdentity(disguise: String) async throws {
         try await TestService.with { settings in
             settings.isBehindTLS = true
         } _: { service in
             let cookie = try #require(try await service.send(.GET, "/").header("Set-Cookie"))
-            // What browsers demand of such a name, or they drop the cookie.
+            // Browsers drop a `__Host-` cookie that breaks any of these rules.
             #expect(cookie.hasPrefix("__Host-") && cookie.contains("; Secure") && cookie.contains("; Path=/;"))
             #expect(!cookie.contains("Domain"))
             let own = String(cookie.prefix { $0 != ";" })
@@ -222,7 +224,7 @@ struct RequestRulesTests {
         }
     }
 
-    @Test("A client that waits until it may send its body is told to, once for each request")
+    @Test("A client that sends Expect: 100-continue gets one 100 Continue for each request")
     func invitation() async throws {
         try await TestService.with { service in
             let script = """

@@ -3,10 +3,10 @@ import ReservationServiceKit
 import TestSupport
 import Testing
 
-@Suite("A rush")
+@Suite("The rush load test")
 struct RushTests {
     @Test(
-        "Whatever the strategy, everything is sold once and nothing more", arguments: StoreKind.allCases,
+        "Under every strategy, a rush sells each unit exactly once", arguments: StoreKind.allCases,
         StrategyName.allCases)
     func flashSale(kind: StoreKind, strategy: StrategyName) async throws {
         try await TestService.with(kind) { service in
@@ -18,7 +18,7 @@ struct RushTests {
             #expect(result.confirmed == 10)
             #expect(result.soldOut == 50)
             #expect(result.findings == 0)
-            // Who was answered when all was over, on a slow machine, has no latency.
+            // On a slow machine some buyers are answered after the rush, and have no recorded latency.
             #expect(result.accepted.count + result.rejected.count + result.answeredLate == 60)
             #expect(result.confirmedByRepetition == 10)
             #expect(service.shop.observer.counters.counts(of: plan.item).held == 10)
@@ -50,7 +50,7 @@ struct RushTests {
         }
     }
 
-    @Test("Without the token no units are added, and where no service is there is no rush")
+    @Test("A rush fails if it must add units without the admin token, or if its item does not exist")
     func failures() async throws {
         try await TestService.with { service in
             var plan = RushPlan(url: service.running.url, item: "drop-atomic")
@@ -61,7 +61,7 @@ struct RushTests {
         }
     }
 
-    @Test("A book that says more, less or something else than the buyers is found out")
+    @Test("A rush detects a ledger that disagrees with the responses that the buyers got")
     func books() {
         let told = { (ledger: RushLedger, change: (inout RushResult) -> Void) in
             var result = RushResult()
@@ -82,7 +82,7 @@ struct RushTests {
         #expect(!more.isClean)
     }
 
-    @Test("One of each: what was sold twice, lost, stuck, unanswered or does not add up is not clean")
+    @Test("A single oversold, lost, duplicate, stuck, unanswered or unaccounted unit, or one finding, fails a rush")
     func verdicts() async throws {
         #expect(RushResult().isClean)
         for key: WritableKeyPath<RushResult, Int> in [

@@ -10,7 +10,9 @@ struct SeatingTests {
         "{\(reason)\"lines\":[" + labels.map { #"{"item":"concert","seat":"\#($0)"}"# }.joined(separator: ",") + "]}"
     }
 
-    @Test("A party gets seats together, or is told what is left", arguments: StoreKind.allCases)
+    @Test(
+        "A request for the best seats gets adjacent seats, or a refusal with the size of the largest free block",
+        arguments: StoreKind.allCases)
     func best(kind: StoreKind) async throws {
         try await TestService.with(kind) { service in
             let buyer = Buyer()
@@ -41,7 +43,7 @@ struct SeatingTests {
     }
 
     @Test(
-        "A waiting line takes no request for the best seats, no exchange, and nobody before the opening",
+        "A waiting line refuses requests for the best seats, exchanges, and requests before the sale opens",
         arguments: StoreKind.allCases)
     func line(kind: StoreKind) async throws {
         try await TestService.with(kind) {
@@ -75,18 +77,18 @@ struct SeatingTests {
             try await service.shop.service.inventory.set(
                 terms: [ItemTerms("concert", window: SaleWindow(opensAt: opensAt))], actor: "test")
             let buyer = Buyer()
-            try await waitUntil("it is open") {
+            try await waitUntil("the sale is open") {
                 try await service.seat("A1", as: buyer, key: "k").code != "item-not-open"
             }
             #expect(try await service.shop.service.orders.find().reservations.map { $0.createdAt >= opensAt } == [true])
-            try await waitUntil("the shop tells it") {
+            try await waitUntil("/v1/shop shows the opening time") {
                 try await service.send(.GET, "/v1/shop").text.contains("opensAt")
             }
         }
     }
 
     @Test(
-        "The backend and the operator exchange, and the feed and the export tell that from a return",
+        "The backend and the operator can exchange seats, and the feed and the export distinguish that from a return",
         arguments: StoreKind.allCases)
     func exchange(kind: StoreKind) async throws {
         try await TestService.with(kind) { service in

@@ -10,7 +10,7 @@ struct SharedReadingTests {
         let value = Atomic(0)
     }
 
-    @Test("A silent read delays only those who have joined it, and its late value replaces no newer one")
+    @Test("A read that hangs delays only the callers that joined it, and its late result does not replace a newer one")
     func silent() async throws {
         let (silence, end) = AsyncStream.makeStream(of: Void.self)
         let reads = Counter()

@@ -8,7 +8,7 @@ import Testing
 
 @Suite("Services with different stores on one Redis")
 struct SharedRedisTests {
-    /// A service that owns all its lines.
+    /// Runs `body` once the first service owns all its waiting lines.
     private static func withFirst(
         _ kind: StoreKind = .sqlite, _ body: @escaping @Sendable (TestService, RedisTestServer) async throws -> Void
     ) async throws {
@@ -16,7 +16,7 @@ struct SharedRedisTests {
             try await TestService.with(kind, nodes: [redis.url]) { _ in
             } _: { first in
                 for line in 0..<4 {
-                    try await waitUntil("it owns line \(line)") {
+                    try await waitUntil("the service owns line \(line)") {
                         try await first.shop.locks.status(of: "rsv:line:\(line)").isHeld == true
                     }
                 }
@@ -28,14 +28,15 @@ struct SharedRedisTests {
     private static func sellInLine(_ service: TestService) async throws {
         let (buyer, key) = (Buyer(), UUID().uuidString)
         try await service.shop.service.restock(.counted("drop-queued"), by: 1, actor: "test", key: key)
-        try await waitUntil("its line has moved") {
+        try await waitUntil("the queued request is granted") {
             try await service.hold("{\"item\":\"drop-queued\"}", as: buyer, key: key).status == 201
         }
         #expect(try await service.send(.GET, "/readyz").status == 200)
     }
 
     @Test(
-        "The second refuses to start, and names --prefix; one of the same store starts", arguments: StoreKind.allCases)
+        "A second service with another store refuses to start and suggests --prefix, but one with the same store starts",
+        arguments: StoreKind.allCases)
     func refusal(kind: StoreKind) async throws {
         try await Self.withFirst(kind) { first, redis in
             let failure = await #expect(throws: Failure.self) {
@@ -48,7 +49,7 @@ struct SharedRedisTests {
         }
     }
 
-    @Test("With another prefix both sell, and the default names are the library's")
+    @Test("Two services with different values of --prefix both sell, and the default key names are the library's")
     func sideBySide() async throws {
         try await Self.withFirst { first, redis in
             try await TestService.with(nodes: [redis.url]) {
@@ -72,7 +73,9 @@ struct SharedRedisTests {
         }
     }
 
-    @Test("With another key prefix both sell, unless the two prefixes together give the same locks")
+    @Test(
+        "Two services with different key prefixes both sell, unless key prefix and prefix combine to the same lock names"
+    )
     func keyPrefixes() async throws {
         try await Self.withFirst { first, redis in
             try redis.command("ACL", "SETUSER", "shop", "on", ">secret", "~shop:*", "&shop:*", "+@all")
@@ -97,7 +100,7 @@ struct SharedRedisTests {
                 $0.nodes.keyPrefix = keyPrefix
                 $0.prefix = prefix
             } _: { service in
-                try await waitUntil("its lines are reported as blocked") {
+                try await waitUntil("the waiting lines are reported as blocked") {
                     try await service.send(.GET, "/readyz").json["lines"] as? Bool == false
                 }
             }
@@ -106,7 +109,7 @@ struct SharedRedisTests {
         }
     }
 
-    @Test("Locks that an owner has left behind, crashed or paused, are no reason to refuse")
+    @Test("The service starts although a crashed or paused owner has left its waiting line locks behind")
     func leftBehind() async throws {
         try await RedisTestServer.with { redis in
             let keys = (0..<4).map { "rsv:line:\($0)" }
@@ -120,7 +123,7 @@ struct SharedRedisTests {
         }
     }
 
-    @Test("One that has started before the other took the lines is not ready, until the other is gone")
+    @Test("A running service is not ready while a service with another store owns its waiting lines")
     func atTheSameMoment() async throws {
         try await RedisTestServer.with { redis in
             try await TestService.with(nodes: [redis.url]) {
@@ -128,16 +131,22 @@ struct SharedRedisTests {
             } _: { loser in
                 try await TestService.with(nodes: [redis.url]) { _ in
                 } _: { winner in
-                    try await waitUntil("it is not ready") { try await loser.send(.GET, "/readyz").status == 503 }
+                    try await waitUntil("the blocked service is not ready") {
+                        try await loser.send(.GET, "/readyz").status == 503
+                    }
                     #expect(try await loser.send(.GET, "/readyz").json["lines"] as? Bool == false)
                     try await Self.sellInLine(winner)
                 }
-                try await waitUntil("it is ready") { try await loser.send(.GET, "/readyz").status == 200 }
+                try await waitUntil("the blocked service is ready again") {
+                    try await loser.send(.GET, "/readyz").status == 200
+                }
             }
         }
     }
 
-    @Test("A store keeps its number of lines, and a new one gets that of the settings", arguments: StoreKind.allCases)
+    @Test(
+        "A new store gets the configured number of partitions, and keeps it when the setting changes",
+        arguments: StoreKind.allCases)
     func partitions(kind: StoreKind) async throws {
         try await withTemporaryDirectory { folder in
             let store = kind == .sqlite ? "sqlite:\(folder)/r.sqlite" : try await TestService.makeDatabase()

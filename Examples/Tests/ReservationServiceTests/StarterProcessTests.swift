@@ -11,7 +11,7 @@ struct StarterProcessTests {
 
         init(_ environment: [String]) throws {
             process = try ProcessSupervisor(folder: makeTemporaryDirectory("starter"))
-            // The supervisor takes no path with blanks, and the build folder's may have some.
+            // The supervisor does not accept paths with spaces, which the build folder may have.
             let built = URL(fileURLWithPath: Program.path).deletingLastPathComponent().appendingPathComponent("Starter")
             try FileManager.default.createSymbolicLink(
                 atPath: "\(process.folder)/Starter", withDestinationPath: built.path)
@@ -22,7 +22,7 @@ struct StarterProcessTests {
 
         /// Returns the id of the reservation.
         func sell(to buyer: String) async throws -> String {
-            try await waitUntil("it listens") { log.contains(/listening on 127.0.0.1:\d+\n/) }
+            try await waitUntil("the starter listens") { log.contains(/listening on 127.0.0.1:\d+\n/) }
             let port = try #require(log.firstMatch(of: /listening on 127.0.0.1:(\d+)/)?.1)
             let client = WebClient()
             defer { client.close() }
@@ -38,7 +38,7 @@ struct StarterProcessTests {
 
         func exitStatus() async throws -> CInt? {
             var status: CInt?
-            try await waitUntil("it exits") {
+            try await waitUntil("the starter exits") {
                 status = try process.waitForExit(within: .zero)
                 return status != nil
             }
@@ -62,7 +62,7 @@ struct StarterProcessTests {
                 let second = try Starter(environment)
                 defer { second.process.close() }
                 let bob = try await second.sell(to: "bob")
-                // So ann's bookmark is saved.
+                // Once bob has a receipt, the bookmark after ann's sale has been saved.
                 try await waitUntil("bob has a receipt") { (first.log + second.log).contains(bob) }
                 try first.process.signal("TERM")
                 #expect(try await first.exitStatus() == 0, "\(first.log)")
@@ -77,7 +77,7 @@ struct StarterProcessTests {
         }
     }
 
-    @Test("A URL that cannot work ends it with a message")
+    @Test("The starter exits with 1 and a message if its database URL is invalid")
     func badURL() async throws {
         let starter = try Starter(["DATABASE_URL=postgres://127.0.0.1:1/none?nonsense=1"])
         defer { starter.process.close() }

@@ -18,7 +18,7 @@ struct TopologyTests {
         }
     }
 
-    @Test("Of locked carts that share a seat and span the shards, one is held, whole")
+    @Test("Of several locked carts that share a seat and span the shards, exactly one is held, with all its seats")
     func carts() async throws {
         try await RedisTestCluster.with(.init(replicas: 1)) { cluster in
             try await serve(on: cluster.url) { service in
@@ -36,7 +36,7 @@ struct TopologyTests {
         }
     }
 
-    @Test("It sells on after a failover, and is not ready when no replica is left to confirm")
+    @Test("The service keeps selling after a failover, and is not ready when no replica is left to confirm locks")
     func failover() async throws {
         try await RedisTestGroup.with(.init(sentinels: 3)) { group in
             try await serve(on: group.url) { service in
@@ -60,7 +60,7 @@ extension TestService {
         try await waitUntil("/readyz answers \(status)") { try await send(.GET, "/readyz").status == status }
     }
 
-    /// 503 asks the buyer to come again.
+    /// Repeats the request while the status is 503, and returns the final status.
     fileprivate func verdict(onSeats seats: [String]) async throws -> Int {
         let (lines, buyer) = (seats.map { "{\"item\":\"concert\",\"seat\":\"\($0)\"}" }, Buyer())
         var status = 0

@@ -4,7 +4,7 @@ import ReservationServiceKit
 import Reservations
 import TestSupport
 
-/// A shop's server and its operator. Each try goes to any of the processes, with the same key.
+/// Acts as a shop's backend and its operator. Each retry goes to the next process, with the same key.
 struct Backend: OrderDesk {
     private struct Named: Decodable { let id: ReservationID }
     private struct Refusal: Decodable { let code: String }
@@ -66,7 +66,7 @@ struct Backend: OrderDesk {
 
     private static func code(in body: Data) -> String? { try? JSONDecoder().decode(Refusal.self, from: body).code }
 
-    /// The body of the first final answer.
+    /// Retries until a response is final, and returns its body.
     private func ask(_ method: HTTPMethod, _ path: String, _ headers: HTTPHeaders, body: String? = nil) async throws
         -> Data
     {

@@ -4,8 +4,8 @@ import ReservationServiceKit
 import Reservations
 import TestSupport
 
-/// Three processes of the service on one PostgreSQL and one Redis, a rush over all of them for each strategy, and meanwhile
-/// processes are killed and stopped, and Redis forgets everything or loses a master.
+/// Runs three service processes on one PostgreSQL and one Redis, with a rush across them for each strategy. Meanwhile
+/// processes are killed and paused, and Redis loses its data or a master.
 struct Chaos {
     let program: String
     let topology: ChaosRedis.Topology
@@ -14,15 +14,15 @@ struct Chaos {
     let buyersPerSecond: Double
 
     private static let token = "operator-of-chaos"
-    /// Locks of claims and of lines live for 5 s: whoever stands still for this long has lost them.
+    /// The locks of claims and of waiting lines last 5 s, so a process that is paused this long loses them.
     private static let pause: Duration = .seconds(6.5)
 
     private static let burst = 24
 
-    /// Returns what is wrong; nothing when all is well.
+    /// Returns the problems that it finds.
     func run() async throws -> [String] {
         try await ChaosRedis.with(topology) { redis in
-            // Not flushed to the disk: what was committed survives the death of processes, and no machine dies here.
+            // PostgreSQL need not sync to disk, because only processes are killed here and commits survive that.
             return try await PostgreSQLTestCluster.with { cluster in
                 let arguments =
                     ["--store", cluster.url, "--admin-token", Self.token, "--rate", "100000"] + redis.arguments
@@ -30,7 +30,7 @@ struct Chaos {
                     try ServiceProcess("process \($0)", program: program, arguments: arguments)
                 }
                 defer { for process in processes { process.end() } }
-                // One after the other: the first makes the schema.
+                // Start them in turn, because the first creates the schema.
                 for process in processes { try await process.start() }
                 let store = try await StoreChoice.open(cluster.url)
                 do {
@@ -61,7 +61,7 @@ struct Chaos {
     }
 
     private func rush(on processes: [ServiceProcess], _ redis: ChaosRedis) async throws -> [String] {
-        // Never closed: the deeds may outlive a rush that fails, and a closed session ends the process that asks it.
+        // Never closed: fault injection may outlive a failed rush, and using a closed session crashes the process.
         let http = WebClient()
         let torment = Torment(processes: processes, redis: redis, seconds: seconds, pause: Self.pause, http: http)
         let deeds = Task { try await torment.run() }
@@ -84,20 +84,20 @@ struct Chaos {
     private func plan(for strategy: StrategyName, at urls: [String]) -> RushPlan {
         var plan = RushPlan(urls: urls, item: "drop-\(strategy.rawValue)")
         plan.buyers = max(1, Int(seconds * buyersPerSecond))
-        // Eight for each process, which then has batches.
+        // Eight requests at once for each process, so that it forms batches.
         plan.burst = Self.burst
-        // Too few for all, and what is cancelled or expires is wanted again.
+        // Fewer units than buyers, so that cancelled and expired units are sold again.
         plan.units = max(1, plan.buyers / 5)
         (plan.seconds, plan.duplicatePercent) = (seconds, 20)
         (plan.isLifecycle, plan.hold) = (true, .seconds(4))
         plan.adminToken = Self.token
-        // Who hears nothing asks elsewhere, with the same key.
+        // A buyer that gets no response retries at another process, with the same key.
         plan.answerTime = .seconds(3)
         plan.patience = .seconds(90)
         return plan
     }
 
-    /// Nothing is counted before the last deed is done and everybody is back.
+    /// Counts only after the last fault has been injected and all processes have recovered.
     private static func outcome(of plan: RushPlan, after deeds: Task<[String: Int], any Error>) async throws -> [String]
     {
         let result = try await Rush(plan).run(beforeCounting: { _ = try await deeds.value })
@@ -106,7 +106,7 @@ struct Chaos {
         return ["\(plan.item) is not clean"]
     }
 
-    /// By itself: nobody was told to do anything. A reservation through each process, under each strategy.
+    /// Checks that each process has recovered unaided, by making a reservation through it under each strategy.
     private func isBack(_ processes: [ServiceProcess]) async throws -> [String] {
         var flaws: [String] = []
         for process in processes {
@@ -123,7 +123,7 @@ struct Chaos {
         return flaws
     }
 
-    /// The holds of a batch begin in the same microsecond.
+    /// Checks that group commit was used. The holds of one batch have the same creation time.
     private func checkBatches(_ store: any ReservationStore) async throws -> [String] {
         let items = strategies.filter { $0 != .queued }.map { "drop-\($0.rawValue)" }
         let orders = try ReservationService(store: store).orders

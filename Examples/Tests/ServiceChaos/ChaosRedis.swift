@@ -2,7 +2,7 @@ import ArgumentParser
 import RedisLocks
 import TestSupport
 
-/// The Redis of a run, and what can happen to it.
+/// The Redis deployment of a chaos run, and the faults that can be injected into it.
 enum ChaosRedis: Sendable {
     enum Topology: String, CaseIterable, ExpressibleByArgument { case node, sentinel, cluster }
 
@@ -33,7 +33,7 @@ enum ChaosRedis: Sendable {
         guard outcome == .initialized else { throw TestSupportError("init: \(outcome)") }
     }
 
-    /// For the service. With its own ttl as the longest, a pause ends while buyers still come.
+    /// The service's arguments. The maximum ttl is its own ttl, so that a failover pause ends during the rush.
     var arguments: [String] {
         switch self {
         case .node(let server): ["--node", server.url]
@@ -42,7 +42,7 @@ enum ChaosRedis: Sendable {
         }
     }
 
-    /// In the order of their first turns: a short rush may be over before the last.
+    /// The faults in the order in which they first occur. A short rush may end before the last one.
     var deeds: [Torment.Deed] {
         switch self {
         case .node: [.kill, .pause, .empty]
@@ -51,7 +51,7 @@ enum ChaosRedis: Sendable {
         }
     }
 
-    /// It comes back empty: as a replica, where another server can take its place.
+    /// The master restarts empty, and as a replica if another server can take its place.
     func killMaster() async throws {
         switch self {
         case .node(let server): try await RedisTestServer.blocking { try server.restartEmpty() }
@@ -76,7 +76,7 @@ enum ChaosRedis: Sendable {
         }
     }
 
-    /// Those of the service's locks and lines, in random order.
+    /// The slots of the service's locks and waiting lines, in random order.
     private static func slotsInUse(_ cluster: RedisTestCluster) async throws -> [Int] {
         var slots: Set<Int> = []
         try await waitUntil("the service has keys") {

@@ -39,7 +39,7 @@ struct ServiceChaos: AsyncParsableCommand {
     }
 
     func run() async throws {
-        // Whoever is written to may just have been killed.
+        // The peer of a connection may just have been killed.
         signal(SIGPIPE, SIG_IGN)
         let own = Bundle.main.executableURL?.deletingLastPathComponent().appendingPathComponent("reservation-service")
         guard let program = program ?? own?.path, FileManager.default.isExecutableFile(atPath: program) else {
@@ -50,7 +50,7 @@ struct ServiceChaos: AsyncParsableCommand {
             program: program, topology: topology, strategies: strategy, seconds: seconds, buyersPerSecond: buyers)
         let flaws = try await chaos.run()
         for flaw in flaws { Console.print("WRONG: \(flaw)") }
-        // Each strategy is one; what is wrong with the whole fails at least one of them.
+        // Each strategy counts as one test. A problem of the whole run fails at least one of them.
         let failed = min(flaws.count, strategy.count)
         Console.print("\(strategy.count - failed) passed, \(failed) failed")
         if failed > 0 { throw ExitCode(1) }

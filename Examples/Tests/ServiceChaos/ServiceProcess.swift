@@ -2,7 +2,7 @@ import Foundation
 import ReservationServiceKit
 import TestSupport
 
-/// One process of the service at a port of its own, which is killed and stopped, and goes with this program.
+/// One service process on its own port. It can be killed and paused, and it exits when this program does.
 final class ServiceProcess: Sendable {
     let name: String
     let url: String
@@ -19,7 +19,7 @@ final class ServiceProcess: Sendable {
         supervisor = try ProcessSupervisor(folder: try makeTemporaryDirectory("service"))
     }
 
-    /// Returns when it listens. Somebody may have taken its port meanwhile, and then has to go first.
+    /// Returns once the process listens. Retries while another process has taken its port.
     func start() async throws {
         try await waitUntil("\(name) listens at \(url)", within: .seconds(120)) { try await self.startOnce() }
     }
@@ -40,7 +40,7 @@ final class ServiceProcess: Sendable {
         }
     }
 
-    /// As if the machine's power had failed.
+    /// Sends SIGKILL, and waits for the process to exit.
     func kill() async throws {
         try await RedisTestServer.blocking { [supervisor, name] in
             try supervisor.signal("KILL")
@@ -50,15 +50,15 @@ final class ServiceProcess: Sendable {
         }
     }
 
-    /// Stands still for so long, in the middle of whatever it does.
+    /// Freezes the process for `duration`, wherever it is.
     func pause(for duration: Duration) async throws {
         try supervisor.signal("STOP")
-        try await Task.sleep(for: duration)  // sleep: a process that stands still, for longer than its locks live
+        try await Task.sleep(for: duration)  // sleep: the process stays frozen until its locks have expired
         try supervisor.signal("CONT")
     }
 
     func end() { supervisor.close() }
 
-    /// What it has complained of since it was last started.
+    /// The process's log since it was last started.
     var log: String { (try? readText("\(supervisor.folder)/log")) ?? "" }
 }

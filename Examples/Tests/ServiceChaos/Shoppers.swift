@@ -1,16 +1,16 @@
 import RedislockKit
 import Reservations
 
-/// Crowds that buy many different items at once, so that the processes have batches of several items.
+/// Groups of buyers that buy many different items at once, so that the processes form batches of several items.
 struct Shoppers {
     private static let items: [Bucket] = (0..<24).map { .counted("shelf-\($0)") }
-    /// Each has an item of its own, and up to three popular ones, so that the batches of the processes overlap.
+    /// Each cart has one rarer item and up to three popular ones, so that the batches of the processes overlap.
     private static let carts: [[Bucket]] = (0..<48).map { [items[3 + $0 % 21]] + items.prefix($0 % 4) }
 
     let backend: Backend
     let service: ReservationService
 
-    /// Returns what is wrong. `isOver` is told whether such a batch is still missing.
+    /// Returns the problems that it finds. `isOver` is told whether no batch has had several items yet.
     func run(isOver: (_ isIncomplete: Bool) -> Bool) async throws -> [String] {
         try await service.inventory.set(Self.items.map { StockLevel($0, capacity: 1_000_000) }, actor: "stock")
         var crowds = 0
@@ -23,7 +23,7 @@ struct Shoppers {
                 }
                 return try await group.reduce(into: []) { $0.append($1) }
             }
-            // The holds of a batch begin in the same microsecond.
+            // The holds of one batch have the same creation time.
             mixedBatches += Dictionary(grouping: sales, by: \.createdAt).values.count { Set($0.map(\.lines)).count > 1 }
             try await Task.sleep(for: .seconds(2))  // sleep: leaves room for the other buyers
         }

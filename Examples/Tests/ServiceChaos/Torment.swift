@@ -3,7 +3,7 @@ import RedislockKit
 import ReservationServiceKit
 import TestSupport
 
-/// What is done to the processes and to Redis while buyers come.
+/// Injects faults into the processes and Redis during the rush.
 struct Torment: Sendable {
     enum Deed: String {
         case kill = "processes killed and started again"
@@ -19,14 +19,14 @@ struct Torment: Sendable {
     let pause: Duration
     let http: WebClient
 
-    /// Each deed at least once, then as it comes; ends when all processes answer again. How often each was done.
+    /// Injects each fault once and then random ones, waits until all processes are ready, and returns the counts.
     func run() async throws -> [String: Int] {
         let start = ContinuousClock.now
         var done: [String: Int] = [:]
         var plan = redis.deeds
         var rounds = 0
         while true {
-            try await Task.sleep(for: .milliseconds(.random(in: 300...1_200)))  // sleep: the pace of the torment
+            try await Task.sleep(for: .milliseconds(.random(in: 300...1_200)))  // sleep: the interval between faults
             guard let deed = plan.first ?? redis.deeds.randomElement() else { break }
             if plan.isEmpty, ContinuousClock.now - start >= .seconds(seconds) { break }
             plan = Array(plan.dropFirst())
@@ -39,8 +39,8 @@ struct Torment: Sendable {
                 (try? await get("\(process.url)/readyz"))?.status == 200
             }
         }
-        // What was read late by a process that stood still is done, or was given up.
-        try await Task.sleep(for: .seconds(2))  // sleep: what a process has read tells nobody of itself
+        // Let a resumed process finish or abandon the requests that it read late.
+        try await Task.sleep(for: .seconds(2))  // sleep: there is no way to observe those requests
         return done
     }
 
@@ -56,7 +56,7 @@ struct Torment: Sendable {
         }
     }
 
-    /// Whoever decides in the lines, as far as it can be seen; else anybody.
+    /// The process that has decided the most waiting line requests, or else each process in turn.
     private func victim(_ round: Int) async throws -> ServiceProcess {
         var most: (process: ServiceProcess, decisions: Double)?
         for process in processes {
@@ -69,7 +69,7 @@ struct Torment: Sendable {
         return most?.process ?? processes[round % processes.count]
     }
 
-    /// Of those that run, since they were last started.
+    /// The stale fences that the running processes have refused since they were last started.
     func staleFences() async -> Int {
         var count = 0.0
         for process in processes {

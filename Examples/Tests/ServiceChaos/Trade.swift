@@ -2,12 +2,12 @@ import RedislockKit
 import Reservations
 import Synchronization
 
-/// A shop's ordinary day beside the rush: regulars and a follower of the feed over HTTP, and a keeper of the stock.
+/// Ordinary shop traffic during the rush: regular buyers and a feed follower over HTTP, and a stock keeper.
 final class Trade: Sendable {
     private static let extra = Bucket.counted("poster")
 
     private let backend: Backend
-    /// On the store itself, as an import is. A stopped process would close the sale long after it was asked to.
+    /// Uses the store directly, as an import does. A paused process would close the sale long after the request.
     private let service: ReservationService
     private let receipts = Mutex(Receipts())
     private let rushEnded = Mutex<ContinuousClock.Instant?>(nil)
@@ -20,7 +20,7 @@ final class Trade: Sendable {
         service = try ReservationService(store: store)
     }
 
-    /// Returns what is wrong, by `rush` and here.
+    /// Returns the problems that `rush` and this traffic have found.
     func run(during rush: () async throws -> [String]) async throws -> [String] {
         let (keeper, follower) = (StockKeeper(service: service), FeedFollower())
         try await keeper.open()
@@ -39,7 +39,7 @@ final class Trade: Sendable {
         return flaws + verdict.flaws.prefix(20)
     }
 
-    /// On a slow machine, not every step has had its turn when the rush ends.
+    /// On a slow machine, some order steps have not succeeded yet when the rush ends.
     private var isOver: Bool { isOver(isIncomplete: receipts.withLock { !$0.missing.isEmpty }) }
 
     private func isOver(isIncomplete: Bool) -> Bool {

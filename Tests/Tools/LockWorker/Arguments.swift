@@ -1,6 +1,6 @@
 import TestSupport
 
-/// `--name value` pairs; a name may come several times, and one without a value is a flag.
+/// Parses `--name value` pairs. A name may be repeated, and a name without a value is a flag.
 struct Arguments {
     private var values: [String: [String]] = [:]
 

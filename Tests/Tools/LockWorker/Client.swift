@@ -3,13 +3,13 @@ import HistoryChecking
 import RedisLocks
 import TestSupport
 
-/// What every mode has in common: where the nodes are, how locks behave, and where the history goes.
+/// The setup that all subcommands share: the nodes, the lock configuration, and the history file.
 struct Client {
     let name: String
     let names: [String]
     let nodes: LockNodes
     let isRedlock: Bool
-    /// The torture of a Cluster only moves slots, which loses no lock.
+    /// True in a Cluster, whose torture only moves slots and so never loses a lock.
     let keepsEveryKey: Bool
     let configuration: RedisLocks.Configuration
     let recorder: HistoryRecorder
@@ -33,7 +33,7 @@ struct Client {
         configuration.nodeTimeout = try arguments.milliseconds("node-timeout", default: 300)
         configuration.keyPrefix = arguments.all("key-prefix").last ?? ""
         configuration.clientName = name
-        // In a mixed fleet, the released workers then meet owner values that have a name.
+        // In a mixed fleet, this tests the released workers against owner values that include a holder's name.
         configuration.holderName = name
         if arguments.isSet(Self.unguarded) { configuration.failoverGuard = .unsafeOff }
         self.configuration = configuration
@@ -43,7 +43,7 @@ struct Client {
     }
 }
 
-/// A file to which lines are appended, each in one write: whoever reads it sees whole lines but for the last.
+/// Appends each line to a file with a single write, so a reader sees only whole lines, except perhaps the last.
 final class LineFile: Sendable {
     private let descriptor: CInt
 
@@ -60,7 +60,7 @@ final class LineFile: Sendable {
     }
 }
 
-/// A counter in a Redis server of its own, which checks fencing tokens if it is asked to, and numbers what it executes.
+/// A counter in a separate Redis server. It numbers the operations that it executes, and can check fencing tokens.
 struct CounterStore {
     struct Answer {
         let isAccepted: Bool
@@ -103,7 +103,7 @@ struct CounterStore {
 }
 
 extension CounterStore {
-    /// Asks the store, and tells the history what it did.
+    /// Performs the operation, and records it in the history.
     func perform(
         _ kind: String, value: Int64 = 0, by client: Client, under lease: Lease, _ operation: Int
     ) async throws -> Answer {

@@ -1,9 +1,9 @@
 import RedisLocks
 
-/// Further tasks of a worker, which take other names at the same moment as the worker, so that requests travel in batches.
+/// Additional tasks of a worker. They lock other names at the same moment as the worker, so that requests are batched.
 ///
-/// One of them detaches and resumes its lease. All workers share these names, and the history has their leases, so exclusion
-/// and the order of tokens are checked for them too.
+/// One of them detaches and resumes its lease. All workers share these names, and the history records their leases, so
+/// exclusion and the order of tokens are checked for them too.
 struct Companions {
     private static let tasks: Int = 6
     private static let names: Int = 24
@@ -33,7 +33,7 @@ struct Companions {
                 await Task.yield()
             }
         } catch let error as LockError where error.code != .misconfigured {
-            // The history has it.
+            // The history has recorded the error.
         }
     }
 }

@@ -1,7 +1,6 @@
 import TestSupport
 
-/// A process for tests: a client of the locks that can be stopped, killed and watched, and the torture that many of them
-/// are put to.
+/// A lock client that tests can pause, kill and observe, and the torture tests that run many such clients.
 @main
 enum LockWorker {
     static func main() async {

@@ -4,10 +4,10 @@ import RedisLocks
 import Synchronization
 import TestSupport
 
-/// Increments a counter under the lock, again and again: reads it, adds one, writes it.
+/// Repeatedly increments a counter under the lock, with a separate read and write.
 ///
-/// Without a check in the store, exclusion alone keeps updates from getting lost; then the lease is looked at before the
-/// write. With the check, nothing is looked at: the store is what refuses the late.
+/// If the store checks no tokens, only mutual exclusion prevents lost updates, so the worker checks its lease before
+/// the write. If the store checks tokens, the worker does not, and relies on the store to refuse stale writes.
 struct Looping {
     private let client: Client
     private let store: CounterStore
@@ -56,7 +56,7 @@ struct Looping {
         }
     }
 
-    /// Returns whether the store took it.
+    /// Returns whether the store accepted the increment.
     private func increment(_ lease: Lease, _ operation: Int) async throws -> Bool {
         if isFenced {
             guard try await store.perform("claim", by: client, under: lease, operation).isAccepted else { return false }
@@ -64,7 +64,7 @@ struct Looping {
         let read = try await store.perform("read", by: client, under: lease, operation)
         guard read.isAccepted else { return false }
         if !isFenced { try lease.checkValid() }
-        // Long enough that a process which is stopped is likely to be stopped here.
+        // This is long enough that a pause of the process is likely to fall between the read and the write.
         if isFenced { try await Task.sleep(for: .milliseconds(10)) }  // sleep: the work that a lock protects
         let value = read.value + 1
         return try await store.perform("write", value: value, by: client, under: lease, operation).isAccepted

@@ -1,6 +1,6 @@
 import RedisLocks
 
-/// The modes that take a ticket, as a worker's arguments name them.
+/// The queued modes, by the names that a worker's arguments use.
 enum NamedMode: String, CaseIterable {
     case fair, shared, permits, leader
 

@@ -1,16 +1,16 @@
 import HistoryChecking
 import TestSupport
 
-/// Does harm to nodes and clients, but never to more nodes at a time than its kind says.
+/// Injects faults into nodes and clients, but never into more nodes at a time than its kind allows.
 struct Nemesis {
     private let kind: TorturePhase.Kind
     private let quorum: RedisTestQuorum
     private let workers: [SupervisedProcess]
     private var generator: SeededGenerator
-    /// Until when wiped nodes abstain.
+    /// When the quarantine of each wiped node ends.
     private var abstaining: [Int: ContinuousClock.Instant] = [:]
     private(set) var counts: [String: Int] = [:]
-    /// When a majority was down for certain, in nanoseconds of the history's clock.
+    /// The periods in which a majority was certainly down, in nanoseconds of the history's clock.
     private(set) var outages: [ClosedRange<Int64>] = []
 
     init(kind: TorturePhase.Kind, quorum: RedisTestQuorum, workers: [SupervisedProcess], seed: UInt64) {
@@ -53,7 +53,7 @@ struct Nemesis {
             let wiped = victims.prefix(1)
             count("node wipes", wiped.count)
             try await quorum.restartEmpty(wiped)
-            // A bit more than what the clients ask for: 2 s x 1.01 + 2 s.
+            // Slightly longer than the clients' quarantine of 2 s x 1.01 + 2 s.
             for victim in wiped { abstaining[victim] = .now + .milliseconds(4200) }
         default:
             let victims = workers.shuffled(using: &generator).prefix(Int.random(in: 1...3, using: &generator))
@@ -65,7 +65,7 @@ struct Nemesis {
     }
 
     private mutating func outage(before end: ContinuousClock.Instant) async throws {
-        // Long enough before the end that everybody is seen to recover.
+        // Leave enough time before the end to see every worker recover.
         guard ContinuousClock.now + .seconds(8) < end || outages.isEmpty else { return }
         let victims = Array(quorum.servers.indices.shuffled(using: &generator).prefix(3))
         count("node kills", victims.count)

@@ -2,8 +2,8 @@ import HistoryChecking
 import RedisLocks
 import TestSupport
 
-/// Does one thing after the other as it is told, and says what came of each: `acquire`, `acquire:MODE`, `claim`, `read`, `write`,
-/// `release`, `lost` (waits for the loss), and `gate:NAME` (waits until a file of that name is there).
+/// Performs the given steps in order, and reports the result of each. The steps are `acquire`, `acquire:MODE`, `claim`,
+/// `read`, `write`, `release`, `lost` (waits for the loss), and `gate:NAME` (waits until that file exists).
 struct Stepping {
     private let client: Client
     private let store: CounterStore
@@ -31,7 +31,7 @@ struct Stepping {
                     let result = try await perform(step, locks, &lease, &read, id)
                     told.append("done \(step) \(result)")
                 } catch let error as LockError {
-                    // For whoever has to explain a failed test: the code alone does not say what the nodes did.
+                    // Print the whole error for diagnosis, because the code alone does not say what the nodes did.
                     print("\(step): \(error)")
                     told.append(
                         "failed \(step) \(error.code)\(error.code.leaseLossReason.map { " \($0.rawValue)" } ?? "")")
@@ -56,7 +56,7 @@ struct Stepping {
             lease = granted
             return "\(granted.fencingToken)"
         }
-        // Not in the history, which is checked as that of a mutex.
+        // These are not recorded, because the history is checked for mutual exclusion.
         if let mode = NamedMode.allCases.first(where: { step == "acquire:\($0)" }) {
             let granted = try await mode.acquire(from: locks, for: client)
             lease = granted

@@ -1,7 +1,7 @@
 import RedisLocks
 import TestSupport
 
-/// Many processes increment one counter under one lock, while faults go on; then what they did is checked.
+/// Many processes increment one counter under one lock while faults are injected. Then their history is checked.
 struct Torture {
     private let seconds: Int
     private let processes: Int
@@ -13,7 +13,7 @@ struct Torture {
         seed = UInt64(try arguments.number("seed", default: Int.random(in: 1...1_000_000)))
     }
 
-    /// Returns whether all went as promised.
+    /// Returns whether the run passed.
     func run() async throws -> Bool {
         print("5 nodes, \(processes) processes, seed \(seed)")
         var isClean = true
@@ -29,12 +29,12 @@ struct Torture {
     }
 }
 
-/// One set of nodes, one store, one kind of fault.
+/// One phase of the torture, with its own nodes, store and kind of fault.
 struct TorturePhase {
     enum Kind: String {
-        /// Exclusion alone protects the counter; a minority of nodes is killed, wiped, stopped, restarted.
+        /// Only exclusion protects the counter. A minority of the nodes is killed, wiped, paused and restarted.
         case plain
-        /// The store checks tokens; clients are stopped past their ttl as well. The clients have a key prefix.
+        /// The store checks tokens, and clients are also paused past their ttl. The clients use a key prefix.
         case fenced
         /// A majority is killed, and comes back.
         case majority
@@ -45,7 +45,7 @@ struct TorturePhase {
     let processes: Int
     let seed: UInt64
 
-    /// Short, so that pauses outlast it; a wiped node abstains for 4.02 s.
+    /// Short, so that pauses outlast it. A wiped node is in quarantine for 4.02 s.
     static let ttl: Duration = .seconds(2)
     static let nodeTimeout: Duration = .milliseconds(300)
     private var keyPrefix: String { kind == .fenced ? "shop:" : "" }
@@ -81,13 +81,13 @@ struct TorturePhase {
         return report
     }
 
-    /// What is still held on nodes that run, when everybody has ended and whatever a killed connection took has expired.
+    /// The locks that running nodes still hold after all workers have exited and orphaned keys have had time to expire.
     private func remainingLocks(_ quorum: RedisTestQuorum) async throws -> [String] {
         let end = ContinuousClock.now + Self.ttl * 2
         var remaining: [Int]
         repeat {
             remaining = try quorum.holders(of: keyPrefix + "counter")
-            try await Task.sleep(for: .milliseconds(20))  // sleep: the pace of looking at servers
+            try await Task.sleep(for: .milliseconds(20))  // sleep: polling interval
         } while !remaining.isEmpty && ContinuousClock.now < end
         return remaining.map { "counter at node \($0)" }
     }

@@ -1,7 +1,7 @@
 import HistoryChecking
 import TestSupport
 
-/// What came of a phase, from the files that the workers have written.
+/// The results of a phase, read from the files that the workers have written.
 struct TortureReport {
     private struct Attempt {
         let began: Int64
@@ -68,7 +68,7 @@ struct TortureReport {
         attempts.append(own)
     }
 
-    /// Whoever asks while a majority is down is told so, and hears from a majority again afterwards.
+    /// Checks that attempts fail with `quorumUnreachable` while a majority is down, and reach a majority afterwards.
     private mutating func checkOutages(_ attempts: [Attempt], of worker: Int) {
         for outage in outages {
             let inside = attempts.filter { outage.contains($0.began) && outage.contains($0.ended) }
@@ -78,7 +78,7 @@ struct TortureReport {
             for attempt in inside where attempt.failure != "quorumUnreachable" {
                 problems.append("Worker \(worker) was \(attempt.failure ?? "granted") while a majority was down.")
             }
-            // Who hears that others have it has reached a majority, too: between processes, whose turn it is is chance.
+            // A timed-out wait also proves that a majority answered. Which process gets the lock is a matter of chance.
             let after = attempts.filter { $0.began > outage.upperBound }
             if !after.contains(where: { $0.failure == nil || $0.failure == "waitTimedOut" }) {
                 problems.append("Worker \(worker) never recovered.")
@@ -98,12 +98,12 @@ struct TortureReport {
         return ([head] + problems.prefix(20).map { "  \($0)" }).joined(separator: "\n")
     }
 
-    /// The wait, one request and three confirmations, and a machine that stands still for a moment. In ms.
+    /// In milliseconds: the wait, one request and three confirmations, plus a margin for a stalled machine.
     private var mostThatARefusalMayTake: Int64 {
         Int64((phase.budget + TorturePhase.nodeTimeout * 4) / .milliseconds(1)) + 2_000
     }
 
-    /// How long the slowest took to hear of an outage that went on all the while.
+    /// The longest time, in milliseconds, that an attempt within an outage took to fail.
     private var longestRefusal: Int64? {
         attempts.joined().filter { attempt in
             attempt.failure == "quorumUnreachable"

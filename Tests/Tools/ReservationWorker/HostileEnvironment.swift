@@ -1,10 +1,10 @@
 import Foundation
 import ReservationsPostgreSQL
 
-/// A process whose environment says other things about PostgreSQL than its URL does.
+/// Connects to PostgreSQL with environment variables that contradict the URL.
 enum HostileEnvironment {
     static func run(_ url: String) async throws {
-        // Nobody reads the environment yet. The address is on loopback, but not the one where the cluster listens.
+        // No other thread reads the environment yet. The address is on loopback, but the cluster does not listen there.
         for (name, value) in [
             ("PGHOSTADDR", "127.0.0.2"), ("PGOPTIONS", "-c search_path=nowhere -c work_mem=123kB"),
         ] {

@@ -5,7 +5,7 @@ import ReservationsPostgreSQL
 import ReservationsSQLite
 import TestSupport
 
-/// A process of a release (Tests/Compatibility/Till) goes on selling while this one migrates their store, and sets terms.
+/// A released process (Tests/Compatibility/Till) keeps selling while this one migrates their store and sets terms.
 struct MixedShop {
     private let store: any QueueingReservationStore
     private let service: ReservationService
@@ -13,7 +13,7 @@ struct MixedShop {
     private let answers = Pipe()
     private let shirt = [Line(.counted("shirt"))]
 
-    /// How the release refuses what an item's terms forbid.
+    /// The codes with which the release refuses a request that an item's terms forbid.
     private struct Refusals {
         var limit = "buyer-limit"
         var closed = "item-closed"
@@ -38,7 +38,7 @@ struct MixedShop {
         }
         try await withTemporaryDirectory { folder in
             let path = "\(folder)/shop.sqlite"
-            // Only a trigger can refuse there, and an older process takes that for a bug.
+            // In SQLite only a trigger can refuse, and an older process reports that as a failure.
             try await MixedShop(SQLiteReservationStore.open(path))
                 .run(till, at: path, refusals(withoutTerms: "failed", withoutWindows: "failed"))
         }
@@ -54,7 +54,7 @@ struct MixedShop {
     }
 
     private func run(_ till: String, at place: String, _ refusals: Refusals) async throws {
-        // It ends with its input, so with this process at the latest.
+        // The process exits when its input is closed, so it cannot outlive this one.
         let process = Process()
         (process.executableURL, process.arguments) = (URL(filePath: till), [place])
         (process.standardInput, process.standardOutput) = (commands, answers)
@@ -65,7 +65,7 @@ struct MixedShop {
         try expect("buy ann atomic", "confirmed")
         try await store.migrate()
         try await service.inventory.set(terms: [ItemTerms("shirt", limitPerBuyer: 2)], actor: "test")
-        // As at its next start: it must not bring its own functions back.
+        // The release migrates again at its next start, and that must not restore its old SQL functions.
         try expect("migrate", "migrated")
         if let client = (store as? PostgreSQLReservationStore)?.client {
             let rights = try await client.query(

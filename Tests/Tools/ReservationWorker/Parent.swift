@@ -1,19 +1,19 @@
 import Foundation
 import Synchronization
 
-/// Whoever started this process, at the other end of its standard input.
+/// The parent process, which is at the other end of standard input.
 enum Parent {
     private static let end = Atomic(false)
 
-    /// Whether it wants this process to come to an end by itself.
+    /// Whether the parent has asked this process to finish and exit.
     static var wantsAnEnd: Bool { end.load(ordering: .relaxed) }
 
-    /// Ends this process with its parent, however that ends: the kernel closes the pipe.
+    /// Exits when the parent does. The kernel closes the pipe however the parent ends.
     static func follow() {
         Thread.detachNewThread {
             var byte: UInt8 = 0
             while true {
-                // Not Foundation's file handle, which makes an end of the process when a signal interrupts it.
+                // Foundation's FileHandle would crash the process if a signal interrupted the read.
                 let count = read(STDIN_FILENO, &byte, 1)
                 if count > 0 { end.store(true, ordering: .relaxed) }
                 if count == 0 || count < 0 && errno != EINTR { exit(3) }
@@ -22,7 +22,7 @@ enum Parent {
     }
 }
 
-/// One line, written at once: who reads it may kill this process right after.
+/// Writes one line without buffering, because the reader may kill this process right afterwards.
 func say(_ line: String) {
     try? FileHandle.standardOutput.write(contentsOf: Data((line + "\n").utf8))
 }

@@ -3,10 +3,10 @@ import GRDB
 import Reservations
 import ReservationsSQLite
 
-/// What a process does with a SQLite file.
+/// The subcommands that work on a SQLite file.
 enum SQLiteFile {
     static func open(_ path: String, asNobody: Bool) async {
-        // Root may write anywhere. Whoever is not root is somebody whom the permissions bind already.
+        // Root may write anywhere, so drop its privileges. File permissions already apply to any other user.
         if asNobody, getuid() == 0, setgid(65_534) != 0 || setuid(65_534) != 0 {
             say("cannot become nobody")
             return
@@ -22,7 +22,7 @@ enum SQLiteFile {
         }
     }
 
-    /// Writes, says so, and never commits.
+    /// Writes in a transaction, reports that, and never commits.
     static func hang(_ path: String) async throws {
         let store = try await SQLiteReservationStore.open(path)
         try await store.withDatabase { db in
@@ -34,7 +34,7 @@ enum SQLiteFile {
         }
     }
 
-    /// Buys until it is killed, and says what it was answered.
+    /// Buys until it is killed, and prints each result.
     static func buy(_ path: String, name: String, items: Int) async throws {
         var options = SQLiteReservationStore.Configuration()
         options.busyTimeout = .seconds(60)

@@ -1,7 +1,7 @@
 import Foundation
 
-// A process that works on a store, for tests that need several, and kill them.
-// Whoever is written to may just have been killed.
+// A worker process for tests that run several processes on one store and kill them.
+// Ignore SIGPIPE, because the reader of a pipe may just have been killed.
 signal(SIGPIPE, SIG_IGN)
 let arguments = Array(CommandLine.arguments.dropFirst())
 

@@ -1,7 +1,7 @@
 import RedisLocks
 import Simulator
 
-/// What `scripts/simulate` is told.
+/// The arguments of `scripts/simulate`.
 struct Arguments {
     var firstSeed: UInt64 = 1
     var schedules: UInt64?
@@ -13,7 +13,7 @@ struct Arguments {
     var isMutantTable = false
     var isTraced = false
     var isDigestOnly = false
-    /// The file of the seeds that once failed: everything is checked.
+    /// The file of seeds that once failed. If it is given, all checks run.
     var corpus: String?
     var checksMutants = true
     var commit = ""

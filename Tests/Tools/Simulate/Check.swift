@@ -2,12 +2,13 @@ import Reactor
 import RedisLocks
 import Simulator
 
-/// What `scripts/simulate --check` runs: each line of it is a test.
+/// The checks of `scripts/simulate --check`. Each line that it prints counts as a test.
 struct Check {
     let arguments: Arguments
     let reactor: Reactor
     let session: Session
-    /// The same for the shipped code as for the mutants: otherwise a mistake would be missed that is said to be caught.
+    /// The shipped code and the mutants get the same seeds, so a bug that is caught as a mutant is also caught for
+    /// real.
     private static let seeds: Range<UInt64> = 1..<20_001
     private static let modeSeeds: Range<UInt64> = 1..<5001
     private static let repeatedSeeds: Range<UInt64> = 1..<1001

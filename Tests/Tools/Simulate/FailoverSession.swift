@@ -7,7 +7,7 @@ struct FailoverSession {
     let arguments: Arguments
     let reactor: Reactor
 
-    /// Of each scenario, unless more are asked for; within these, each mutant must be found.
+    /// The default number of schedules for each scenario. Each mutant must be caught within them.
     static let schedules: UInt64 = 100
 
     var seeds: Range<UInt64> {
@@ -15,7 +15,7 @@ struct FailoverSession {
         return arguments.firstSeed..<arguments.firstSeed + count
     }
 
-    /// Returns whether all is well: with a mutant, whether it was caught.
+    /// Returns whether the run passed. With a mutant, it passes if the mutant was caught.
     func run(_ scenarios: [FailoverScenario]) async -> Bool {
         var hasFailed = false
         for scenario in scenarios {

@@ -14,7 +14,7 @@ struct Session {
     let arguments: Arguments
     let reactor: Reactor
 
-    /// The schedules within which each mutant must be found, at most.
+    /// Each mutant must be caught within this many schedules.
     private static let mutantLimit: UInt64 = 50_000
 
     init(_ arguments: Arguments, reactor: Reactor) {
@@ -29,7 +29,7 @@ struct Session {
         return arguments.firstSeed..<arguments.firstSeed + count
     }
 
-    /// Returns whether all is well.
+    /// Returns whether the run passed.
     func run() async -> Bool {
         if arguments.isMutantTable { return await tabulateMutants() }
         if !arguments.scenarios.isEmpty { return await failover.run(arguments.scenarios) }
@@ -58,7 +58,7 @@ struct Session {
         return totals.failureCount == 0
     }
 
-    /// What this process has had of the processor; the machine may have more to do.
+    /// The CPU time of this process, which does not depend on the machine's other load.
     private static var processorSeconds: Double {
         var time = timespec()
         guard clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &time) == 0 else { return 0 }

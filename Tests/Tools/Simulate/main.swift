@@ -8,7 +8,7 @@ import Simulator
     import Glibc
 #endif
 
-/// A small file of ours.
+/// Reads a text file of at most 1 MiB.
 func contents(of path: String) throws(Arguments.Mistake) -> String {
     guard let file = fopen(path, "r") else { throw Arguments.Mistake(sentence: "\(path) cannot be read") }
     defer { fclose(file) }

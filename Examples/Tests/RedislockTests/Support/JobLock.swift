@@ -1,7 +1,7 @@
 import TestSupport
 import Testing
 
-/// The lock "job" on a private server, and commands for it as they are typed.
+/// Runs redislock command lines against the lock "job" on a private server.
 struct JobLock: Sendable {
     let server: RedisTestServer
 
@@ -20,7 +20,7 @@ struct JobLock: Sendable {
             .path(Tool.path), words("run \(options)") + ["-c", script], environment: environment)
     }
 
-    /// Gives `body` the token of a holder, which is ended by TERM afterwards.
+    /// Starts a holder, passes its token to `body`, and then terminates it with SIGTERM.
     func hold(_ options: String, _ body: (String) async throws -> Void) async throws {
         let arguments =
             words("run \(options)") + ["-c", "echo $REDISLOCK_FENCING_TOKEN; exec sleep 600"]
@@ -32,7 +32,9 @@ struct JobLock: Sendable {
     }
 
     func waitForQueue(of count: Int) async throws {
-        try await waitUntil("\(count) wait") { try await ask("status").output.contains(", \(count) waiting") }
+        try await waitUntil("\(count) waiters are queued") {
+            try await ask("status").output.contains(", \(count) waiting")
+        }
     }
 
     private func words(_ line: String) -> [String] {

@@ -9,7 +9,7 @@ enum Manual {
         return try String(contentsOf: root.appendingPathComponent("docs/\(name)"), encoding: .utf8)
     }
 
-    /// The one block of code that has these words.
+    /// Returns the only code block that contains `words`.
     static func recipe(with words: String, in name: String = "redislock.md") throws -> String {
         let blocks = try page(name).components(separatedBy: "```").enumerated().filter { !$0.offset.isMultiple(of: 2) }
         let found = blocks.map(\.element).filter { $0.contains(words) }
@@ -23,7 +23,7 @@ enum Manual {
         try #require(try server.send(rule.split(separator: " ").map(String.init)) == .text("OK"))
     }
 
-    /// Runs lines in a shell. Each `./NAME.sh` prints its name, and `date` takes the present from `NOW` if that is set.
+    /// Runs `lines` in a shell. Each `./NAME.sh` prints its name, and `date` reports `now` if that is not empty.
     static func run(_ lines: String, on url: String, now: String = "") async throws -> Tool.Finished {
         let prelude = """
             set -e

@@ -1,6 +1,6 @@
 import TestSupport
 
-/// Several private servers, and what a command needs to find them.
+/// Several private servers, and the environment that points redislock to them.
 struct Quorum {
     let servers: [RedisTestServer]
 
@@ -25,7 +25,7 @@ struct Quorum {
         try await withNew(Array(repeating: RedisTestServer.Options(), count: count), body)
     }
 
-    /// Starts servers that vote.
+    /// Starts servers and runs `redislock init`, so that they vote at once.
     static func with<Result>(_ count: Int = 3, _ body: (Quorum) async throws -> Result) async throws -> Result {
         try await withNew(count) { quorum in
             let result = try await Tool.run("init", environment: quorum.environment)
@@ -34,7 +34,7 @@ struct Quorum {
         }
     }
 
-    /// What every node that runs answers to a command.
+    /// Sends a command to every running node, and returns the replies.
     func ask(_ words: String...) throws -> [String] {
         try servers.filter { $0.processIdentifier != 0 }.map { try $0.send(words).description }
     }

@@ -9,10 +9,10 @@ import TestSupport
     import SystemPackage
 #endif
 
-/// The built program, run as its users run it.
+/// Runs the built redislock executable as a subprocess.
 enum Tool {
     struct Finished: Sendable {
-        /// As a shell has it: 128 + n for a signal.
+        /// The status as a shell reports it: 128 + n after signal n.
         var status: Int32
         var output: String
         var errors: String
@@ -30,7 +30,7 @@ enum Tool {
 
     typealias Lines = SubprocessOutputSequence.StringSequence<UTF8>.AsyncIterator
 
-    /// Next to the test bundle, where the build puts both.
+    /// The build puts the executable next to the test bundle.
     static let path: FilePath = {
         #if os(Linux)
             var buffer = [CChar](repeating: 0, count: 4096)
@@ -43,12 +43,12 @@ enum Tool {
         return own.removingLastComponent().appending("redislock")
     }()
 
-    /// For a line that a shell runs. By default a request has half a second, which a busy machine may exceed.
+    /// Generous timeouts for a shell command line. A busy machine may exceed the default of half a second per request.
     static let patience = "--ttl 55s --node-timeout 15s --connect-timeout 20s"
-    /// The same for a test that waits for a renewal.
+    /// Generous timeouts with a shorter ttl, for a test that waits for a renewal.
     static let renewing = "--ttl 15s --node-timeout 4s --connect-timeout 20s"
 
-    /// Adds the patient times that fit a test's own. Its own options come later, and win.
+    /// Adds generous timeouts that fit the test's ttl. The test's own options come later, and override them.
     static func patient(_ arguments: [String]) -> [String] {
         guard let command = arguments.first,
             ["run", "status", "break", "init", "leader", "list", "forget", "acquire", "release"].contains(command)
@@ -56,7 +56,7 @@ enum Tool {
             return arguments
         }
         let options = arguments.prefix { $0 != "--" }
-        // Nobody answers at these, however long it may take.
+        // No server listens at these addresses, so longer timeouts would not help.
         if options.contains(where: { $0.hasSuffix("127.0.0.1:1") || $0.hasSuffix("/none") }) { return arguments }
         func duration(of flag: String) -> Duration? {
             zip(options, options.dropFirst()).reversed().first { $0.0 == flag }
@@ -71,14 +71,14 @@ enum Tool {
         return [command] + added + arguments.dropFirst()
     }
 
-    /// Runs it to its end.
+    /// Runs redislock until it exits.
     static func run(
         _ arguments: String..., environment: [String: String] = [:], input: String = ""
     ) async throws -> Finished {
         try await run(.path(path), arguments, environment: environment, input: input)
     }
 
-    /// Runs any program to its end.
+    /// Runs any program until it exits.
     static func run(
         _ program: Executable, _ arguments: [String], environment: [String: String] = [:], input: String = ""
     ) async throws -> Finished {
@@ -91,7 +91,7 @@ enum Tool {
             wasSignalled: !result.terminationStatus.isExit)
     }
 
-    /// Runs it, and `body` beside it, which reads its output line by line.
+    /// Runs redislock concurrently with `body`, which can read its output line by line.
     @discardableResult
     static func run(
         _ arguments: String..., environment: [String: String] = [:],
@@ -120,11 +120,11 @@ enum Tool {
             errors: result.standardError, wasSignalled: !result.terminationStatus.isExit)
     }
 
-    /// What a shell must run to have `line` run in a terminal of its own.
+    /// Returns a shell command that runs `line` in a new terminal.
     ///
-    /// script(1) starts the shell that SHELL names. For a user who may not log in, that is a program that only refuses.
+    /// It sets SHELL because script(1) starts that program, which is `nologin` for a user who may not log in.
     ///
-    /// - Parameter line: begins with `exec`. Else some shells stay, and then it is they that die of Ctrl-C, not redislock.
+    /// - Parameter line: Must begin with `exec`. Otherwise some shells stay, and die of Ctrl-C instead of redislock.
     static func inTerminal(_ line: String) -> String { "SHELL=/bin/sh script -qec '\(line)' /dev/null" }
 
     private static func inherited(_ variables: [String: String]) -> Environment {

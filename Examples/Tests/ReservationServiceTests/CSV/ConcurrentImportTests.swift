@@ -13,7 +13,7 @@ struct ConcurrentImportTests {
         })
     }
 
-    @Test("A new name keeps the limit and the opening time that another import has just set")
+    @Test("Importing a new name keeps the limit and the opening time that a concurrent import has just set")
     func terms() async throws {
         let shop = try await TestShop("item,capacity\nshirt,10")
         try await load(
@@ -23,7 +23,7 @@ struct ConcurrentImportTests {
         #expect(terms.attributes["name"] == "Shirt" && terms.limitPerBuyer == 2 && terms.window.opensAt != nil)
     }
 
-    @Test("A new position keeps the rank that another import has just set")
+    @Test("Importing a new seat position keeps the rank that a concurrent import has just set")
     func layout() async throws {
         let shop = try await TestShop("item,row,seat,position\nhall,A,1,1")
         try await load("item,row,seat,position\nhall,A,1,5", meanwhile: "item,row,seat,rank\nhall,A,1,7", into: shop)
@@ -31,7 +31,7 @@ struct ConcurrentImportTests {
         #expect(location?.position == 5 && location?.rank == 7)
     }
 
-    @Test("The report has the changes, although the store's repeated call found nothing left to change")
+    @Test("The report lists the changes even if the store has already applied them, as after a lost response")
     func report() async throws {
         let shop = try await TestShop("item,capacity\nshirt,10")
         let report = try await StockImport(StockFile(Array("item,capacity\nshirt,12".utf8)), into: shop.store).run(

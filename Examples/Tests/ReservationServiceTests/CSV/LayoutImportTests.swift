@@ -15,7 +15,7 @@ struct LayoutImportTests {
     }
 
     @Test(
-        "Seats get labels and places, and neither the same file nor the export changes them",
+        "Seats get labels and positions, and importing the same file or the export again changes nothing",
         arguments: [
             (hall, ["Stalls/A: Stalls A1@1, Stalls A2@2", "Stalls/B: Stalls B1@1", "Balcony/A: Balcony A1@1"]),
             ("item,row,seat\ng,1,1\ng,1,2\ng,2,01", ["/1: 1-1@1, 1-2@2", "/2: 2-1@1"]),
@@ -40,7 +40,7 @@ struct LayoutImportTests {
     }
 
     @Test(
-        "A layout attaches to the stored labels",
+        "An imported layout is matched to the stored seats, however their labels are written",
         arguments: [
             ["A1", "A2", "B1"], ["a-01", "a-02", "b-01"], ["Row A Seat 1", "Row A Seat 2", "Row B Seat 1"],
             ["Stalls/A/1", "Stalls/A/2", "Stalls/B/1"],
@@ -56,7 +56,7 @@ struct LayoutImportTests {
     }
 
     @Test(
-        "A stored seat is not added under another label",
+        "A seat that may already be stored under another label is refused, with a hint at seat_id",
         arguments: [
             ("item,seat\ng,A1\ng,A2\ng,B1", hall), ("item,seat\ng,1A\ng,2A\ng,1B", hall), ("item,seat\ng,S-A-1", hall),
             (hall, "item,seat\ng,A2"), (hall, "item,seat\ng,Stalls-A-2"), (hall, "item,seat\ng,2"),
@@ -70,7 +70,7 @@ struct LayoutImportTests {
         #expect(causes.contains { $0.contains("may be a stored seat") && $0.contains("seat_id") }, "\(causes)")
     }
 
-    @Test("The column seat_id names a stored seat, and a part of a hall keeps what it does not say")
+    @Test("The column seat_id identifies a stored seat, and a partial file keeps the details that it omits")
     func parts() async throws {
         let shop = try await TestShop("item,seat\ng,x\ng,y")
         try await shop.load("item,section,row,seat,position,rank,seat_id\ng,Stalls,A,1,5,1,x\ng,Stalls,B,1,6,2,y")
@@ -81,7 +81,7 @@ struct LayoutImportTests {
     }
 
     @Test(
-        "Mistakes are named by their row",
+        "A mistake in a layout is reported with its row and column",
         arguments: [
             ("item,row,seat\ng,A,1\ng,B,1\ng,A,01", "row 4, column seat: "),
             ("item,row,seat,rank\ng,A,1,1.5", "row 2, column rank: "),
@@ -93,7 +93,7 @@ struct LayoutImportTests {
         #expect(causes.contains { $0.hasPrefix(cause) }, "\(causes)")
     }
 
-    @Test("A file whose seats differ without their rows keeps its labels, and a part of it stores no first layout")
+    @Test("Seat names that are unique without their rows stay the labels, and a partial file does not create a layout")
     func plainLabels() async throws {
         let shop = try await TestShop("item,seat\ng,A1\ng,A2\ng,A3")
         #expect(try await shop.load("item,row,seat,capacity\ng,A,A1,0").contains { $0.contains("layout: not stored") })
@@ -104,7 +104,7 @@ struct LayoutImportTests {
         #expect(try await rows(serial) == ["Pit/: 101@101, 102@102"])
     }
 
-    @Test("Without seats and rows, these titles mean something else")
+    @Test("The columns Position, Rank and Section are ignored in a file without seats and rows")
     func otherMeanings() async throws {
         let shop = try await TestShop("item,capacity,Position,Rank,Section\nmug,5,-1,top,kitchen")
         #expect(try await shop.service.allBuckets(of: "mug").map(\.capacity) == [5])

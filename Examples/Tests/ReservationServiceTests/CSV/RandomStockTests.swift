@@ -5,7 +5,8 @@ import Testing
 
 @Suite("Random halls and stock")
 struct RandomStockTests {
-    /// Sections with and without names and rows, gaps, and odd numbers only. The last column is somebody else's.
+    /// Generates sections with and without names and rows, and rows with gaps or only odd numbers. The last column is
+    /// one that the import must ignore.
     private func rows(using random: inout SeededGenerator) -> [String] {
         let hasIDs = Bool.random(using: &random)
         var rows: [String] = []
@@ -26,7 +27,9 @@ struct RandomStockTests {
         return rows
     }
 
-    @Test("The order of the rows decides nothing, and the export imports", arguments: UInt64(1)...30)
+    @Test(
+        "The order of a file's rows does not affect the result, and the export can be imported again",
+        arguments: UInt64(1)...30)
     func anyOrder(seed: UInt64) async throws {
         var random = SeededGenerator(seed: seed)
         let rows = rows(using: &random)

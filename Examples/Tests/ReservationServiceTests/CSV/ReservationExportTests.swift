@@ -5,7 +5,7 @@ import Testing
 @Suite("Reservations as CSV")
 struct ReservationExportTests {
     @Test(
-        "What a spreadsheet would run or convert gets an apostrophe",
+        "Text that a spreadsheet would evaluate or convert is prefixed with an apostrophe",
         arguments: [
             "=1+1", "+82", "-A1", "@SUM(A1)", " =1", "＝1", "'quoted", "007", "20310304123456789", "1E5", "1-2", "1/2",
             "12:30", "1 A", "5%", "MAR1", "1-Dec", "TRUE", "3월 4일", "(5)",
@@ -15,17 +15,18 @@ struct ReservationExportTests {
     }
 
     @Test(
-        "Other text is left alone", arguments: ["", "1A", "E5", "12", "Row 10", "pay-1", "김하나", "may", "a@b.example"])
+        "Text that a spreadsheet would not change is exported as it is",
+        arguments: ["", "1A", "E5", "12", "Row 10", "pay-1", "김하나", "may", "a@b.example"])
     func plain(text: String) {
         #expect(SpreadsheetText.protecting(text) == text)
     }
 
-    @Test("No formula begins where another separator would begin a cell")
+    @Test("A formula is also escaped after a character that a spreadsheet might treat as a separator")
     func otherSeparator() {
         #expect(SpreadsheetText.protecting("a;=1\n\"@b") == "a;'=1\n\"'@b")
     }
 
-    @Test("It comes in pages, with one header and a row for each line", arguments: [false, true])
+    @Test("The export is written in pages, with one header and a row for each line", arguments: [false, true])
     func pages(isVerbatim: Bool) async throws {
         let service = try ReservationService(store: InMemoryReservationStore())
         let seats = ["1E5", "A", "B", "C"].map { Bucket.seat("봄, \"밤\"", $0) }
@@ -45,7 +46,7 @@ struct ReservationExportTests {
     }
 
     @Test(
-        "Replaced rows are changed, and the returned quantities add up to what came back",
+        "Replaced reservations are exported as changed, and the returned quantities add up to the units returned",
         arguments: [nil, Reservation.State.returned])
     func outcomes(state: Reservation.State?) async throws {
         let service = try await TestShop("item,capacity\na,20\nb,20").service

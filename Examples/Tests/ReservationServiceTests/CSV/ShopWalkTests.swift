@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Import and export in a shell")
 struct ShopWalkTests {
-    /// Runs it in an empty folder, without the servers and proxies that happen to be exported. Answers all it has written.
+    /// Runs the script in an empty folder, ignoring servers and proxies in the environment. Returns its output.
     private func shell(_ script: String, store: String = "") async throws -> String {
         try await withTemporaryDirectory { folder in
             let prelude = """
@@ -19,7 +19,7 @@ struct ShopWalkTests {
         }
     }
 
-    @Test("The manual's commands lead from a file to a paid order that the backend has heard of")
+    @Test("The manual's commands lead from a stock file to a paid order that appears in the backend's feed")
     func walkThrough() async throws {
         let root = (0..<5).reduce(URL(fileURLWithPath: #filePath)) { url, _ in url.deletingLastPathComponent() }
         let page = try String(contentsOf: root.appendingPathComponent("docs/shop.md"), encoding: .utf8)
@@ -28,7 +28,7 @@ struct ShopWalkTests {
         }
         let parts = blocks("sh\n").joined().components(separatedBy: " &\n")
         try #require(parts.count == 2)
-        // On a free port, which "Listening on URL" tells.
+        // The service takes a free port, and prints it in "Listening on URL".
         let output = try await shell(
             """
             set -e; mkfifo ready; trap 'test $? = 0 || kill $!; wait' EXIT
@@ -43,7 +43,7 @@ struct ShopWalkTests {
     }
 
     @Test(
-        "Another shop's count is imported once, the stock is exported, and a buyer is erased",
+        "The commands import a count with foreign column titles only once, export the stock, and erase a buyer",
         arguments: StoreKind.allCases)
     func maintenance(kind: StoreKind) async throws {
         let output = try await shell(
@@ -83,7 +83,7 @@ struct ShopWalkTests {
             ])
     }
 
-    @Test("Neither a dry run nor a refused file nor an export makes a store", arguments: StoreKind.allCases)
+    @Test("A dry run, a refused import and an export do not create a store", arguments: StoreKind.allCases)
     func noStore(kind: StoreKind) async throws {
         let output = try await shell(
             """

@@ -27,7 +27,7 @@ struct SpellingTests {
     }
 
     @Test(
-        "Another spelling of a stored id is refused, naming both, until the option says that it is meant",
+        "Another spelling of a stored id is refused with both spellings named, unless similar ids are allowed",
         arguments: conversions)
     func converted(original: String, saved: String) async throws {
         for (stored, new) in [(original, saved), (saved, original)] {
@@ -46,7 +46,7 @@ struct SpellingTests {
     }
 
     @Test(
-        "Ids that only look alike to a careless rule are added",
+        "An id that only superficially resembles a stored id is added",
         arguments: [
             ("1-2", "2-1"), ("1.05", "1.5"), ("10", "100"), ("1A", "1P"), ("2031-03-04", "2031-04-03"),
             ("jan-5", "May 1"), ("가1", "나1"),
@@ -60,13 +60,13 @@ struct SpellingTests {
         }
     }
 
-    @Test("The formula that keeps zeros is no new seat")
+    @Test("A seat written as a formula that keeps leading zeros is refused as another spelling of the stored seat")
     func formula() async throws {
         let causes = try await TestShop("item,seat\ncoach,01").causes(#"item,seat\#ncoach,"=""01""""#)
         #expect(causes[0].contains(#"another spelling of "01" in the store"#))
     }
 
-    @Test("A file that lists both spellings shows that they were not converted")
+    @Test("Ids that resemble stored ones are accepted if the file shows that no spreadsheet has converted them")
     func bothListed() async throws {
         let shop = try await TestShop("item,seat,capacity\nhall,1.1,\ndress-0,,5")
         #expect(
@@ -75,7 +75,7 @@ struct SpellingTests {
     }
 
     @Test(
-        "The exported stock is read back without a change, and makes the same shop in an empty store",
+        "Importing the exported stock changes nothing, and recreates the shop in an empty store",
         arguments: [false, true])
     func roundTrip(isVerbatim: Bool) async throws {
         let shop = try await TestShop(
@@ -94,7 +94,7 @@ struct SpellingTests {
         let copy = try await TestShop(text)
         #expect(try await copy.service.inventory.items() == shop.service.inventory.items())
         #expect(try await copy.exportedStock(isVerbatim: isVerbatim) == text)
-        // A program can stock what a file could not.
+        // The API can stock labels that an import would refuse.
         for seat in ["1", "n/a", "2-Jan", "a\u{A0}b", "e\u{301}"] + (isVerbatim ? [] : ["'01"]) {
             try await shop.service.restock(.seat("coach", seat), by: 1, actor: "test", key: "k")
         }

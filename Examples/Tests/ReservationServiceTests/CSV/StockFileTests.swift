@@ -36,7 +36,7 @@ struct StockFileTests {
         #expect(try read(text).levels == Self.levels)
     }
 
-    @Test("UTF-16 is read with and without a mark", arguments: ["", "\u{FEFF}"], [true, false])
+    @Test("UTF-16 is read with and without a byte order mark", arguments: ["", "\u{FEFF}"], [true, false])
     func utf16(mark: String, isBigEndian: Bool) async throws {
         let data = try #require((mark + Self.clean).data(using: isBigEndian ? .utf16BigEndian : .utf16LittleEndian))
         #expect(try StockFile(Array(data)).levels == Self.levels)
@@ -49,7 +49,7 @@ struct StockFileTests {
         let korean = try StockFile(file([0xB0, 0xF8, 0xBF, 0xAC]))
         #expect(korean.levels[0].bucket.item == "공연")
         #expect(korean.notes == ["The file was read as CP949. If \"공연\" looks wrong, pass --encoding."])
-        // Valid CP949, too.
+        // These bytes are also valid CP949.
         #expect(try StockFile(file([0x47, 0x72, 0xF6, 0xDF, 0x65])).levels[0].bucket.item == "Größe")
         let russian = file([0xC7, 0xE0, 0xEB, 0xFB])
         #expect(try await causes(russian)[0].hasPrefix("row 2: the text is not UTF-8"))
@@ -57,14 +57,14 @@ struct StockFileTests {
     }
 
     @Test(
-        "A thousand has many spellings",
+        "Numbers are read with any common thousands separator, decimal mark or notation",
         arguments: ["1,000", "1.000", "1 000", "1\u{202F}000", "1'000", "1000.0", "1.000,00", "1.00E+03", "１０００"])
     func numbers(cell: String) throws {
         #expect(try read("item\tcapacity\na\t\(cell)\nb\t5").levels.map(\.capacity) == [1_000, 5])
     }
 
     @Test(
-        "A cell or the option says whether three digits are decimals, and a note says how they were read",
+        "Other cells or --decimal-mark decide whether three digits are decimals, and a note reports a guess",
         arguments: [
             (",", "2.000 12.000 0.000", nil, [2, 12, 0]), (";", "2.000 0.000", nil, [2, 0]),
             (";", "2,000 1200,000", nil, [2, 1_200]), (",", "2.000 5.00", nil, [2, 5]),
@@ -88,7 +88,7 @@ struct StockFileTests {
     }
 
     @Test(
-        "A date has many spellings",
+        "Dates are read in all common formats",
         arguments: [
             "2031. 4. 25.", "2031년 4월 25일 (금)", "25/04/2031", "4/25/2031", "25.04.2031", "25-Apr-2031", "20310425",
             "Friday, April 25th, 2031", "2031-04-25 00:00:00", "4/25/2031 12:00 AM",
@@ -97,7 +97,7 @@ struct StockFileTests {
         #expect(try read("item;night;capacity\nroom;\(cell);1").levels[0].bucket.night == "2031-04-25")
     }
 
-    @Test("Another row or the option says whether the day comes first, but not rows that disagree")
+    @Test("Another row or the date order option decides whether the day comes first, and conflicting rows are refused")
     func dateOrder() async throws {
         let text = "item,night,capacity\nroom,03/04/2031,1\n"
         #expect(try read(text, order: .mdy).levels[0].bucket.night == "2031-03-04")
@@ -152,14 +152,14 @@ struct StockFileTests {
         ("item,night,capacity\na,47911,1", "row 2, column night: \"47911\" looks like a spreadsheet's serial"),
     ]
 
-    @Test("A mistake is refused with its place and cause", arguments: mistakes)
+    @Test("A mistake in a stock file is refused with its row, column and cause", arguments: mistakes)
     func mistake(text: String, cause: String) async throws {
         let lines = try await causes(text.utf8)
         #expect(lines.count == 1 && lines[0].hasPrefix(cause), "\(lines)")
     }
 
     @Test(
-        "Whatever is valid CSV is read",
+        "Valid CSV is read correctly, including quoted line breaks and unusual Unicode characters",
         arguments: [
             ("\"\u{301}a\"", "\u{301}a"), ("\u{301}a", "\u{301}a"), ("\"\u{1F3FD}\"", "\u{1F3FD}"),
             ("a\u{2028}b", "a b"),
@@ -172,7 +172,7 @@ struct StockFileTests {
         #expect(file.rows.map(\.number) == [3, 4] && file.levels.map(\.capacity) == [5, 6])
     }
 
-    @Test("Mistakes are told together, by the rows of the spreadsheet, up to fifty")
+    @Test("Up to fifty mistakes are reported together, with the row numbers that a spreadsheet shows")
     func several() async throws {
         let text = "Stock\n\nitem,name,capacity,strategy\na,\"two\nlines\",x,fast\n\n"
         let lines = try await causes((text + String(repeating: ",,1\n", count: 60)).utf8)

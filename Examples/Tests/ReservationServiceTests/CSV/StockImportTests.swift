@@ -53,7 +53,8 @@ struct StockImportTests {
         #expect(report.contains { $0.hasPrefix("  keeps its name, limit") }, "\(report)")
     }
 
-    @Test("The header, quotes, cells, spellings, sales and holds are refused at once")
+    @Test(
+        "One refusal lists all mistakes in the header, quotes, cells and spellings, and conflicts with sales and holds")
     func allCauses() async throws {
         try await shop.load("item,capacity\ncap,5\nhat,5\nbag,5")
         try await shop.buy(3, of: "shirt")
@@ -63,7 +64,7 @@ struct StockImportTests {
         #expect(causes.map { String($0.prefix(5)) } == [1, 2, 3, 3, 4, 5, 6, 7, 8].map { "row \($0)" }, "\(causes)")
     }
 
-    @Test("The demonstration's seats do not become seats of an import with its id")
+    @Test("Importing an item with the demonstration's id sets the demonstration's unlisted seats to capacity 0")
     func overDemo() async throws {
         try await service.inventory.set(
             ["A1", "A2", "Own"].map { StockLevel(.seat("concert", $0), capacity: 1) }, actor: "test")
@@ -71,7 +72,7 @@ struct StockImportTests {
         #expect(try await service.allBuckets(of: "concert").map(\.capacity) == [1, 0, 1])
     }
 
-    @Test("Another kind or spelling than the store's is refused")
+    @Test("An item or seat whose kind or spelling differs from the stored one is refused")
     func conflicts() async throws {
         let causes = try await shop.causes("item,seat\ngala,1a\nshirt,1")
         #expect(

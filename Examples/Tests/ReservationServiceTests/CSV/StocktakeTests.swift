@@ -2,14 +2,14 @@ import ReservationServiceKit
 import Reservations
 import Testing
 
-@Suite("Counts, and the files of other shops")
+@Suite("Importing stock counts, and files from other shop systems")
 struct StocktakeTests {
     private static let wooCommerce = """
         ID,Type,SKU,Name,Published,Date sale price starts,In stock?,Stock,Low stock amount,Download limit,Download expiry days
         44,simple,woo-cap,Cap,1,,1,12,2,,
         """
 
-    @Test("A count leaves the shelf for sale, and is applied once however the file is saved")
+    @Test("A count sets the units on hand, and is applied only once even if the file is saved in another format")
     func once() async throws {
         let shop = try await TestShop("item,capacity\nshirt,10\ncap,1")
         try await shop.buy(3, of: "shirt")
@@ -31,7 +31,7 @@ struct StocktakeTests {
         #expect(try await shop.service.allBuckets(of: "shirt").map(\.available) == [5])
     }
 
-    @Test("A repetition below the present stock is refused as a whole, until it is confirmed")
+    @Test("A repeated count that is below the current stock refuses the whole file, unless --count-again is given")
     func repeatedBelowStock() async throws {
         let night = { (caps: Int) in "item,on_hand,name\nmug,3,Mug \(caps)\ncap,\(caps)," }
         let shop = try await TestShop(night(0))
@@ -43,7 +43,7 @@ struct StocktakeTests {
         #expect(try await shop.service.allBuckets(of: "cap").map(\.available) == [0])
     }
 
-    @Test("A count below what is held is refused")
+    @Test("A count below the held units is refused")
     func heldSince() async throws {
         let shop = try await TestShop("item,on_hand\nshirt,1")
         try await shop.load("item,capacity\nshirt,9")
@@ -54,7 +54,7 @@ struct StocktakeTests {
                 "row 2, column on_hand: the count is below the 5 held"))
     }
 
-    @Test("A capacity's report shows what it leaves for sale")
+    @Test("The report of a changed capacity shows how many units remain available")
     func capacity() async throws {
         let shop = try await TestShop("item,capacity\nshirt,10")
         try await shop.buy(3, of: "shirt")
@@ -62,7 +62,7 @@ struct StocktakeTests {
     }
 
     @Test(
-        "A refusal names the titles and the options, and these work",
+        "A file with foreign column titles is refused with suggested --column options, and those options work",
         arguments: [
             ("sku,qty\nwoo-cap,12", "sku", "qty"), (wooCommerce, "SKU", "Stock"), ("상품코드;재고\nwoo-cap;12", "상품코드", "재고"),
             (
@@ -81,7 +81,7 @@ struct StocktakeTests {
     }
 
     @Test(
-        "Mapping some columns does not let others that matter be ignored",
+        "After some columns are mapped, an unmapped column that affects the sale is still refused",
         arguments: [
             ("sku,seat,qty\ng,1A,0", "capacity=qty"), ("sku,capacity,Max tickets\ng,5,2", "limit=Max tickets"),
             (
@@ -95,7 +95,9 @@ struct StocktakeTests {
         #expect(causes.count == 1 && causes[0].contains(option), "\(causes)")
     }
 
-    @Test("A flag is never advised as a number, a wrong title is named, and an empty one ignores a column")
+    @Test(
+        "Column advice never suggests a yes/no column as a count, names a wrong title, and an empty title ignores a column"
+    )
     func advice() async throws {
         let shop = try await TestShop()
         #expect(try await shop.causes("item,In stock?\ncap,1")[0].contains("--column on_hand=TITLE if"))
@@ -113,7 +115,7 @@ struct StocktakeTests {
         #expect(try await shop.service.inventory.items().map(\.terms.limitPerBuyer) == [nil])
     }
 
-    @Test("A refused repetition also shows the counts that would rise")
+    @Test("The refusal of a repeated count also lists the items whose stock would increase")
     func risingCounts() async throws {
         let text = "item,on_hand\n" + (1...60).map { "cap\($0),1\n" }.joined() + "mug,5"
         let shop = try await TestShop(text)

@@ -12,7 +12,7 @@ struct WindowImportTests {
     }
 
     @Test(
-        "A time is read as people write it, and comes back from the export",
+        "Times are read in all common formats, and survive a round trip through the export",
         arguments: [
             ("2031-03-04 10:00", "03-04T09:00"), ("2031-07-04T10:00:00", "07-04T08:00"),
             ("2031-03-04T10:00:00.000Z", "03-04T10:00"),
@@ -35,7 +35,7 @@ struct WindowImportTests {
     }
 
     @Test(
-        "A time that may mean two instants, or none, is refused",
+        "An ambiguous, nonexistent or invalid time is refused",
         arguments: [
             ("2031-10-26 02:30,", "occurs twice in Europe/Berlin, because the clocks go back: add +02:00 or +01:00"),
             ("2031-03-30 02:30,", "does not exist"), (",2031-03-04", "the end of that day"),
@@ -50,7 +50,7 @@ struct WindowImportTests {
         #expect(causes.count == 1 && causes[0].hasPrefix("row 2, column ") && causes[0].contains(cause), "\(causes)")
     }
 
-    @Test("A time without a zone needs one, and an abbreviation is none")
+    @Test("A time without an offset needs --time-zone, which does not accept abbreviations such as EST")
     func zones() async throws {
         #expect(try await shop(in: nil).causes("item,capacity,opens\na,1,2031-03-04 10:00")[0].contains("--time-zone"))
         #expect(

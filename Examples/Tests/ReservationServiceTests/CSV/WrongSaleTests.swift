@@ -22,13 +22,13 @@ struct WrongSaleTests {
         let causes = try await shop.causes(file)
         #expect(causes.count == 1 && causes[0].contains("--column \(column)= to ignore"), "\(causes)")
         try await shop.load(file, columns: [column: title])
-        // The store now does what the cells ask for.
+        // The store already has the values in these cells, so the column is no longer refused.
         try await shop.load(file)
         try await TestShop().load(file, columns: [column: ""])
     }
 
     @Test(
-        "A column that means something else is ignored",
+        "A column with a similar title but another meaning is ignored",
         arguments: [
             ("open", "yes"), ("closed", "0"), ("Opening", "19:30"), ("Start", "2031-03-04 19:30"), ("On sale", "TRUE"),
             ("Doors open", "2031-03-04 19:00"), ("releaseDate", "2031-03-04"), ("maxWeight", "2"), ("postion", "2"),
@@ -62,7 +62,7 @@ struct WrongSaleTests {
     }
 
     @Test(
-        "Odd and even numbers that are kept apart need positions",
+        "A row that lists its odd and even seats separately is refused without the column position",
         arguments: [
             [[11, 9, 7, 5, 3, 1, 2, 4, 6]], [[5, 3, 1, 2, 4, 6]], [[1, 3, 2, 4]], [[5, 3, 1, 101, 102, 103, 2, 4, 6]],
             [[7, 5, 3, 1, 2, 4, 6], [1, 2, 4, 5, 3]],
@@ -76,7 +76,7 @@ struct WrongSaleTests {
     }
 
     @Test(
-        "Other files of these kinds are refused, too",
+        "Files with unclear seat order, conflicting values, unmapped columns or merged cells are refused",
         arguments: [
             ("item,seat\ng,A3\ng,A1\ng,A2\ng,A4", "odd and even"),
             ("item,row,seat,row_order\ng,A,1,9\ng,A,2,0", "different values"),
@@ -99,14 +99,14 @@ struct WrongSaleTests {
     }
 
     @Test(
-        "Ordinary numbers need none",
+        "Ordinarily numbered seats need no positions",
         arguments: [[1, 2, 3, 4], [4, 3, 2, 1], [1, 2, 4], [1, 10, 11, 12, 2, 3], [11, 12, 14, 15], [1, 3]])
     func consecutive(numbers: [Int]) async throws {
         #expect(try await TestShop().load(hall([numbers])).last?.hasPrefix("Imported") == true)
     }
 
     @Test(
-        "Merged cells are refused with their cause",
+        "Empty cells that look like merged cells are refused, with their row and column",
         arguments: [
             ("g,Stalls,A,1\ng,,A,2\ng,Circle,B,1\ng,,B,2", "row 3, column section"),
             ("g,Stalls,A,1\ng,Stalls,,2\ng,Stalls,B,3\ng,Stalls,,4", "row 3, column row"),
@@ -121,7 +121,7 @@ struct WrongSaleTests {
         for target in [shop, try await TestShop()] { try await target.load(shop.exportedStock()) }
     }
 
-    @Test("Sorting an export changes nothing, and another order of the rows is reported")
+    @Test("Importing a sorted export changes nothing, and a changed order of seat rows is reported")
     func sorted() async throws {
         let shop = try await TestShop("item,section,row,seat\ng,Stalls,A,1\ng,Stalls,A,2\ng,Balcony,A,1")
         let lines = try await shop.exportedStock().split(whereSeparator: \.isNewline)
@@ -135,7 +135,7 @@ struct WrongSaleTests {
             ])
     }
 
-    @Test("Rows without an item or a count are skipped and listed on request, and a negative count means none")
+    @Test("--skip-untracked skips and lists rows without an item or a count, and reads a negative count as 0")
     func untracked() async throws {
         let shop = try await TestShop("item,on_hand\ncap,4")
         let text = "item,on_hand,x\nmug,5\n,,parent\nhat,not stocked\npen,\ncap,-2\nbag,'-1"
@@ -156,7 +156,7 @@ struct WrongSaleTests {
     }
 
     @Test(
-        "One list of seats serves several performances",
+        "With --item, one list of seats can be imported for several performances",
         arguments: ["section,row,seat\nStalls,A,1\nStalls,A,2", "seat\nA1\nA2"])
     func namedItem(plan: String) async throws {
         let shop = try await TestShop()
@@ -169,7 +169,9 @@ struct WrongSaleTests {
         #expect(try await shop.load("item,seat\ng,A1", columns: [.item: ""], item: "sunday").first == "sunday (new)")
     }
 
-    @Test("Numbers that only skip get a warning", arguments: [[1, 2, 3, 4, 5, 6, 7, 8, 10, 12], [105, 103, 101]])
+    @Test(
+        "Seat numbers that advance in steps of two get a warning, not a refusal",
+        arguments: [[1, 2, 3, 4, 5, 6, 7, 8, 10, 12], [105, 103, 101]])
     func skippedNumbers(numbers: [Int]) async throws {
         for file in [hall([numbers]), "item,seat\n" + numbers.map { "g,Room \($0)\n" }.joined()] {
             #expect(try await TestShop().load(file).contains { $0.contains("warning") && $0.contains("position") })
@@ -178,7 +180,7 @@ struct WrongSaleTests {
     }
 
     @Test(
-        "A row of totals is no seat",
+        "A row of totals is refused instead of being imported as a seat",
         arguments: [
             "Total,,3", "Total Stalls,,3", "Total,1,3", "Stalls total,,3", "Stalls,Subtotal:,3", ",,Total seats",
         ])
@@ -189,7 +191,7 @@ struct WrongSaleTests {
     }
 
     @Test(
-        "A list of seats is refused only if it shows a seat that is not free",
+        "A seat list with a status column is refused only if it marks a seat as taken that the store has free",
         arguments: [
             ("status", "Available", "Sold"), ("available", "1", "0"), ("isAvailable", "TRUE", "FALSE"),
             ("qty", "1", "0"),

@@ -1,10 +1,10 @@
 import Foundation
 
-/// The part of JSON Schema 2020-12 that the OpenAPI document uses. What it does not know it reports, and does not pass over.
+/// Validates the subset of JSON Schema 2020-12 that the OpenAPI document uses. It reports unknown keywords.
 struct Schema {
     let document: [String: Any]
 
-    /// What is wrong with a value, one sentence each.
+    /// Returns one message for each way in which `value` violates `schema`.
     func flaws(of value: Any, by schema: [String: Any], at path: String = "") -> [String] {
         if let reference = schema["$ref"] as? String {
             guard let target = resolve(reference) else { return ["\(path): \(reference) does not exist"] }

@@ -15,7 +15,7 @@ extension TestService {
             headers: user.map { [("On-Behalf-Of", $0)] } ?? [])
     }
 
-    /// A body with so many of the demonstration's posters.
+    /// A request body for `quantity` of the demonstration's posters.
     static func posters(_ quantity: Int) -> String { #"{"lines":[{"item":"poster","quantity":\#(quantity)}]}"# }
 }
 
@@ -25,7 +25,7 @@ extension TestService.Answer {
         (json[list] as? [[String: Any]] ?? []).compactMap { $0[member] as? String }
     }
 
-    /// The address of the reservation that this is.
+    /// The URL path of the reservation in this response.
     func path(under start: String = "/v1") throws -> String {
         let id = try #require(id, "\(text)")
         return "\(start)/reservations/\(id)"

@@ -15,7 +15,7 @@ import Testing
     import SystemPackage
 #endif
 
-/// The stores that every promise is tested with.
+/// The stores that the service's tests run against.
 enum StoreKind: String, CaseIterable, Sendable, CustomTestStringConvertible {
     case sqlite, postgreSQL
 
@@ -30,14 +30,14 @@ struct TestService: Sendable {
     let http: WebClient
     var shop: Shop { running.shop }
 
-    /// Metrics are the process's: all services of a test run share them.
+    /// Metrics are global to the process, so all services of a test run share them.
     static let registry: PrometheusRegistry = {
         let registry = PrometheusRegistry()
         MetricsSystem.bootstrap(registry)
         return registry
     }()
 
-    /// Runs a service on a free port, with servers and a store of its own, for as long as `body` takes.
+    /// Runs `body` against a service on a free port, with its own servers and store.
     static func with(
         _ kind: StoreKind = .sqlite, store: String? = nil, nodes: [String] = [],
         logger: Logger = Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() }),
@@ -61,7 +61,7 @@ struct TestService: Sendable {
         settings.backendToken = backendToken
         settings.limits.requestsPerSecond = 10_000
         settings.limits.burst = 10_000
-        // The most that the service's leases of 5 s allow.
+        // This is the longest timeout that the service's leases of 5 s allow.
         settings.nodes.nodeTimeout = .milliseconds(1_600)
         settings.nodes.connectTimeout = .seconds(20)
         settings.limits.requestTime = .seconds(120)
@@ -85,9 +85,9 @@ struct TestService: Sendable {
         return cluster.url(user: "postgres", database: name)
     }
 
-    // MARK: Asking
+    // MARK: Requests
 
-    /// Guarded by never being changed: what was parsed is only read.
+    /// Guarded by immutability: the parsed JSON is only read.
     struct Answer: @unchecked Sendable {
         let head: WebClient.Head
         let bytes: Data
@@ -115,7 +115,7 @@ struct TestService: Sendable {
         return Answer(head: head, bytes: bytes, json: json ?? [:])
     }
 
-    /// What a listener hears, piece by piece.
+    /// Opens an event stream, and returns its text in chunks.
     func events(
         _ path: String, as buyer: Buyer? = nil, headers: [(String, String)] = []
     ) throws -> some AsyncSequence<String, any Error> {
@@ -134,7 +134,7 @@ struct TestService: Sendable {
             case .head(let head):
                 try #require(head.status == 200 && head["Content-Type"] == "text/event-stream")
                 return nil
-            // A piece may end within a character; what is looked for is ASCII.
+            // A chunk may end inside a character, which is harmless because tests look only for ASCII.
             case .body(let data): return String(decoding: data, as: UTF8.self)
             }
         }
@@ -160,7 +160,7 @@ struct TestService: Sendable {
         try await hold("{\"item\":\"concert\",\"seat\":\"\(label)\"}", as: buyer, ttl: ttl, key: key)
     }
 
-    /// That the store is too busy, or the same request still under way, is no verdict: the same request again.
+    /// Repeats the request while the store is too busy or the same request is still in progress.
     func verdict(onSeat label: String, as buyer: Buyer, key: String) async throws -> Answer {
         while true {
             let answer = try await seat(label, as: buyer, key: key)
@@ -169,17 +169,17 @@ struct TestService: Sendable {
     }
 }
 
-/// Somebody with an identity.
+/// A buyer with a new identity.
 struct Buyer: Sendable {
     let token = Caller.makeSecret()
 }
 
 /// The built program.
 enum Program {
-    /// For `serve`: the most that its leases of 5 s allow.
+    /// Timeouts for `serve`. The node timeout is the longest that its leases of 5 s allow.
     static let patience = ["--node-timeout", "1600ms", "--connect-timeout", "20s"]
 
-    /// Next to the test bundle, where the build puts both.
+    /// The build puts the executable next to the test bundle.
     static let path: String = {
         #if os(Linux)
             let own = (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? ""

@@ -2,18 +2,19 @@ import Metrics
 import RedisLocks
 import TestSupport
 
-// Tests/Compatibility/mixed-fleet builds this file in each release, too. 0.1.0 has no HistoryChecking, and only the plain lock.
+// Tests/Compatibility/mixed-fleet also builds this file against each release. 0.1.0 has no HistoryChecking, and only
+// the plain lock.
 #if canImport(HistoryChecking)
     import HistoryChecking
 #else
     import RedisLocksTesting
 #endif
 
-/// One process of a mixed fleet: its tasks increment a counter under the lock until the file `--stop` is there.
+/// One process of a mixed fleet. Its tasks increment a counter under the lock until the file `--stop` exists.
 ///
-/// The store checks no token, so an update gets lost if exclusion fails. `--stats` gets a line `wrote TOKEN` for each
-/// increment, and `handed-off COUNT` whenever that has grown. A reader writes `read TOKEN` and `holders COUNT` instead,
-/// and a job adds `ran OCCURRENCE`.
+/// The store checks no tokens, so an update is lost if exclusion fails. The file `--stats` gets a line `wrote TOKEN`
+/// for each increment, and `handed-off COUNT` whenever that count has grown. A reader writes `read TOKEN` and `holders
+/// COUNT` instead, and a job adds `ran OCCURRENCE`.
 struct Contending {
     private let mode: String
     private let client: Client
@@ -57,12 +58,12 @@ struct Contending {
                 try await takeTurn(locks, after: holds)
                 holds += 1
             } catch let error as LockError where error.code != .misconfigured {
-                // As may happen while a node restarts. The history has it.
+                // This may happen while a node restarts. The history has recorded the error.
             }
             let count = metrics.value("redis_locks_hand_offs_total")
             if count > handedOff { stats.append("handed-off \(count)") }
             handedOff = count
-            // Between processes the lock is not fair: without this, one could keep it to itself.
+            // The plain lock is not fair between processes, so without this pause one process could monopolize it.
             try await Task.sleep(for: .milliseconds(Int.random(in: 0...10)))  // sleep: work outside the lock
         }
     }

@@ -1,14 +1,14 @@
 import TestSupport
 
-/// The lock servers of a mixed fleet, and the fault that they suffer halfway.
+/// The lock servers of a mixed fleet, and the fault that is injected halfway through the run.
 struct FleetServers {
     enum Kind: CustomStringConvertible {
-        /// Under the restart guard they begin in quarantine, and one of them is restarted.
+        /// Under the restart guard, the nodes start in quarantine, and one of them is restarted.
         case nodes(Int, isGuarded: Bool)
         /// Under the failover guard. The master is killed.
         case failover
-        /// Under the failover guard, with a pause of an hour. One version records that the term needs none, and the other is
-        /// granted nothing unless it reads that record.
+        /// Under the failover guard, with a pause of an hour. One version records that the term needs no pause, and the
+        /// other gets no lock unless it can read that record.
         case newTerm(isRecordedByRelease: Bool)
 
         var description: String {
@@ -20,11 +20,11 @@ struct FleetServers {
         }
     }
 
-    /// What every worker is told.
+    /// The arguments that every worker gets.
     let arguments: [String]
     let fault: (() async throws -> Void)?
 
-    /// Sizes the quarantines and pauses that are waited for.
+    /// Determines the length of the quarantines and pauses that the run waits for.
     private static let shortTTL = Duration.seconds(4)
 
     static func with<Result>(_ kind: Kind, _ body: (FleetServers) async throws -> Result) async throws -> Result {
@@ -39,7 +39,7 @@ struct FleetServers {
                 return try await body(FleetServers(arguments: arguments) { try await restartNode(of: quorum) })
             }
         case .failover:
-            // One Sentinel wins each election.
+            // A single Sentinel wins every election.
             try await RedisTestGroup.with(.init(sentinels: 1)) { group in
                 let arguments = arguments([group.url], ttl: shortTTL)
                 return try await body(FleetServers(arguments: arguments) { try await killMaster(of: group) })
@@ -56,11 +56,11 @@ struct FleetServers {
         return urls.flatMap { ["--node", $0] } + times.flatMap { ["--\($0)", "\($1.milliseconds)"] }
     }
 
-    /// Both versions must keep to its quarantine, whichever of them notices the restart.
+    /// Both versions must respect the node's quarantine, whichever of them notices the restart.
     private static func restartNode(of quorum: RedisTestQuorum) async throws {
         let start = ContinuousClock.now
         try await quorum.restartEmpty([0])
-        // A node keeps tokens from its first vote on.
+        // A node has a token key only after its first vote.
         try await waitUntil("the restarted node votes") {
             try quorum.servers[0].command("EXISTS", "{redis-locks:tokens}:fence", "{redis-locks:lanes}:fence") != "0"
         }

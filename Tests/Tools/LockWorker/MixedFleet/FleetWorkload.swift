@@ -14,9 +14,9 @@ enum FleetWorkload: String, CaseIterable {
 
     /// One process.
     struct Role {
-        /// As `lock-worker contend --mode` takes it.
+        /// The value for `lock-worker contend --mode`.
         var mode = "plain"
-        /// All have "b"; sets differ in their other names.
+        /// Every role locks "b". Sets differ in their other names.
         var names = ["b"]
     }
 
@@ -25,12 +25,12 @@ enum FleetWorkload: String, CaseIterable {
 
     var tasks: Int { self == .handOff ? 4 : 1 }
 
-    /// How often the lock must go from one version to the other: before a fault, and again after it.
+    /// How often the lock must pass from one version to the other, both before and after a fault.
     var changes: Int { [.modes, .prefixed].contains(self) ? 40 * NamedMode.allCases.count : 40 }
 
     func roles(isReleased: Bool) -> [Role] {
         switch self {
-        // With one ticket at a time all holders conflict, and the queue empties for those who cannot join it.
+        // With one ticket at a time, all holders conflict, and the queue empties so that plain locks get a turn.
         case .modes where !isReleased: [Role(mode: "in-turn")]
         case .oneName, .handOff, .modes: [Role(), Role()]
         case .sets where isReleased: [Role(names: ["a", "b"]), Role()]

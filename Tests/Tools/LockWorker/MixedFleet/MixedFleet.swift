@@ -1,17 +1,17 @@
 import HistoryChecking
 import TestSupport
 
-/// Processes of a release and of this build contend for the same names; then what they did is checked.
+/// Runs processes of a release and of this build that contend for the same names, and checks their history.
 struct MixedFleet {
     /// The release's `lock-worker`.
     let released: String
     let kind: FleetServers.Kind
     let workload: FleetWorkload
 
-    /// Runs every combination that the release can take part in, and returns whether all went as promised.
+    /// Runs every combination that the release supports, and returns whether all passed.
     static func run(_ arguments: Arguments) async throws -> Bool {
         let fleets = all(released: try arguments.string("released"), isPlainOnly: arguments.isSet("plain-only"))
-        // These mostly wait for quarantines and pauses, so they run beside the others.
+        // These mostly wait for quarantines and pauses, so they run concurrently with the others.
         async let prefixed = failures(of: fleets.filter { $0.workload == .prefixed })
         let failed = await failures(of: fleets.filter { $0.workload != .prefixed }) + prefixed
         print("\(fleets.count - failed) passed, \(failed) failed")
@@ -34,7 +34,7 @@ struct MixedFleet {
         for count in [1, 3] {
             let workloads = FleetWorkload.allCases.filter { $0 != .prefixed && (!isPlainOnly || !$0.needsTickets) }
             plans.append((.nodes(count, isGuarded: false), workloads))
-            // Tickets run the plain lock's restart guard, whose quarantines take most of the time here.
+            // Skip the queued modes here. They use the plain lock's restart guard, and its quarantines are slow.
             plans.append((.nodes(count, isGuarded: true), [.oneName, .handOff, .sets]))
         }
         if !isPlainOnly {
@@ -110,7 +110,7 @@ struct MixedFleet {
                 arguments += servers.arguments + role.names.flatMap { ["--name", $0] }
                 if case .newTerm(isReleased) = kind, index == 0 { arguments.append("--initialize") }
                 if workload == .prefixed, !isReleased { arguments += ["--key-prefix", FleetWorkload.keyPrefix] }
-                // It is read before the worker has begun.
+                // Create the file now, because it may be read before the worker has started.
                 _ = try LineFile(stats)
                 let program = isReleased ? released : try SupervisedProcess.sibling("lock-worker")
                 workers.append(
@@ -122,7 +122,8 @@ struct MixedFleet {
         return workers
     }
 
-    /// Until the versions have taken turns from now on, and every process has held the lock and shown what its workload is for.
+    /// Waits until the lock has alternated between the versions often enough, and every process has held it and has
+    /// exercised its workload's feature.
     private func waitForTurns(of workers: [Worker]) async throws {
         let before = try workers.map { try $0.tokens.count }
         try await waitUntil("the versions have taken turns") {

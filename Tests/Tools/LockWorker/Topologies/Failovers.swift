@@ -1,10 +1,10 @@
 import HistoryChecking
 import TestSupport
 
-/// Makes real Sentinels replace the master, again and again.
+/// Repeatedly makes real Sentinels replace the master.
 ///
-/// Replicas and Sentinels are the default user, and the workers another one. So a master can be cut off from the former,
-/// while it goes on serving the latter.
+/// Replicas and Sentinels connect as the default user, and the workers as another user. So a master can be cut off from
+/// its replicas and Sentinels while it keeps serving the workers.
 struct Failovers: TopologyFaults {
     private enum Fault: String, CaseIterable {
         case killed = "masters killed"
@@ -46,7 +46,7 @@ struct Failovers: TopologyFaults {
         let fault = deck.removeLast()
         let master = try await group.settledMaster()
         try await pause(500...1500)
-        // A holder that is stopped does not hear of the new master, and believes in its lease until the deadline.
+        // A paused holder does not learn of the new master, and treats its lease as valid until the deadline.
         let stopped = workers.shuffled(using: &generator).prefix(workers.count / 2)
         let began = HistoryClock.system.now
         try await begin(fault, at: master, stopping: stopped)
@@ -95,7 +95,7 @@ struct Failovers: TopologyFaults {
         }
     }
 
-    /// Its connections are ended either way: a Sentinel authenticates only when it connects.
+    /// Closes the user's connections in both cases, because a Sentinel authenticates only when it connects.
     private func admitDefaultUser(_ isAdmitted: Bool, to server: RedisTestServer) throws {
         try server.command("ACL", "SETUSER", "default", isAdmitted ? "on" : "off")
         try server.command("CLIENT", "KILL", "USER", "default")

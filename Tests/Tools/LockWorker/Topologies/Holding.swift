@@ -2,11 +2,11 @@ import HistoryChecking
 import RedisLocks
 import TestSupport
 
-/// Takes one name or several, holds them for a moment or past a renewal, and begins again, until a file appears.
+/// Repeatedly locks one or several names, and holds them briefly or past a renewal, until the stop file exists.
 struct Holding: Sendable {
     private let client: Client
     private let stopFile: String
-    /// An empty line for each grant, so that its size tells of progress.
+    /// Gets an empty line for each grant, so that the file's size shows progress.
     private let grants: LineFile
     /// The code of each error, and the reason for each loss of a lease.
     private let failures: LineFile

@@ -13,7 +13,8 @@ struct SlotMoves: TopologyFaults {
     init(_ cluster: RedisTestCluster, seed: UInt64) throws {
         self.cluster = cluster
         generator = SeededGenerator(seed: seed)
-        // Otherwise the servers' one clock would keep tokens in order, even if a stream were lost or never raised.
+        // Start the tokens an hour ahead. Otherwise the servers' shared clock would keep tokens in order, even if a
+        // stream were lost or never raised.
         let (stream, inAnHour) = ("{hall}:fence", (time(nil) + 3600) * 1000)
         try cluster.master(of: stream).command("XADD", stream, "MAXLEN", "0", "\(inAnHour)-0", "", "")
     }
@@ -43,7 +44,7 @@ struct SlotMoves: TopologyFaults {
         let began = HistoryClock.system.now
         let move = try cluster.beginMove(cluster.slot(of: name), to: cluster.master(ofShard: shard))
         try await pause()
-        // The lock is at the target now and its stream of tokens at the source, or both are there.
+        // Move either the lock alone, which leaves its token stream at the source, or both.
         try cluster.moveKeys(move, only: Bool.random(using: &generator) ? [name] : nil)
         try await pause()
         try await cluster.finishMove(move)
@@ -55,6 +56,6 @@ struct SlotMoves: TopologyFaults {
     private mutating func pause() async throws {
         let longest = Int.random(in: 0..<10, using: &generator) == 0 ? 1500 : 50
         let duration = Duration.milliseconds(Int.random(in: 0...longest, using: &generator))
-        try await Task.sleep(for: duration)  // sleep: how long a slot is on its way
+        try await Task.sleep(for: duration)  // sleep: how long a slot's migration lasts
     }
 }

@@ -1,17 +1,17 @@
 import RedisLocks
 import TestSupport
 
-/// What is done to a topology, one fault after the other.
+/// The faults that are injected into a topology, one at a time.
 protocol TopologyFaults {
     var url: String { get }
 
-    /// Does one harm, and returns its name when all is mended.
+    /// Injects one fault, repairs it, and returns its name.
     mutating func strike(_ workers: [SupervisedProcess]) async throws -> String
 
-    /// The faults that a run must have had to prove something. It lasts until it has.
+    /// The faults that a run needs to be meaningful. The run continues until each has occurred.
     var required: Set<String> { get }
 
-    /// What else is wrong with a run.
+    /// Returns the problems that are specific to this topology.
     func problems(in report: TopologyReport) -> [String]
 }
 
@@ -22,7 +22,7 @@ struct TopologyTorture {
     private let seed: UInt64
     private let isGuarded: Bool
 
-    /// A holder that is stopped still has its lease when Sentinels have named another master.
+    /// Long enough that a paused holder still has its lease when the Sentinels have promoted another master.
     private static let ttl: Duration = .seconds(3)
     static let names =
         (1...6).map { "name-\($0)" } + ["hall", "stage", "foyer"].flatMap { ["{\($0)}:1", "{\($0)}:2"] }
@@ -37,7 +37,7 @@ struct TopologyTorture {
         }
     }
 
-    /// Returns whether all went as promised.
+    /// Returns whether the run passed.
     func failovers() async throws -> Bool {
         print("a master, 2 replicas, 3 Sentinels, \(processes) processes, seed \(seed)")
         return try await RedisTestGroup.with(Failovers.options) { group in
@@ -47,11 +47,11 @@ struct TopologyTorture {
         }
     }
 
-    /// Returns whether all went as promised.
+    /// Returns whether the run passed.
     func slotMoves() async throws -> Bool {
         print("a Cluster of 3 masters with 2 replicas each, \(processes) processes, seed \(seed)")
         return try await RedisTestCluster.with(.init(replicas: 2)) { cluster in
-            // First, for servers that have a stream of tokens are not new.
+            // Initialize first, because a server that has a token stream does not count as new.
             try await initialize(cluster.url)
             return try await run(SlotMoves(cluster, seed: seed))
         }
@@ -91,7 +91,7 @@ struct TopologyTorture {
         }
     }
 
-    /// Every process has recovered from the last fault, and the next one finds leases to harm.
+    /// Waits until every process has recovered from the last fault, so that the next fault hits active leases.
     private func awaitGrants(to workers: [SupervisedProcess], _ folder: String) async throws {
         let grants = { (index: Int) in (try? readText("\(folder)/grants-\(index)"))?.utf8.count ?? 0 }
         for (index, before) in workers.indices.map(grants).enumerated() {

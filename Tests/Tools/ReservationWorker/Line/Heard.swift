@@ -1,6 +1,6 @@
 import Synchronization
 
-/// Things that were heard, in their order.
+/// A thread-safe list that records values in order.
 final class Heard<Element: Sendable>: Sendable {
     private let elements = Mutex<[Element]>([])
 

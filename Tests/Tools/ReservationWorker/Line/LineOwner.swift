@@ -43,20 +43,21 @@ struct LineProcess {
         return try PostgreSQLReservationStore(url: place, configuration: pool)
     }
 
-    /// Runs the lines while `body` does.
+    /// Runs the waiting line until `body` returns.
     func running(_ body: @escaping @Sendable () async throws -> Void) async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { try await line.run() }
             defer { group.cancelAll() }
             while !line.isRunning {
-                try await Task.sleep(for: .milliseconds(2))  // sleep: the pace of looking
+                try await Task.sleep(for: .milliseconds(2))  // sleep: polling interval
             }
             try await body()
         }
     }
 }
 
-/// A process that decides, until it is killed or told to end; with buyers of its own whose requests die with it.
+/// A process that decides waiting line requests until it is killed or told to exit. It can also submit its own
+/// requests.
 enum LineOwner {
     static func run(_ arguments: ArraySlice<String>) async throws {
         let options = try Options(arguments)
@@ -74,11 +75,11 @@ enum LineOwner {
                     } catch {
                         say("retry \(error.code.name)")
                     }
-                    try await Task.sleep(for: .milliseconds(5))  // sleep: the pace of buyers
+                    try await Task.sleep(for: .milliseconds(5))  // sleep: the interval between requests
                 }
             }
             while !Parent.wantsAnEnd {
-                try await Task.sleep(for: .milliseconds(20))  // sleep: as long as the test needs it
+                try await Task.sleep(for: .milliseconds(20))  // sleep: polls until the parent asks for the end
             }
         }
     }

@@ -4,14 +4,14 @@ import ReservationsPostgreSQL
 import ReservationsSQLite
 import TestSupport
 
-/// An owner of a line that dies between every two of its steps, each in turn; then another goes on. Those who came first must
-/// be served first, all of them, once.
+/// Kills a waiting line's owner at each boundary between its steps in turn, and lets another owner continue. Every
+/// request must be decided exactly once, in the order of arrival.
 enum LineSteps {
     private static let places = [
         "take.before.1", "take.after.1", "read.after.1", "decide.before.1", "decide.after.1", "decide.after.2",
         "announce.before.1", "announce.after.1", "trim.before.1", "trim.after.1", "trim.after.2",
     ]
-    /// Of those who were on their way in.
+    /// The places at which a process dies while it submits a request.
     private static let intakePlaces = ["enqueue.before.3", "enqueue.after.3", "append.before.3", "append.after.3"]
 
     static func run(_ arguments: ArraySlice<String>) async throws -> Bool {
@@ -24,7 +24,7 @@ enum LineSteps {
                         try await inStore(options["store"] ?? "sqlite") { store, path in
                             try await run(place, store, path, redis)
                         } && isWell
-                    // The next has another store: nothing of this one's lines.
+                    // The next run has a new store, and must not see this run's queues.
                     try redis.command("FLUSHALL")
                 }
                 return isWell
@@ -71,7 +71,7 @@ enum LineSteps {
                 else { throw UsageError(description: "no line") }
                 tickets.append(ticket)
             }
-            // It ends by its own hand.
+            // The owner kills itself at `place`.
             for await _ in try WorkerProcess(arguments).lines {}
             let next = try WorkerProcess(Array(arguments.dropLast(2)))
             for (number, ticket) in tickets.enumerated() {
@@ -90,7 +90,8 @@ enum LineSteps {
         return isWell
     }
 
-    /// What was acknowledged is decided; what was not may be asked again, and is decided once.
+    /// Checks that an acknowledged request is decided, and that an unacknowledged one is decided once when it is
+    /// retried.
     private static func intake(
         _ place: String, _ arguments: [String], _ store: any QueueingReservationStore, _ path: String,
         _ redis: RedisTestServer
@@ -126,7 +127,7 @@ enum LineSteps {
     }
 }
 
-/// What buyers were told.
+/// The results that the buyers got.
 private final class Told: Sendable {
     let held = Heard<Int>()
     let odd = Heard<String>()

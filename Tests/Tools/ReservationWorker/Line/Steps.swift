@@ -8,12 +8,12 @@ enum Step: String, CaseIterable, Sendable {
     case enqueue, take, decide, append, read, announce, trim
 }
 
-/// Where this process ends itself, as though it were killed there: `decide before 2` is before the second batch is decided.
+/// The point at which this process kills itself. For example, `decide.before.2` is before the second batch is decided.
 final class Fate: Sendable {
     private let left: Mutex<Int>
     private let place: String?
 
-    /// - Parameter text: such as `decide.before.2`; `nil` to live.
+    /// - Parameter text: A point such as `decide.before.2`, or `nil` to keep running.
     init(_ text: String?) {
         let parts = (text ?? "").split(separator: ".").map(String.init)
         place = parts.count == 3 ? "\(parts[0]).\(parts[1])" : nil
@@ -30,14 +30,14 @@ final class Fate: Sendable {
     }
 }
 
-/// A store that is in no hurry with batches, which nobody can call back: as though each had been sent just before its process
-/// stood still. And one whose process dies where it was told to.
+/// A store that delays batches and ignores their cancellation, as if each had been sent just before its process was
+/// paused. It also kills the process at the point that `fate` names.
 final class SteppedStore: QueueingStoreWrapper {
     let queueing: any QueueingReservationStore
     private let fate: Fate
-    /// A mistake that the torture must find.
+    /// A deliberate bug that the torture must detect.
     private let mutant: Torture.Mutant?
-    /// What has come in, for the mutant that decides it again.
+    /// The enqueued claims, kept for the mutant that decides one twice.
     private let known = Mutex<[RequestName: Claim]>([:])
 
     init(_ queueing: any QueueingReservationStore, fate: Fate, mutant: Torture.Mutant? = nil) {
@@ -60,7 +60,7 @@ final class SteppedStore: QueueingStoreWrapper {
         }
     }
 
-    /// Holds for one of the batch what it has already.
+    /// Makes a second hold for a request of the batch that already has one.
     private func decideAgain(_ verdicts: [BatchOutcome.Verdict]) async throws(StoreError) {
         let claim = known.withLock { known in
             verdicts.first { $0.kind == .held && known[$0.request] != nil }.flatMap { known[$0.request] }
@@ -73,7 +73,7 @@ final class SteppedStore: QueueingStoreWrapper {
     }
 
     func rewind(_ partition: Int, token: Int64) async throws(StoreError) -> Bool {
-        // Before it is: whoever is killed in between has said it.
+        // Report it first, so that the line is written even if the process is killed during the rewind.
         say("rewinding \(partition) \(token)")
         return try await queueing.rewind(partition, token: token)
     }
@@ -107,7 +107,7 @@ final class SteppedStore: QueueingStoreWrapper {
     }
 }
 
-/// A queue whose process dies where it was told to.
+/// A queue that kills the process at the point that `fate` names.
 struct SteppedQueue: QueueWrapper {
     let inner: RedisStreamQueue
     let fate: Fate

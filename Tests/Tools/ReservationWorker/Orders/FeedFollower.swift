@@ -2,9 +2,9 @@ import Reservations
 import Synchronization
 import TestSupport
 
-/// Follows the feed while everything happens, and in the end compares that with the store.
+/// Follows the feed during a run, and compares it with the store at the end.
 final class FeedFollower: Sendable {
-    /// What never changes of an event.
+    /// The immutable fields of an event.
     struct Mark: Equatable, Sendable {
         let cursor: Int64
         let kind: String
@@ -16,7 +16,7 @@ final class FeedFollower: Sendable {
 
     private var cursor: Int64 { seen.withLock { $0.last?.cursor ?? 0 } }
 
-    /// Until it is cancelled. If it fails, the verdict does.
+    /// Runs until it is cancelled. If it fails, `verdict` throws the error.
     func follow(_ page: (_ after: Int64) async throws -> [Mark]) async {
         do {
             while true {
@@ -29,7 +29,7 @@ final class FeedFollower: Sendable {
         }
     }
 
-    /// For when nobody buys any more, while ``follow(_:)`` still runs.
+    /// Call this after all buyers have stopped, while ``follow(_:)`` is still running.
     func verdict(
         on service: ReservationService, _ receipts: Receipts
     ) async throws -> (summary: String, flaws: [String]) {
@@ -50,7 +50,7 @@ final class FeedFollower: Sendable {
         return ("orders: \(receipts.summary); events \(events.count), flaws \(flaws.count)", flaws)
     }
 
-    /// The feed and the counts of one moment: a sweeper may still end a hold.
+    /// Reads the feed and the counts as of one moment, although a sweeper may still be ending holds.
     private static func readAtRest(_ service: ReservationService) async throws -> ([ReservationEvent], [BucketState]) {
         var events: [ReservationEvent] = []
         var cursor: Int64 = 0

@@ -1,6 +1,6 @@
 import Reservations
 
-/// Asks again while the store is away or busy.
+/// Retries while the store is unavailable or busy.
 func patiently<Answer>(_ ask: () async throws -> Answer) async throws -> Answer {
     while true {
         do {
@@ -9,7 +9,7 @@ func patiently<Answer>(_ ask: () async throws -> Answer) async throws -> Answer 
             guard error.isRetryable, !["closed", "out-of-stock", "item-not-open"].contains(error.code.name) else {
                 throw error
             }
-            try await Task.sleep(for: .milliseconds(.random(in: 10...80)))  // sleep: the pace of asking again
+            try await Task.sleep(for: .milliseconds(.random(in: 10...80)))  // sleep: retry interval
         }
     }
 }

@@ -1,6 +1,6 @@
 import Reservations
 
-/// All that regulars were told.
+/// All responses that the regular buyers got.
 struct Receipts: Sendable {
     private var all: [Receipt] = []
     private var counts: [String: Int] = [:]
@@ -13,7 +13,7 @@ struct Receipts: Sendable {
         }
     }
 
-    /// The steps that never succeeded: a run says nothing of those.
+    /// The steps that never succeeded, and that the run has therefore not tested.
     var missing: [OrderRequest.Step] { OrderRequest.Step.allCases.filter { counts[$0.rawValue] == nil } }
 
     var summary: String { counts.map { "\($0.key) \($0.value)" }.sorted().joined(separator: ", ") }

@@ -1,7 +1,7 @@
 import Foundation
 import Reservations
 
-// The chaos run has links to the files of this folder.
+// The chaos run shares the files of this folder through a symbolic link.
 
 /// One request about an order.
 struct OrderRequest: Sendable, Codable {
@@ -26,17 +26,17 @@ struct OrderRequest: Sendable, Codable {
     static let reason = "on request"
 
     let step: Step
-    /// Means nothing for a hold.
+    /// Ignored for the step `hold`.
     let id: ReservationID
     let holder: String
-    /// What is to be held, or the part to return.
+    /// The lines to hold, or the part to return.
     let lines: [Line]
     let key: String
 }
 
 /// The library, or the service over HTTP.
 protocol OrderDesk: Sendable {
-    /// Asks until there is a final answer.
+    /// Retries until there is a final answer.
     func send(_ request: OrderRequest) async throws -> OrderAnswer
 }
 
@@ -45,15 +45,15 @@ enum OrderAnswer: Sendable, Equatable, Codable {
     case refused(code: String)
 }
 
-/// What a regular asked, and was told.
+/// A regular buyer's request and its answer.
 struct Receipt: Sendable, Codable {
     let request: OrderRequest
     let answer: OrderAnswer
-    /// What the reservation must have if it was done.
+    /// The lines that the reservation must have if the request succeeded.
     let lines: [Line]
 }
 
-/// A buyer who changes carts, exchanges nights and returns parts, and has the operator end what is left.
+/// A buyer who changes carts, exchanges nights and returns parts, and lets the operator cancel or return the rest.
 struct Regular: Sendable {
     static let prefix = "regular-"
     private static let stories: [[OrderRequest.Step]] = [
@@ -63,9 +63,9 @@ struct Regular: Sendable {
     ]
 
     let desk: any OrderDesk
-    /// In every cart beside the rooms, so that a request needs rows of two items.
+    /// Every cart has this bucket besides the rooms, so that a request needs the rows of two items.
     let extra: Bucket
-    /// Not where there is a waiting line.
+    /// Whether a change may ask for more units, which a waiting line does not allow.
     let mayAskForMore: Bool
     let tell: @Sendable (Receipt) -> Void
 
@@ -77,7 +77,7 @@ struct Regular: Sendable {
     }
 
     private func go(through story: [OrderRequest.Step]) async throws {
-        // All regulars of all processes share a name for half a second, and so race for one allowance.
+        // All regulars of all processes share a holder id for half a second, and so race for one buyer's limit.
         let holder = Self.prefix + "\(Int(Date().timeIntervalSince1970 * 2))"
         let nights = StockKeeper.nights.shuffled()
         var (id, night, rooms) = (ReservationID.make(), nights[0], 3)

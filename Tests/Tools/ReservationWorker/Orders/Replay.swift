@@ -1,16 +1,16 @@
 import Reservations
 
-/// What somebody knows who has only the feed.
+/// Reconstructs the reservations and the stock from the feed alone.
 struct Replay {
     private(set) var flaws: [String] = []
     private var known: [ReservationID: (state: Reservation.State, stored: Reservation)] = [:]
     private var units: [Reservation.State: [Bucket: Int]] = [:]
-    /// Held and sold, by holder.
+    /// The number of rooms that each holder has held or bought.
     private var rooms: [String: Int] = [:]
 
     init(_ events: [ReservationEvent]) {
         for event in events { apply(event) }
-        // A hold is shown as expired before a sweeper writes that down.
+        // A hold reads as expired before a sweeper records its expiry.
         for (state, stored) in known.values where state != stored.state && (state, stored.state) != (.held, .expired) {
             flaws.append("\(stored.id) is \(stored.state), and by the feed \(state)")
         }
@@ -38,7 +38,7 @@ struct Replay {
             move(old.stored, from: old.state, to: old.state == .held ? .cancelled : .returned)
             move(reservation, from: nil, to: old.state)
         }
-        // A regular is gone long before any hold of theirs lapses.
+        // A holder id is out of use long before any of its holds expires, so expiries do not affect this count.
         if let count = rooms[reservation.holder], count > StockKeeper.limit {
             flaws.append("\(reservation.holder) is over the limit with \(count) at event \(event.cursor)")
         }

@@ -1,10 +1,11 @@
 import Foundation
 import Reservations
 
-/// Sets the rooms' capacities close to what is taken, and closes, reopens and reschedules their sale, while regulars buy them.
+/// Keeps the rooms' capacities near the units taken, and closes, reopens and reschedules their sale, while regulars buy
+/// them.
 struct StockKeeper: Sendable {
     static let item = "harbour-room"
-    /// Several, for the lock of a single row would keep the limit by itself.
+    /// Several nights, because the lock on a single row would enforce the buyer's limit by itself.
     static let nights = (1...3).map { Bucket.night(item, "2027-05-0\($0)") }
     static let limit = 7
     private static let actor = "keeper"
@@ -17,7 +18,7 @@ struct StockKeeper: Sendable {
             actor: Self.actor)
     }
 
-    /// At least one round. Returns what is wrong.
+    /// Runs at least one round, and returns the problems that it finds.
     func run(until isOver: () -> Bool) async throws -> [String] {
         var flaws: [String] = []
         repeat {
@@ -35,7 +36,7 @@ struct StockKeeper: Sendable {
         try await patiently { try await service.availability(of: Self.item, limit: Self.nights.count) }
     }
 
-    /// Returns the capacities that there must be now: all new, or all old.
+    /// Returns the capacities that the store must now have: either all the new ones or all the old ones.
     private func setCapacities() async throws -> [Int] {
         let before = try await states()
         let levels = before.map { StockLevel($0.bucket, capacity: max(0, $0.held + $0.sold + .random(in: -2...30))) }
@@ -47,7 +48,7 @@ struct StockKeeper: Sendable {
         }
     }
 
-    /// Leaves a window that opens by itself in a moment.
+    /// Afterwards, the item has a window of sale that opens in a moment.
     private func sellsOutsideWindow() async throws -> Bool {
         let isEarly = Bool.random()
         try await schedule(isEarly ? SaleWindow(opensAt: Date() + 3_600) : SaleWindow(closesAt: Date() - 3_600))

@@ -6,25 +6,25 @@ import ReservationsPostgreSQL
 import ReservationsSQLite
 import TestSupport
 
-/// A process that buys until it is told to end or is killed, and says what it was answered:
+/// A process that buys until it is told to exit or is killed. It prints these lines:
 ///
 /// ```
-/// asking HOLDER              before a purchase
-/// held HOLDER ID             and then confirmed, cancelled or left
+/// asking HOLDER              a purchase begins
+/// held HOLDER ID             the hold is then confirmed, cancelled or left to expire
 /// confirmed HOLDER ID
 /// cancelled HOLDER ID
-/// refused HOLDER CODE        a final no
-/// retry CODE                 one that may be repeated, and was
-/// decided LINE TOKEN FROM    it has decided on a batch of its line that was read from there
-/// rewinding LINE TOKEN       it is about to set its line back
-/// inside                     it has a lock, and is about to write under it
-/// batch KIND                 several claims, resolutions or items have gone to the store together, or a batch has taken turns
-/// stale                      a row has refused a write, for a greater token was there
+/// refused HOLDER CODE        a final refusal
+/// retry CODE                 a retryable error, after which the request was repeated
+/// decided LINE TOKEN FROM    it has decided a batch of a waiting line, read from position FROM
+/// rewinding LINE TOKEN       it is about to rewind a waiting line
+/// inside                     it holds a lock, and is about to write under it
+/// batch KIND                 the store got several claims, resolutions or items together, or a batch took turns
+/// stale                      a row has refused a write, because it had seen a greater token
 /// order JSON                 a regular's receipt
-/// broken SENTENCE            something that must never be
+/// broken SENTENCE            an invariant was violated
 /// ```
 ///
-/// What a holder wants follows from his name: whoever asks again for him, asks for the same.
+/// A holder's cart is derived from its name, so any process that retries for that holder asks for the same cart.
 struct Buyer {
     private let name: String
     private let items: Int
@@ -75,7 +75,7 @@ struct Buyer {
         case "locked", "fallback":
             lock.whenUnavailable = options["strategy"] == "locked" ? .failClosed : .fallback
             var configuration = RedisLocks.Configuration()
-            // As long as the torture's leases, so that a request to a paused server does not eat one up.
+            // Use the torture's ttl, so that a request to a paused server cannot use up a whole lease.
             configuration.ttl = TortureTimes.ttl
             return .locked(
                 try RedisLocks(.node(options["redis"] ?? ""), configuration: configuration), options: lock)
@@ -83,7 +83,7 @@ struct Buyer {
         }
     }
 
-    /// Enough buyers at a time for batches, one regular, and parties.
+    /// Runs enough concurrent buyers to form batches, one regular, and parties that ask for the best seats.
     func run() async throws {
         guard let line else { return await buy(lanes: 8) }
         try await line.running { await buy(lanes: 8) }
@@ -117,7 +117,7 @@ struct Buyer {
         }
     }
 
-    /// Two at a time, and each asks twice. All cancel or let their hold end, so the hall stays in demand.
+    /// Two parties run at a time, and each asks twice. All holds are cancelled or expire, so the hall never sells out.
     private func seatParties() async {
         var number = 0
         while !Parent.wantsAnEnd {
@@ -189,7 +189,7 @@ struct Buyer {
         return both.first
     }
 
-    /// Asks until there is an answer, with one key.
+    /// Retries with the same key until there is a final answer.
     @discardableResult
     private func finish(
         _ holder: String, _ word: String, _ ask: @Sendable () async throws(ReservationError) -> Reservation
@@ -206,7 +206,7 @@ struct Buyer {
                     return nil
                 }
                 say("retry \(error.code.name)")
-                try? await Task.sleep(for: .milliseconds(.random(in: 10...80)))  // sleep: the pace of asking again
+                try? await Task.sleep(for: .milliseconds(.random(in: 10...80)))  // sleep: retry interval
             }
         }
     }
@@ -219,16 +219,16 @@ enum TortureTimes {
     static let pause = Duration.milliseconds(1_100)
 }
 
-/// A store whose claims under a lock are on their way for a while, and cannot be called back: as though each had been sent
-/// just before its process stood still.
+/// A store that delays fenced claims and ignores their cancellation, as if each had been sent just before its process
+/// was paused.
 private struct LateStore: StoreWrapper, BatchingStore {
     let batching: any BatchingStore
-    /// A mistake that the torture must find.
+    /// A deliberate bug that the torture must detect.
     let mutant: Torture.Mutant?
 
     var inner: any ReservationStore { batching }
     var maximumBatchSize: Int { batching.maximumBatchSize }
-    /// Few, so that the buyers of one process fill them.
+    /// Few batches, so that the buyers of one process fill them.
     var concurrentBatches: Int { min(batching.concurrentBatches, 2) }
 
     func resolve(_ resolution: Resolution) async throws(StoreError) -> ResolutionOutcome {

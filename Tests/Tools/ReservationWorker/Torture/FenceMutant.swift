@@ -1,8 +1,7 @@
 import ReservationsPostgreSQL
 import TestSupport
 
-/// A schema whose rows do not look at the token, although they are told it and write it down: what a store would be without
-/// its fence. The torture must find that.
+/// Changes the schema so that rows still record the token but no longer check it. The torture must detect that.
 enum FenceMutant {
     static func apply(to store: PostgreSQLReservationStore) async throws {
         let rows = try await store.client.query(
@@ -13,7 +12,7 @@ enum FenceMutant {
         var changed = 0
         for row in 0..<rows.count {
             let definition = rows[row, 0] ?? ""
-            // Nor does the trigger see a fence fall.
+            // `greatest` keeps the trigger from seeing a fence decrease.
             let blind = definition.replacing("b.fence <= p_token", with: "true")
                 .replacing("b.fence > p_token", with: "false")
                 .replacing("fence = p_token", with: "fence = greatest(b.fence, p_token)")
@@ -24,7 +23,7 @@ enum FenceMutant {
         guard changed > 0 else { throw TestSupportError("There is no fence to take away.") }
     }
 
-    /// Nor does a line look at whose batch it is, and from where it was read.
+    /// Makes a waiting line ignore a batch's token and starting position.
     static func applyToLine(of store: PostgreSQLReservationStore) async throws {
         let rows = try await store.client.query(
             """

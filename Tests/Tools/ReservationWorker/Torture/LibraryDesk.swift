@@ -1,10 +1,10 @@
 import Reservations
 import ReservationsPostgreSQL
 
-/// Takes a regular's requests to the library.
+/// Sends a regular's requests directly to the library.
 struct LibraryDesk: OrderDesk {
     let service: ReservationService
-    /// Has no waiting line, which would refuse every exchange.
+    /// This service has no waiting line, because a waiting line would refuse every exchange.
     private let boxOffice: ReservationService
     private let database: PostgreSQLClient?
 
@@ -13,17 +13,17 @@ struct LibraryDesk: OrderDesk {
         var configuration = ReservationService.Configuration()
         configuration.strategy = strategy
         configuration.limits.minimumHold = .seconds(1)
-        // To count holds, a store lets one holder's claims take turns. The buyer's limit must hold without that.
+        // Limiting live holds would serialize a holder's claims. The buyer's limit must be enforced without that.
         configuration.limits.liveHoldsPerHolder = nil
-        // Connections break only with their server, so no lost attempt takes effect later: asking again is enough.
+        // Connections break only when their server dies, so a lost attempt never takes effect later. A retry is enough.
         configuration.settlingPatience = .zero
         service = try ReservationService(store: store, configuration: configuration)
         configuration.strategy = .atomic
         boxOffice = try ReservationService(store: store, configuration: configuration)
     }
 
-    /// Confirms in a transaction of the shop's own, half of which are rolled back. The library's call with the same key then
-    /// tells what has become of it, also after an error.
+    /// Confirms in the shop's own SQL transaction, and rolls back half of the time. The library call with the same key
+    /// then settles the outcome, even after an error.
     private func confirmBySQL(_ request: OrderRequest) async {
         _ = try? await database?.withTransaction { (transaction) async throws(DatabaseError) in
             _ = try await transaction.run(

@@ -2,7 +2,7 @@ import Foundation
 import Synchronization
 import TestSupport
 
-/// A place for a process: when it was killed, another takes over, and asks again for those that were not answered.
+/// Keeps one worker running. When the worker is killed, a new one starts and retries the last purchase.
 final class Slot: Sendable {
     private struct State {
         var worker: WorkerProcess?
@@ -46,7 +46,7 @@ final class Slot: Sendable {
         book.hear(line)
         if line == "inside" { wakeWaiters() }
         let words = line.split(separator: " ").map(String.init)
-        // Of two at a time, the one that was begun last: the other stays as it is.
+        // Only the latest of the concurrent purchases is retried. The others are left as they are.
         if words.first == "asking", words.count == 2 { state.withLock { $0.unanswered = words[1] } }
     }
 
@@ -62,10 +62,10 @@ final class Slot: Sendable {
         state.withLock { $0.worker }?.signal(SIGKILL)
     }
 
-    /// Stops the process when it has a lock and is about to write, for longer than the lock lives.
+    /// Pauses the process for longer than its lease, when it holds a lock and is about to write.
     func stopInside() async {
         let limit = Task {
-            try? await Task.sleep(for: .seconds(2))  // sleep: as long as a locker may have no lock to wait in
+            try? await Task.sleep(for: .seconds(2))  // sleep: the time limit in case the worker gets no lock
             if !Task.isCancelled { wakeWaiters() }
         }
         await withCheckedContinuation { continuation in
@@ -75,11 +75,11 @@ final class Slot: Sendable {
         await stop()
     }
 
-    /// Stops the process wherever it is, for longer than a lock lives.
+    /// Pauses the process for longer than a lease, wherever it is.
     func stop() async {
         let worker = state.withLock { $0.worker }
         worker?.signal(SIGSTOP)
-        try? await Task.sleep(for: TortureTimes.pause)  // sleep: a process that stands still, for longer than its lease
+        try? await Task.sleep(for: TortureTimes.pause)  // sleep: the process stays frozen for longer than its lease
         worker?.signal(SIGCONT)
     }
 

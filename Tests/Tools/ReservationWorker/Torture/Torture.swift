@@ -5,24 +5,26 @@ import ReservationsSQLite
 import Synchronization
 import TestSupport
 
-/// Several processes on one store and one Redis; processes are killed and stopped, servers restarted, Redis without its
-/// memory. Afterwards: nothing oversold, nothing lost, nothing twice, no deadlock, and stale holders refused by the rows.
-/// Meanwhile parties take the best seats, and regulars change, exchange and return under a limit, a changing stock and changing
-/// windows of sale. The feed must tell all of it.
+/// Runs several processes on one store and one Redis, while processes are killed and paused, servers are restarted, and
+/// Redis loses its data. Afterwards, nothing may be oversold, lost or duplicated, no deadlock may have occurred, and
+/// the rows must have refused stale holders.
+///
+/// Meanwhile parties take the best seats, and regulars change, exchange and return under a limit, with changing stock
+/// and windows of sale. The feed must report all of it.
 struct Torture {
     enum StoreKind: String, CaseIterable {
         case postgresql, sqlite
     }
 
-    /// What is broken on purpose, and must be found.
+    /// Deliberate bugs that the torture must detect.
     enum Mutant: String {
-        /// The rows do not look at the token, nor does a line.
+        /// Neither the rows nor the waiting lines check the token.
         case fence
-        /// A line decides on a request, and now and then once more.
+        /// A waiting line sometimes decides a request twice.
         case twice
         /// The store fails now and then.
         case failing
-        /// The store does not find what it has, now and then.
+        /// The store sometimes fails to find an existing reservation.
         case forgetful
     }
 
@@ -30,13 +32,13 @@ struct Torture {
     private let mutant: Mutant?
     private let seconds: Int
     private let workers: Int
-    /// All wait in lines, but one.
+    /// Whether the workers use waiting lines. One in four does not.
     private let isLine: Bool
     private let book = TortureBook()
 
     private static let lineStrategies = ["queued", "queued", "queued", "atomic"]
     private static let strategies = ["locked", "locked", "fallback", "atomic", "pessimistic", "optimistic"]
-    /// From the most popular item to the rarest. Of the second and third there is too little for everybody.
+    /// From the most popular item to the least. The second and third sell out.
     private static let capacities = [1_000_000, 200, 300] + Array(repeating: 1_000_000, count: 27)
 
     private init(_ kind: StoreKind, _ options: Options) throws {
@@ -50,7 +52,7 @@ struct Torture {
         }
     }
 
-    /// Each store, or the one that is named. Returns whether all is well.
+    /// Tortures each store, or only the one that is named, and returns whether all runs passed.
     static func run(_ arguments: ArraySlice<String>) async throws -> Bool {
         let options = try Options(arguments)
         let kinds = options["store"].map { name in StoreKind.allCases.filter { $0.rawValue == name } }
@@ -132,7 +134,7 @@ struct Torture {
         return report(verdict, orderFlaws: stockFlaws + orders.flaws)
     }
 
-    /// Whoever waits still, for his process was killed, is served by the next one.
+    /// Runs one more owner, to decide the requests that killed processes have left waiting.
     private func drain(_ store: any ReservationStore, at place: String, _ redis: RedisTestServer) async throws {
         guard let store = store as? any QueueingReservationStore else { return }
         let process = try await LineProcess(store: place, redis: redis.url)
@@ -146,16 +148,16 @@ struct Torture {
         await process.locks.shutdown()
     }
 
-    // MARK: Torment
+    // MARK: Faults
 
     private func torment(
         _ slots: [Slot], _ store: any ReservationStore, _ cluster: PostgreSQLTestCluster?, _ redis: RedisTestServer
     ) async throws {
         let start = ContinuousClock.now
         let lockers = slots.filter(\.isLocked)
-        // Each of them early on, then as it comes.
+        // Inject each fault early on, and then choose at random.
         var plan = ["stop", "kill", "redis", "stop", "database", "stop", "kill"]
-        // A missing fence shows itself to holders who were stopped.
+        // A missing fence shows only when holders are paused.
         let deeds = mutant == .fence ? ["stop"] : ["stop", "stop", "stop", "kill", "kill", "redis", "database"]
         if mutant == .fence { plan = [] }
         while try await isToGoOn(since: start, store) {
@@ -172,24 +174,24 @@ struct Torture {
                     if isGentle { try cluster.terminate() }
                     try cluster.restart()
                 }
-            // A file has no server but the processes that use it: one of them stands still, perhaps while it writes.
+            // SQLite has no server to restart, so pause a worker instead, perhaps in the middle of a write.
             case ("database", nil): await slots.randomElement()?.stop()
             default: slots.randomElement()?.kill()
             }
             book.note(deed: deed ?? "nothing")
-            try await Task.sleep(for: .milliseconds(.random(in: 50...350)))  // sleep: the pace of the torment
+            try await Task.sleep(for: .milliseconds(.random(in: 50...350)))  // sleep: the interval between faults
         }
     }
 
-    /// A stop has to hit a moment between two statements of another process: on a slow machine that may take longer than was
-    /// asked for. So may the regulars, until each of their steps has succeeded.
+    /// A run may be extended on a slow machine, until a pause has fallen between two statements of a worker and each
+    /// step of the regulars has succeeded.
     private func isToGoOn(since start: ContinuousClock.Instant, _ store: any ReservationStore) async throws -> Bool {
         let elapsed = ContinuousClock.now - start
         guard elapsed > .seconds(seconds) else { return true }
         guard elapsed < .seconds(seconds + (mutant == nil ? 60 : 180)) else { return false }
         switch mutant {
         case nil: return book.all.stale == 0 || lacksBatches || lacksParties || !book.all.receipts.missing.isEmpty
-        // One may be a report that is still on its way.
+        // A single finding may be due to a report of a rewind that has not arrived yet.
         case .fence where isLine: return book.all.linesBroken.count < 2
         case .fence: return try await TortureVerdict.of(store, TortureBook.Contents(), items: 0).fencesBroken.isEmpty
         case .twice: return try await TortureVerdict.of(store, TortureBook.Contents(), items: 0).duplicates.isEmpty

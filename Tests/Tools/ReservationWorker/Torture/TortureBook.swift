@@ -3,7 +3,7 @@ import Reservations
 import Synchronization
 import TestSupport
 
-/// What buyers have said: what was acknowledged must be there in the end.
+/// Collects the buyers' reports. Everything that was acknowledged must be in the store at the end.
 final class TortureBook: Sendable {
     struct Contents {
         var held: [(holder: String, id: ReservationID)] = []
@@ -17,17 +17,17 @@ final class TortureBook: Sendable {
         var broken: [String] = []
         var deeds: [String: Int] = [:]
         var deadlocks = 0
-        /// By a line and where a batch of it was read from: under which tokens it was decided.
+        /// For each waiting line and starting position, the tokens under which a batch was decided.
         var batches: [String: Set<Int64>] = [:]
-        /// By a line: under which tokens it was set back.
+        /// For each waiting line, the tokens under which it was rewound.
         var rewinds: [String: Set<Int64>] = [:]
 
-        /// A line goes on where it stands, and who comes too late is refused: two go on from one place only when the line was
-        /// set back between them. Known when everybody was heard to the end.
+        /// Two owners may decide from the same position only if the line was rewound between them, because the store
+        /// refuses a stale owner. The result is reliable only after all reports have been read.
         var linesBroken: [String] {
             batches.flatMap { place, tokens -> [String] in
                 let words = place.split(separator: " ").map(String.init)
-                // Where each line begins, and begins again.
+                // Skip 0-0, the position at which every line starts and restarts.
                 guard tokens.count > 1, words.count == 2, words[1] != "0-0" else { return [] }
                 let sorted = tokens.sorted()
                 return zip(sorted, sorted.dropFirst()).compactMap { first, second in
@@ -61,7 +61,7 @@ final class TortureBook: Sendable {
             case ("refused", 3):
                 let code = String(words[2].prefix { $0 != " " })
                 contents.refused[code, default: 0] += 1
-                // Nobody wants too many, comes too late or ends what is not his: whatever else is refused is a bug.
+                // No buyer exceeds a limit, comes too late or ends another's hold, so any other refusal is a bug.
                 if !["out-of-stock", "no-seats-together"].contains(code) { contents.broken.append(line) }
             case ("order", _):
                 let json = Data(line.utf8.dropFirst("order ".count))
@@ -86,7 +86,7 @@ final class TortureBook: Sendable {
     }
 }
 
-/// What the store says in the end, against what was said before.
+/// Compares the store's final state with the buyers' reports.
 struct TortureVerdict {
     var lost: [String] = []
     var duplicates: [String] = []
@@ -136,11 +136,11 @@ struct TortureVerdict {
             last = end.sequence
             entries += page.count
             for entry in page {
-                // Not a running sum of all kinds: those of different transactions may be numbered before they commit.
+                // Check only the totals, because entries of different transactions may be numbered before they commit.
                 taken[entry.bucket, default: 0] += entry.heldDelta + entry.soldDelta
                 capacities[entry.bucket, default: 0] += entry.capacityDelta
                 guard entry.kind == .hold, let id = entry.reservation else { continue }
-                // Regulars have many, and their receipts are checked instead.
+                // Regulars have many reservations, so their receipts are checked instead.
                 if ![Regular.prefix, "operator"].contains(where: entry.actor.hasPrefix) {
                     reservations[entry.actor, default: []].insert(id)
                 }

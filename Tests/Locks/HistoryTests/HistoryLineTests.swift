@@ -2,9 +2,9 @@ import HistoryChecking
 import TestSupport
 import Testing
 
-@Suite("Histories as lines")
+@Suite("The line format of histories")
 struct HistoryLineTests {
-    @Test("A line says what happened in plain words")
+    @Test("An operation or a store event is written as one line of readable key=value fields")
     func form() {
         var operation = grant(7, token: 3, invoked: 1, held: 5..<10, client: "a b", names: ["x,y", "jöb"])
         operation.ended = 9
@@ -17,7 +17,7 @@ struct HistoryLineTests {
                 == "store at=4 key=k client=c operation=7 token=3 kind=write value=-2 accepted=false .")
     }
 
-    @Test("What is written is read back", arguments: 0..<20)
+    @Test("A history that is written as lines is read back unchanged", arguments: 0..<20)
     func roundTrip(seed: UInt64) throws {
         var model = HistoryModel(seed: seed)
         var history = model.history(operations: 60)
@@ -28,7 +28,7 @@ struct HistoryLineTests {
         #expect(try LockHistory(lines: history.lines.joined(separator: "\n\n").split(separator: "\n")) == history)
     }
 
-    @Test("The last line of an operation counts")
+    @Test("If several lines describe one operation, the last line replaces the earlier ones")
     func latest() throws {
         let begun = LockOperation(id: 1, client: "a", names: ["x"], invoked: 0)
         let granted = grant(1, token: 3, invoked: 0, held: 5..<10, client: "a", names: ["x"])
@@ -37,7 +37,7 @@ struct HistoryLineTests {
         #expect(history.operations == [granted, other])
     }
 
-    @Test("Two operations with one id are an error")
+    @Test("Parsing a history fails if two operations have the same id")
     func collision() {
         let first = LockOperation(id: 1, client: "a", names: ["x"], invoked: 0)
         let second = LockOperation(id: 1, client: "b", names: ["x"], invoked: 0)
@@ -45,11 +45,11 @@ struct HistoryLineTests {
             error([first.line, "", second.line]) == "Line 3 of the history is malformed: "
                 + "the id 1 belongs to another operation as well.")
         let granted = grant(1, token: 3, invoked: 0, held: 5..<10, client: "a", names: ["x"])
-        #expect(error([granted.line, first.line]) != nil, "a grant is not taken back")
+        #expect(error([granted.line, first.line]) != nil, "a later line must not undo a grant")
     }
 
     @Test(
-        "A malformed line is named with its number and its fault",
+        "The error for a malformed line gives the line number and the reason",
         arguments: [
             ("operation id=1 client=a names=x invoked=0 outcome=unk", "was it written to its end?"),
             (".", "it is empty"),
@@ -83,7 +83,7 @@ struct HistoryLineTests {
         #expect(message.contains(reason))
     }
 
-    @Test("A line that was cut off anywhere is an error, never another record")
+    @Test("A truncated line fails to parse, wherever it was cut off")
     func torn() {
         let line = grant(71, token: 31, invoked: 10, held: 50..<100).line
         for length in 1..<line.count { #expect(error([String(line.prefix(length))]) != nil) }

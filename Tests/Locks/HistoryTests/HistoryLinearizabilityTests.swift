@@ -2,7 +2,7 @@ import HistoryChecking
 import TestSupport
 import Testing
 
-/// A register, as an object other than a lock.
+/// A read-write register, which tests the checker on a model other than a lock.
 private struct Register: LinearizabilityModel {
     enum Operation: Sendable {
         case write(Int)
@@ -19,7 +19,7 @@ private struct Register: LinearizabilityModel {
     }
 }
 
-@Suite("The search for an order of operations", .timeLimit(.minutes(5)))
+@Suite("The linearizability checker", .timeLimit(.minutes(5)))
 struct HistoryLinearizabilityTests {
     private typealias Call = LinearizabilityCall<Register.Operation>
 
@@ -27,7 +27,7 @@ struct HistoryLinearizabilityTests {
         LinearizabilityChecker(Register(), maximumStates: maximumStates).check(calls)
     }
 
-    @Test("No calls, and calls in a row, are explained by themselves")
+    @Test("An empty history and a history of sequential calls are linearizable")
     func simple() {
         #expect(verdict([]) == .linearizable(order: []))
         let calls = [
@@ -37,7 +37,7 @@ struct HistoryLinearizabilityTests {
         #expect(verdict(calls) == .linearizable(order: [2, 1, 0]))
     }
 
-    @Test("Calls that touch may come in either order; one instant more, and they may not")
+    @Test("Two calls may be reordered if one returns at the instant when the other begins, but not if there is a gap")
     func touching() {
         #expect(
             verdict([Call(.read(1), invoked: 0, returned: 5), Call(.write(1), invoked: 5, returned: 9)])
@@ -47,7 +47,7 @@ struct HistoryLinearizabilityTests {
                 == .notLinearizable(longest: [], stuck: [0]))
     }
 
-    @Test("A call of unknown outcome happens where that explains something, at any time after it began")
+    @Test("A call with an unknown outcome may take effect at any time after it began")
     func unknown() {
         let write = Call(.write(1), invoked: 0, returned: nil)
         #expect(verdict([write, Call(.read(0), invoked: 5, returned: 9)]) != .undecided(states: 0))
@@ -58,42 +58,44 @@ struct HistoryLinearizabilityTests {
         #expect(!isLinearizable(verdict([write] + both + [Call(.read(0), invoked: 95, returned: 99)])))
     }
 
-    @Test("The search stops at its limit, and knows nothing then")
+    @Test("The search stops at its state limit, and reports the history as undecided")
     func limit() {
         let calls =
             (0..<20).map { Call(.write($0), invoked: 0, returned: 100) } + [
                 Call(.read(77), invoked: 101, returned: 102)
             ]
         guard case .undecided(let states) = verdict(calls) else {
-            Issue.record("decided")
+            Issue.record("The search reached a verdict despite its limit.")
             return
         }
         #expect(states == 1001)
     }
 
-    @Test("Memory makes a search small whose orders are too many to count")
+    @Test("Memoization keeps the search small when there are too many orders to try them all")
     func memory() {
-        // 12 writes at once have 479,001,600 orders, but only 12 * 2^11 sets with one of them the last.
+        // 12 concurrent writes have 479,001,600 orders, but only 12 * 2^11 states (a set of writes and its last write).
         let calls =
             (0..<12).map { Call(.write($0), invoked: 0, returned: 100) } + [
                 Call(.read(77), invoked: 101, returned: 102)
             ]
         guard case .notLinearizable(let longest, let stuck) = verdict(calls, maximumStates: 12 << 11) else {
-            Issue.record("not decided")
+            Issue.record("The search did not report the history as not linearizable.")
             return
         }
         #expect(longest.count == 12)
         #expect(stuck == [12])
     }
 
-    @Test("The keys of two sets are equal when the sets are, however they came about", arguments: 0..<10)
+    @Test(
+        "Two compact sets have equal keys exactly if they have the same elements, however they were built",
+        arguments: 0..<10)
     func keys(seed: UInt64) {
         var generator = SeededGenerator(seed: seed)
         var set = CompactSet(count: 300)
         var elements: Set<Int> = []
         var seen: [CompactSet.Key: Set<Int>] = [:]
         for step in 0..<3000 {
-            // Fills from the front, with gaps, and empties again, as the search does.
+            // Fills the set from the front, with gaps, and empties it again, as the search does.
             let limit = min(step % 600, 600 - step % 600) + 1
             let element = Int.random(in: max(0, limit - 80)..<limit, using: &generator)
             if step % 600 < 300 {
@@ -114,7 +116,7 @@ struct HistoryLinearizabilityTests {
         }
     }
 
-    @Test("It agrees with trying every order, on registers", arguments: 0..<20)
+    @Test("The checker agrees with a brute-force search on random register histories", arguments: 0..<20)
     func registers(seed: UInt64) {
         var generator = SeededGenerator(seed: seed)
         var counts = (yes: 0, no: 0)
@@ -129,10 +131,12 @@ struct HistoryLinearizabilityTests {
             if case .linearizable(let order) = verdict { expectExplanation(order, of: calls) }
             if expected { counts.yes += 1 } else { counts.no += 1 }
         }
-        #expect(counts.yes > 5 && counts.no > 5, "both happen")
+        #expect(counts.yes > 5 && counts.no > 5, "both verdicts must occur")
     }
 
-    @Test("It agrees with trying every order, on histories of grants, unknown acquires included", arguments: 0..<20)
+    @Test(
+        "The checker agrees with a brute-force search on random lock histories, including acquires of unknown outcome",
+        arguments: 0..<20)
     func grants(seed: UInt64) {
         var generator = SeededGenerator(seed: seed)
         var counts = (yes: 0, no: 0)
@@ -145,7 +149,7 @@ struct HistoryLinearizabilityTests {
             }
             if expected { counts.yes += 1 } else { counts.no += 1 }
         }
-        #expect(counts.yes > 5 && counts.no > 5, "both happen")
+        #expect(counts.yes > 5 && counts.no > 5, "both verdicts must occur")
     }
 
     private func isLinearizable(_ verdict: LinearizabilityVerdict) -> Bool {
@@ -178,7 +182,8 @@ struct HistoryLinearizabilityTests {
     }
 }
 
-/// A fenced mutex once more, in which acquires of unknown outcome are calls, too: with any token, and freed at any time.
+/// A second model of a fenced mutex, which also treats acquires of unknown outcome as calls. Such an acquire may get
+/// any token, and be released at any time.
 private struct PlainMutex: LinearizabilityModel {
     struct State: Hashable, Sendable {
         var owner = -1
@@ -213,14 +218,14 @@ private struct PlainMutex: LinearizabilityModel {
     }
 }
 
-/// Whether no call stands behind one that began after it had returned.
+/// Whether `order` never puts a call after one that began only when that call had returned.
 private func respectsTime<Operation>(_ order: [Int], _ calls: [LinearizabilityCall<Operation>]) -> Bool {
     order.indices.allSatisfy { later in
         order[..<later].allSatisfy { calls[$0].invoked <= calls[order[later]].returned ?? .max }
     }
 }
 
-/// Tries every order of every choice of calls that contains those which returned.
+/// Tries every order of every subset of the calls that includes all calls that returned.
 private func isExplainedByAnyOrder<Model: LinearizabilityModel>(
     _ model: Model, _ calls: [LinearizabilityCall<Model.Operation>]
 ) -> Bool {

@@ -1,13 +1,13 @@
 import HistoryChecking
 import TestSupport
 
-/// Makes up histories as a correct lock would leave them: one holder after the other, with jitter around what each client
-/// sees, and a counter in a store that checks tokens.
+/// Generates random histories of a correct lock: one holder at a time, with jitter in the times that each client
+/// observes, and a counter in a store that checks tokens.
 struct HistoryModel {
     private struct Counter {
         var value: Int64 = 0
         var fence: Int64 = 0
-        /// A holder whose lease is over, and who does not know it.
+        /// A holder that does not know that its lease has ended.
         var straggler: (operation: Int, token: Int64)?
     }
 
@@ -43,7 +43,7 @@ struct HistoryModel {
         return history
     }
 
-    /// The moment at which a holder takes over lies after all holds before, and somewhere between what its client sees.
+    /// The grant takes effect after all earlier holds have ended, between the call's invocation and its return.
     private mutating func granted(_ id: Int, _ client: Int, _ set: [String]) -> LockOperation {
         let clientFree = clientFreeAt[client] ?? 0
         let free = set.map { freeAt[$0] ?? 0 }.max() ?? 0

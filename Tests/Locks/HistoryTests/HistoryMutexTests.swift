@@ -1,9 +1,9 @@
 import HistoryChecking
 import Testing
 
-@Suite("The fenced mutex behind histories")
+@Suite("The fenced mutex checker")
 struct HistoryMutexTests {
-    /// With and without the search, which must agree.
+    /// Checks the history with and without a forced search, and expects the same result.
     private func violations(_ operations: LockOperation...) -> [Violation] {
         let history = LockHistory(operations: operations)
         let found = FencedMutexChecker().check(history)
@@ -11,7 +11,7 @@ struct HistoryMutexTests {
         return found
     }
 
-    @Test("Grants one after the other pass, touching or not")
+    @Test("Consecutive grants pass the check, with or without a gap between them")
     func sequence() {
         #expect(
             violations(
@@ -20,9 +20,9 @@ struct HistoryMutexTests {
             ).isEmpty)
     }
 
-    @Test("Holders in the opposite order to their tokens are found, though tokens and intervals pass alone")
+    @Test("Holders whose order contradicts their tokens are reported, although the token and overlap checks pass")
     func missedByOthers() {
-        // Both ask at 0. The first is told at 5 and done at 10, so it came first; but its token is greater.
+        // Both ask at 0. The first holds the lock from 5 to 10, so it came first, but its token is greater.
         let history = LockHistory(
             grant(1, token: 2, invoked: 0, held: 5..<10), grant(2, token: 1, invoked: 0, held: 15..<20))
         #expect(TokenChecker().check(history).isEmpty)
@@ -34,7 +34,7 @@ struct HistoryMutexTests {
         #expect(history.check(inside: false).isEmpty)
     }
 
-    @Test("A grant while another holds is found")
+    @Test("A grant is reported if another client still holds the lock")
     func overlap() {
         #expect(
             violations(
@@ -42,7 +42,7 @@ struct HistoryMutexTests {
             ).kinds == [.notLinearizable])
     }
 
-    @Test("A deadline frees the mutex like a release")
+    @Test("A lease's deadline frees the mutex, as a release does")
     func deadline() {
         var expired = grant(1, token: 1, invoked: 0, held: 5..<10)
         expired.releaseInvoked = nil
@@ -52,7 +52,7 @@ struct HistoryMutexTests {
         #expect(violations(expired, grant(2, token: 2, invoked: 8, held: 11..<20)).kinds == [.notLinearizable])
     }
 
-    @Test("Acquires of unknown and negative outcome explain nothing and disturb nothing")
+    @Test("Refused acquires and acquires of unknown outcome neither cause a violation nor hide one")
     func unknown() {
         let pending = LockOperation(id: 8, client: "p", names: ["job"], invoked: 0)
         let refused = LockOperation(id: 9, client: "r", names: ["job"], invoked: 0, returned: 3, outcome: .refused)
@@ -64,7 +64,7 @@ struct HistoryMutexTests {
             ).kinds == [.notLinearizable])
     }
 
-    @Test("Names are mutexes of their own, and a set is part of each of its names'")
+    @Test("Each name is a separate mutex, and a lease on several names holds the mutex of each")
     func names() {
         let set = grant(1, token: 2, invoked: 0, held: 5..<10, names: ["x", "y"])
         #expect(violations(set, grant(2, token: 1, invoked: 0, held: 5..<10, names: ["z"])).isEmpty)
@@ -73,7 +73,7 @@ struct HistoryMutexTests {
         )
     }
 
-    @Test("A search that gives up is a finding, not a success")
+    @Test("A search that reaches its state limit is reported as undecided, and does not pass")
     func undecided() {
         let operations = (0..<8).map {
             grant($0, token: Int64($0), invoked: 0, held: Int64($0) * 10..<Int64($0) * 10 + 5)

@@ -9,12 +9,12 @@ struct HistoryOverlapTests {
 
     private let first = grant(1, token: 1, invoked: 0, held: 5..<10)
 
-    @Test("Leases that touch are disjoint")
+    @Test("Two leases do not overlap if one begins at the instant when the other ends")
     func touching() {
         #expect(violations(first, grant(2, token: 2, invoked: 0, held: 10..<20)).isEmpty)
     }
 
-    @Test("An overlap of a nanosecond is found")
+    @Test("An overlap of one nanosecond is reported")
     func nanosecond() {
         let found = violations(first, grant(2, token: 2, invoked: 0, held: 9..<20))
         #expect(found.kinds == [.overlappingLeases])
@@ -37,7 +37,7 @@ struct HistoryOverlapTests {
         }
     }
 
-    @Test("A lease within a longer one is found behind others, and only for names they share")
+    @Test("Each lease inside a longer lease is reported, but only if the two share a name")
     func nested() {
         let long = grant(1, token: 1, invoked: 0, held: 5..<100, names: ["x", "y"])
         let other = grant(2, token: 2, invoked: 0, held: 10..<20, names: ["z"])
@@ -48,14 +48,14 @@ struct HistoryOverlapTests {
         #expect(violations(long, early, inner).map(\.operations) == [[1, 4], [1, 3]])
     }
 
-    @Test("Who was told after its own deadline never held anything")
+    @Test("A grant that returns at its own deadline was never held, so it overlaps no lease")
     func late() {
         var late = grant(2, token: 2, invoked: 0, held: 8..<20)
         late.deadline = 8
         #expect(violations(first, late).isEmpty)
     }
 
-    @Test("A lease without an end is held for ever")
+    @Test("A lease without a deadline or a release overlaps every later lease")
     func endless() {
         var endless = first
         endless.deadline = nil

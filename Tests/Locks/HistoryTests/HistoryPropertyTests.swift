@@ -2,26 +2,26 @@ import HistoryChecking
 import TestSupport
 import Testing
 
-/// What can be done to a correct history that is always found, whatever the history.
+/// A change to a correct history that the checkers must always detect.
 enum Corruption: CaseIterable, Sendable {
-    /// A grant has the token of another that shares a name.
+    /// A grant gets the token of another grant of the same name.
     case repeatToken
-    /// Two grants that share a name change tokens, and one was told before the other began.
+    /// Two grants of the same name swap tokens. One of them returned before the other was invoked.
     case swapDistantTokens
-    /// Two grants that share a name change tokens; each was held for a time. Their acquires may overlap.
+    /// Two grants of the same name swap tokens. Each was held for some time, and their acquires may overlap.
     case swapHolders
-    /// A grant is told one instant before the holder before it is done.
+    /// A grant returns one instant before the previous holder's lease ends.
     case tellEarly
-    /// A lease ends one instant after the next holder was told.
+    /// A lease ends one instant after the next holder's grant returned.
     case endLate
-    /// The store lets a late write through.
+    /// The store accepts a stale write.
     case acceptLateWrite
-    /// The store forgets a write; somebody reads afterwards.
+    /// The store loses a write whose value a client reads later.
     case forgetWrite
-    /// Somebody reads a value too small, and writes what follows from it.
+    /// A client reads an outdated value, and bases its write on it.
     case readOldValue
 
-    /// The kinds one of which must be reported.
+    /// The checkers must report at least one of these kinds.
     var kinds: Set<Violation.Kind> {
         switch self {
         case .repeatToken: [.equalTokens]
@@ -34,9 +34,9 @@ enum Corruption: CaseIterable, Sendable {
     }
 }
 
-@Suite("Checkers on histories made up at random", .ownThread, .timeLimit(.minutes(5)))
+@Suite("The checkers on random histories", .ownThread, .timeLimit(.minutes(5)))
 struct HistoryPropertyTests {
-    @Test("Correct histories pass", arguments: 0..<100)
+    @Test("Random correct histories pass all checks", arguments: 0..<100)
     func correct(seed: UInt64) {
         var model = HistoryModel(seed: seed)
         let history = model.history(operations: 150)
@@ -44,7 +44,7 @@ struct HistoryPropertyTests {
         #expect(FencedMutexChecker(searchesAlways: true).check(history) == [])
     }
 
-    @Test("Every single corruption is found", arguments: Corruption.allCases)
+    @Test("The checkers detect a single corruption of a correct history", arguments: Corruption.allCases)
     func corrupted(_ corruption: Corruption) {
         var applied = 0
         for seed in 0..<60 {
@@ -55,10 +55,10 @@ struct HistoryPropertyTests {
             let kinds = Set(history.check(inside: true).map(\.kind))
             #expect(!kinds.isDisjoint(with: corruption.kinds), "seed \(seed): \(kinds)")
         }
-        #expect(applied > 50, "the corruption is possible nearly always")
+        #expect(applied > 50, "the corruption must apply to nearly every history")
     }
 
-    @Test("A hundred thousand operations are no load for the checkers without a search")
+    @Test("The checkers that need no search handle a history of 100,000 operations")
     func large() {
         var model = HistoryModel(seed: 1, names: (0..<100).map { "n\($0)" }, clients: 200)
         let history = model.history(operations: 100_000)
@@ -68,17 +68,17 @@ struct HistoryPropertyTests {
         #expect(StoreChecker().check(history) == [])
     }
 
-    @Test("The search decides ten thousand operations on one name, either way")
+    @Test("The search decides a history of 10,000 operations on one name, whether the history is correct or not")
     func longSearch() {
         var model = HistoryModel(seed: 2, names: ["n"], clients: 20)
         var single = model.history(operations: 10_000)
         #expect(FencedMutexChecker(searchesAlways: true).check(single) == [])
-        // The search has to take back everything before it may say so.
+        // A violation at the very end makes the search backtrack through the whole history.
         let held = single.operations.indices.filter {
             single.operations[$0].returned ?? .max < single.operations[$0].holdEnd
         }
         guard let last = held.last, let before = held.dropLast().last else {
-            Issue.record("nobody held")
+            Issue.record("The history has fewer than two holders.")
             return
         }
         (single.operations[last].outcome, single.operations[before].outcome) =
@@ -88,7 +88,7 @@ struct HistoryPropertyTests {
 }
 
 extension LockHistory {
-    /// Makes one change; `false` where the history has no place for it.
+    /// Applies the corruption once. Returns `false` if the history has no suitable place for it.
     fileprivate mutating func apply(_ corruption: Corruption, using generator: inout SeededGenerator) -> Bool {
         switch corruption {
         case .acceptLateWrite, .forgetWrite, .readOldValue: return corruptStore(corruption, using: &generator)
@@ -114,7 +114,7 @@ extension LockHistory {
         return true
     }
 
-    /// Pairs of grants that share a name and that the corruption makes wrong, the one that came first in front.
+    /// The pairs of grants of one name in which the corruption causes a violation. The earlier grant comes first.
     private func pairs(for corruption: Corruption) -> [(Int, Int)] {
         var pairs: [(Int, Int)] = []
         for second in operations.indices where operations[second].token != nil {

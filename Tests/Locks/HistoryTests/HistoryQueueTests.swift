@@ -3,7 +3,7 @@ import Testing
 
 @Suite("Histories of shared and fair locks")
 struct HistoryQueueTests {
-    /// All are asked for at once, so that the order of requests says nothing about tokens.
+    /// All leases are requested at the same instant, so that the order of requests does not constrain the tokens.
     private func lease(_ token: Int, _ weight: Int64, of limit: Int64, held: Range<Int64>) -> LockOperation {
         var operation = grant(token, token: Int64(token), invoked: 0, held: held)
         operation.share = LockShare(weight, of: limit)
@@ -18,13 +18,15 @@ struct HistoryQueueTests {
         #expect(history.check(inside: false).isEmpty)
     }
 
-    @Test("The smallest limit counts, whoever came first", arguments: [(1, 9), (9, 1)])
+    @Test(
+        "If overlapping holders have different limits, the smallest limit applies, whichever holder came first",
+        arguments: [(1, 9), (9, 1)])
     func smallestLimit(first: Int64, second: Int64) {
         let history = LockHistory(lease(1, 1, of: first, held: 10..<30), lease(2, 1, of: second, held: 20..<40))
         #expect(history.check(inside: true).kinds == [.overCapacity])
     }
 
-    @Test("Readers' tokens need no order among themselves, but a writer's is above all before it")
+    @Test("Readers' tokens may be in any order, but a writer's token must exceed those of all earlier holders")
     func tokens() {
         var history = LockHistory(lease(3, 1, of: 9, held: 10..<30), lease(1, 1, of: 9, held: 20..<40))
         #expect(history.check(inside: true).isEmpty)
@@ -34,7 +36,7 @@ struct HistoryQueueTests {
     }
 
     @Test(
-        "A waiter is passed if it came clearly earlier, and waited clearly longer",
+        "A waiter counts as overtaken only if it arrived earlier and waited longer, each by more than the slack",
         arguments: [(14, 36, true), (15, 36, false), (14, 35, false)])
     func arrivalOrder(came: Int64, gaveUp: Int64, isPassed: Bool) {
         let history = LockHistory(

@@ -1,6 +1,6 @@
 import HistoryChecking
 
-/// A grant that was asked for at `invoked`, told at `held.lowerBound`, and given back at `held.upperBound`.
+/// A grant that is requested at `invoked`, returns at `held.lowerBound`, and is released at `held.upperBound`.
 func grant(
     _ id: Int, token: Int64, invoked: Int64, held: Range<Int64>, client: String? = nil, names: [String] = ["job"],
     leaseInvoked: Int64? = nil

@@ -7,7 +7,7 @@ struct HistoryTokenTests {
         TokenChecker().check(LockHistory(operations: operations))
     }
 
-    @Test("Growing tokens pass, with gaps and whatever the order of the record")
+    @Test("Increasing tokens pass the check, even with gaps and in whatever order they were recorded")
     func growing() {
         #expect(
             violations(
@@ -16,7 +16,7 @@ struct HistoryTokenTests {
             ).isEmpty)
     }
 
-    @Test("Two grants with one token are found, even when both overlap")
+    @Test("Two grants with the same token are reported, even if they are concurrent")
     func equal() {
         let found = violations(
             grant(1, token: 7, invoked: 0, held: 5..<10), grant(2, token: 7, invoked: 3, held: 8..<12))
@@ -24,7 +24,7 @@ struct HistoryTokenTests {
         #expect(found.first?.operations == [1, 2])
     }
 
-    @Test("A smaller token for whoever began after the other was told is found")
+    @Test("A smaller token is reported if its acquire began after the grant of a greater token had returned")
     func inverted() {
         let found = violations(
             grant(1, token: 7, invoked: 0, held: 5..<10), grant(2, token: 6, invoked: 6, held: 8..<12))
@@ -40,17 +40,17 @@ struct HistoryTokenTests {
             ).isEmpty)
     }
 
-    @Test("An inversion is found behind any number of grants between")
+    @Test("A token inversion is reported however many grants lie in between")
     func far() {
         var operations = (0..<50).map { grant($0, token: 100 + Int64($0), invoked: Int64($0) * 10, held: 5..<6) }
         for index in operations.indices { operations[index].returned = operations[index].invoked + 5 }
         operations.append(grant(99, token: 3, invoked: 600, held: 605..<606))
         let found = TokenChecker().check(LockHistory(operations: operations))
         #expect(Set(found.kinds) == [.invertedTokens])
-        #expect(found.count == 50, "every grant told before")
+        #expect(found.count == 50, "one violation for each earlier grant")
     }
 
-    @Test("One client's grants follow each other even at one instant")
+    @Test("One client's tokens must increase, even if its grants have the same timestamp")
     func client() {
         let first = grant(1, token: 7, invoked: 5, held: 5..<5, client: "a")
         #expect(
@@ -60,10 +60,10 @@ struct HistoryTokenTests {
         #expect(violations(first, grant(2, token: 6, invoked: 5, held: 5..<5, client: "b")).isEmpty)
         #expect(violations(first, grant(2, token: 8, invoked: 5, held: 5..<5, client: "a")).isEmpty)
         let handed = grant(2, token: 6, invoked: 5, held: 5..<5, client: "a", leaseInvoked: 0)
-        #expect(violations(first, handed).isEmpty, "its place was settled before")
+        #expect(violations(first, handed).isEmpty, "a handed-off token is ordered by its block's acquire")
     }
 
-    @Test("A set counts for each of its names, and names do not disturb each other")
+    @Test("The token of a lease on several names is checked for each name, and different names are independent")
     func sets() {
         let set = grant(1, token: 7, invoked: 0, held: 5..<10, names: ["x", "y"])
         #expect(violations(set, grant(2, token: 6, invoked: 20, held: 25..<30, names: ["z"])).isEmpty)
@@ -78,7 +78,7 @@ struct HistoryTokenTests {
                 == 2, "once for each name")
     }
 
-    @Test("A token that was handed on dates from the acquire of its block, and is unique all the same")
+    @Test("A handed-off token is ordered by the acquire that reserved its block, and must still be unique")
     func handedOff() {
         // The key vanished early: 50 was granted between the acquire of the block 10...12 and the hand-off of 11.
         let between = grant(2, token: 50, invoked: 20, held: 25..<30)
@@ -89,10 +89,10 @@ struct HistoryTokenTests {
         #expect(violations(between, stolen).kinds == [.equalTokens])
         let after = grant(4, token: 10, invoked: 60, held: 65..<70)
         #expect(
-            violations(handed, after).kinds == [.invertedTokens], "who comes later has a greater one than the block")
+            violations(handed, after).kinds == [.invertedTokens], "a later token must exceed the handed-off token")
     }
 
-    @Test("Refused and unknown acquires have no token to compare")
+    @Test("The token check ignores refused acquires and acquires of unknown outcome")
     func others() {
         let found = violations(
             grant(1, token: 7, invoked: 0, held: 5..<10),

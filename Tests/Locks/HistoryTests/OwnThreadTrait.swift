@@ -1,8 +1,8 @@
 import Reactor
 import Testing
 
-/// Runs each test on a thread of its own: one that computes for seconds would keep a thread of Swift's pool from all others.
-/// There are only as many as cores.
+/// Runs each test on its own thread. Swift's pool has only one thread per core, so a test that computes for seconds
+/// would hold up the other tests.
 struct OwnThreadTrait: SuiteTrait, TestTrait, TestScoping {
     let isRecursive = true
 

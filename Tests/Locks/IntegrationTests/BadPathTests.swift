@@ -4,14 +4,16 @@ import Testing
 
 @Suite("Servers that are far away, and connections that go silent", .timeLimit(.minutes(5)))
 struct BadPathTests {
-    /// With the default time for a request: 100 ms here, and at most 622 ms.
+    /// Uses the default request timeout, which for this ttl starts at 100 ms and grows to at most 622 ms.
     private static let twoSeconds = RedisLocks.Configuration.patient.with {
         ($0.ttl, $0.nodeTimeout) = (.seconds(2), nil)
     }
 
-    @Test("A server that answers later than a twentieth of the ttl grants, renews and releases", arguments: [1, 3])
+    @Test(
+        "A lease is acquired, renewed and released on servers whose replies take more than a twentieth of the ttl",
+        arguments: [1, 3])
     func distantInRealTime(count: Int) async throws {
-        // 500 ms for a request, and at most 3 s.
+        // The request timeout starts at 500 ms, and grows to at most 3 s.
         let configuration = RedisLocks.Configuration.patient.with { ($0.ttl, $0.nodeTimeout) = (.seconds(10), nil) }
         try await withNodes(.init(count: count, isProxied: true)) { quorum, _ in
             for proxy in quorum.proxies { proxy.set(.replies, .delay(.milliseconds(600))) }
@@ -23,7 +25,7 @@ struct BadPathTests {
         }
     }
 
-    @Test("So does one that was near at first")
+    @Test("A lock is still granted after a server's replies have become slower than the initial request timeout")
     func movedAwayInRealTime() async throws {
         try await withNodes(.init(count: 1, isProxied: true), configuration: Self.twoSeconds) { quorum, locks in
             try await locks.acquire("before", wait: .patient).release()
@@ -33,7 +35,7 @@ struct BadPathTests {
     }
 
     @Test(
-        "One that is too far for any valid lease is not asked for it, and the error names what to raise",
+        "A server that is too slow for any valid lease gets no acquire, and the error names the setting to increase",
         arguments: [(nil, "longer ttl"), (Duration.milliseconds(100), "`nodeTimeout`")])
     func tooFarInRealTime(nodeTimeout: Duration?, advice: String) async throws {
         try await RedisTestServer.with { server in
@@ -50,7 +52,7 @@ struct BadPathTests {
         }
     }
 
-    @Test("A majority that needs a node which is too far, because another is dead, is not asked either")
+    @Test("An acquire fails and advises a longer ttl if one of three nodes is dead and another is too slow")
     func farAndDeadInRealTime() async throws {
         try await withNodes(.init(count: 3, isProxied: true)) { quorum, _ in
             try await quorum.kill(2..<3)
@@ -64,10 +66,10 @@ struct BadPathTests {
     }
 
     @Test(
-        "A waiter whose connections go silent makes new ones, and gets a lock that became free",
+        "A waiter whose connections go silent reconnects, and gets a lock that has become free",
         arguments: [false, true])
     func silentInRealTime(isBehindAnother: Bool) async throws {
-        // So short that the last try and its repetition do not outlast a silent connection.
+        // Short enough that the last attempt and its retry do not outlast a silent connection.
         let configuration = RedisLocks.Configuration.patient.with { $0.nodeTimeout = .milliseconds(900) }
         try await withNodes(.init(count: 1, isProxied: true), configuration: configuration) { quorum, locks in
             let (server, proxy) = (quorum.servers[0], quorum.proxies[0])
@@ -75,7 +77,8 @@ struct BadPathTests {
             let other = Task { if isBehindAnother { try await locks.withLock("x", wait: .seconds(3600)) { _ in } } }
             defer { other.cancel() }
             if isBehindAnother { try await server.waitUntilRegistered() }
-            // Shorter than it takes to notice silence when nobody is in a hurry.
+            // This wait is shorter than the time in which a client with no deadline to meet notices a silent
+            // connection.
             async let waiting = locks.acquire("x", wait: .upTo(.seconds(18)))
             try await server.waitUntilRegistered()
             let old = proxy.seen.connections

@@ -2,11 +2,11 @@ import RedisLocks
 import RedisLocksTesting
 import TestSupport
 
-/// One of several nodes, which keeps the tokens that it has accepted.
+/// Support for Redlock nodes, which keep the tokens that they have accepted in lanes.
 extension ConformanceRun {
     func raise(_ name: LockName, to token: Int64, runID: String) throws {
         let process = Lanes.process(Array(runID.utf8), isGuarded: true).text
-        // Refused where something else is there.
+        // The server refuses this if the key has another type.
         let command = ["ZADD", Keyspace.unprefixed.lanesKey, "XX", "GT", "CH", "\(token)", "\(process):\(name.lane)"]
         guard try server.send(command) == .integer(1),
             case .lanes(var lanes)? = model.entry(Array(Keyspace.unprefixed.lanesKey.utf8), at: now)?.value
@@ -17,7 +17,7 @@ extension ConformanceRun {
 }
 
 extension Lanes {
-    /// As the dump describes them.
+    /// Parses the lanes from the output of the dump script.
     init(_ list: [TestReply]) throws {
         let texts = list.map(\.description)
         guard texts.count >= 2, let first = Int64(texts[1]) else {

@@ -2,23 +2,23 @@ import RedisLocks
 import RedisLocksTesting
 import TestSupport
 
-/// Lone nodes, whose tokens come from a sequence: it reads the clock by itself.
+/// Support for single nodes, whose tokens come from a stream that reads the server's clock itself.
 extension ConformanceRun {
-    /// Puts the model's clock where it issues the token that the server has issued, if that is possible.
+    /// Sets the model's clock so that the model issues the same token as the server did, if that is possible.
     func setTime(fromSequence reply: InMemoryRedis.Reply, block: Int64) {
         guard case .array(let elements) = reply, elements.first == .integer(1), case .text(let digits) = elements[1],
             let top = Int64(digits.text),
             case .stream(let last)? = model.entry(Array(Keyspace.unprefixed.sequenceKey.utf8), at: now)?.value
         else { return }
-        // The first of a millisecond: the clock has gone on, or the one before was used up. Where the sequence is ahead of the
-        // clock, it is the latter.
+        // A token is the first of its millisecond if the clock has advanced, or if the previous millisecond's tokens
+        // are used up. If the sequence is ahead of the clock, the second reason applies.
         let first = top - block + 1
         let isNew = first % 1000 == 0 && first / 1000 > last.milliseconds && first < now.microseconds + 1_000_000_000
         now = isNew ? WallTime(microseconds: first) : min(now, WallTime(microseconds: last.milliseconds * 1000))
     }
 
     func advance(_ key: String, to id: StreamID) throws {
-        // Refused where the sequence is further already, or something else is there.
+        // The server refuses this if the sequence is already past `id`, or if the key has another type.
         guard case .text = try server.send(["XADD", key, "MAXLEN", "0", "\(id.milliseconds)-\(id.index)", "", ""])
         else {
             return

@@ -2,9 +2,10 @@ import RedisLocks
 import RedisLocksTesting
 import TestSupport
 
-/// Takes every step twice, on a real server with the real scripts and on the one in memory, and looks for a difference.
+/// Runs every step on a real server with the real scripts and on the in-memory model, and looks for differences.
 ///
-/// The real server tells its time in nearly every reply; the model lives by that clock, so even anchored tokens are equal.
+/// The real server reports its time in nearly every reply. The model uses that time, so even tokens that derive from
+/// the clock are equal.
 final class ConformanceRun {
     struct Difference: Error, CustomStringConvertible {
         let description: String
@@ -14,7 +15,7 @@ final class ConformanceRun {
     var model = InMemoryRedis(runID: Array(ConformanceGenerator.runIDs[0].utf8))
     var now: WallTime
     private let scripts: Scripts
-    /// How often each kind of reply was seen: a suite that never saw one has not compared it.
+    /// Counts each kind of reply, because a kind that never occurred has not been compared.
     private(set) var seen: [String: Int] = [:]
 
     private struct Scripts {
@@ -24,7 +25,7 @@ final class ConformanceRun {
         let dump: String
     }
 
-    /// Every key with its type, its expiry and its value; a hash's fields follow its name in a list of their own.
+    /// Lists every key with its type, its expiry and its value. The fields of a hash come as a nested list.
     private static let dump = """
         local all = {}
         for _, key in ipairs(redis.call('KEYS', '*')) do
@@ -46,8 +47,8 @@ final class ConformanceRun {
         return all
         """
 
-    /// How far apart the two sides' expiry times may be, in ms. The real server reads its clock twice in a script, and may be
-    /// put aside in between; what is compared differs by 100,000,000.
+    /// The allowed difference between the two sides' expiry times, in ms. The real server reads its clock twice in a
+    /// script, and may be preempted in between. The generated ttls are 100,000,000 ms apart, so they stay distinct.
     private static let tolerance: Int64 = 1_000_000
 
     init(server: RedisTestServer) throws {
@@ -90,7 +91,7 @@ final class ConformanceRun {
         }
     }
 
-    /// Notes what is special about a step that was compared.
+    /// Counts the special cases that a compared step has covered.
     private func remark(_ step: ConformanceStep, _ reply: InMemoryRedis.Reply, process: String?) {
         func note(_ remark: String) { seen["\(remark) \(reply.kind)", default: 0] += 1 }
         switch step {
@@ -176,7 +177,8 @@ final class ConformanceRun {
         return real
     }
 
-    /// The server's own time in this step: it is in the reply, or in what an ACQUIRE that failed later left in the boot record.
+    /// Adopts the server's time of this step. The time is in the reply, or in the boot record if an ACQUIRE failed
+    /// after writing that record.
     private func setTime(from reply: InMemoryRedis.Reply) throws {
         if case .array(let elements) = reply, case .integer(let microseconds)? = elements.last {
             now = WallTime(microseconds: microseconds)
@@ -209,7 +211,7 @@ final class ConformanceRun {
                 throw Difference(
                     description: "\(key.text): the server has \(entry), the model \(String(describing: ours[key]))")
             }
-            // Differences of a few ms do not add up.
+            // Copies the real entry, so that differences of a few ms do not accumulate.
             model.set(key, to: entry)
         }
     }
@@ -251,7 +253,7 @@ extension InMemoryRedis.Reply {
         }
     }
 
-    /// The first word of an error: Redis appends where in the script it happened.
+    /// The first word of an error. The rest is ignored, because Redis appends the position in the script.
     private var code: Substring? {
         if case .error(let line) = self { line.prefix { $0 != " " } } else { nil }
     }
@@ -265,7 +267,8 @@ extension InMemoryRedis.Reply {
         }
     }
 
-    /// Equal, but for the milliseconds of somebody else's remaining time, and for what follows an error's code.
+    /// Compares two replies, allowing `tolerance` in another holder's remaining time, and ignoring what follows an
+    /// error's code.
     func isSame(as other: Self, tolerance: Int64) -> Bool {
         if let code { return code == other.code }
         if case .array(let mine) = self, case .array(let theirs) = other, mine.count == 4, theirs.count == 4,

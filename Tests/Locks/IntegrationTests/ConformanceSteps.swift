@@ -2,14 +2,14 @@ import RedisLocks
 import RedisLocksTesting
 import TestSupport
 
-/// One thing that a client, an operator or an accident does to a node.
+/// One action on a node, by a client, an operator or a fault.
 enum ConformanceStep: Sendable {
     case acquire(AcquireRequest, runID: String)
     case extend(names: [LockName], owner: OwnerID, ttl: Int64)
     case release(names: [LockName], owner: OwnerID)
-    /// What stands for expiry, eviction and operators.
+    /// Simulates expiry, eviction or deletion by an operator.
     case delete(key: String)
-    /// `SET key value [PX ms]`: foreign lockers, or something else where the tokens should be.
+    /// `SET key value [PX ms]`: another library's lock, or a foreign value in the tokens' key.
     case set(key: String, value: String, expiry: Int64?)
     /// `HSET key field value`: the boot record, or a key of the wrong type.
     case setField(key: String, field: String, value: String)
@@ -41,12 +41,12 @@ extension ConformanceStep: CustomStringConvertible {
     }
 }
 
-/// Draws steps that get into each other's way: few owners, few names, everything that may vanish does.
+/// Generates random steps that conflict often: there are few owners and few names, and any key may be deleted.
 struct ConformanceGenerator {
     enum Mode: Sendable, CaseIterable {
-        /// One of several nodes: tokens are proposed to it.
+        /// A Redlock node, to which the client proposes tokens.
         case lanes
-        /// A lone node: its tokens come from a sequence.
+        /// A single node, which takes its tokens from a sequence.
         case sequence
     }
 
@@ -57,7 +57,7 @@ struct ConformanceGenerator {
     private let names: [LockName]
     private let owners: [OwnerID]
     private var lastAcquire: AcquireRequest?
-    /// The last tokens that were answered, for proposals that are fresh or stale.
+    /// The latest tokens that the node returned, from which fresh and stale proposals are derived.
     private var tops: [Int64] = [1]
 
     init(seed: UInt64, mode: Mode) throws(LockError) {
@@ -112,7 +112,7 @@ struct ConformanceGenerator {
         Self.runIDs[generator.chance(80) ? 0 : 1]
     }
 
-    /// What an owner does after its ACQUIRE, more often than not the last one.
+    /// Returns a renewal or a release, usually by the owner of the last ACQUIRE.
     private mutating func afterwards() -> ConformanceStep {
         var (names, owner) = (someNames(), owner())
         if generator.chance(60), let lastAcquire { (names, owner) = (lastAcquire.names, lastAcquire.owner) }
@@ -127,7 +127,7 @@ struct ConformanceGenerator {
         return .setField(key: Keyspace.unprefixed.bootKey, field: "since", value: since)
     }
 
-    /// By some tokens, to the end of a millisecond, or to the last token that there is.
+    /// Advances the sequence by some tokens, to the end of a millisecond, or to the greatest possible token.
     private mutating func advance(now: WallTime) -> ConformanceStep {
         let milliseconds = generator.chance(80) ? now.milliseconds + 100_000_000 : 9_007_199_254_740
         let index: Int64 = [0, 970, 990, 2000].randomElement(using: &generator) ?? 0
@@ -149,12 +149,13 @@ struct ConformanceGenerator {
 
     private var tokensKey: String { mode == .sequence ? Keyspace.unprefixed.sequenceKey : Keyspace.unprefixed.lanesKey }
 
-    /// Far longer than a test, and far apart, so that a slow machine cannot confuse them.
+    /// The ttls are far longer than a test, and far apart, so that a slow machine cannot confuse them.
     private mutating func ttl() -> Int64 {
         Int64.random(in: 1...5, using: &generator) * 100_000_000
     }
 
-    /// Of the clock, around one that was answered, or near the end of all tokens.
+    /// Proposes a token that is near the clock, near a token that the node returned, or near the greatest possible
+    /// token.
     private mutating func top(now: WallTime) -> Int64 {
         if generator.chance(40) { return now.microseconds + 1_000_000 + Int64.random(in: 0...100, using: &generator) }
         if generator.chance(5) { return 9_007_199_254_740_990 + Int64.random(in: -40...1, using: &generator) }

@@ -5,7 +5,7 @@ import Testing
 
 @testable import RedisLocks
 
-/// The rows of the table of errors that are about getting a connection, and what else a client must never do.
+/// Covers the rows of the manual's error table that concern connecting, and reentrant calls from child tasks.
 @Suite("Errors while connecting", .timeLimit(.minutes(5)))
 struct ConnectingErrorTests {
     @Test("A server older than 5.0 is refused, and the message says what is needed", arguments: ["4.0.14", "2.8.24"])
@@ -24,7 +24,7 @@ struct ConnectingErrorTests {
         #expect(node.requests.isEmpty)
     }
 
-    @Test("Redis 5.0 may serve, and so may what calls itself newer than today's", arguments: ["5.0.0", "9.1.0"])
+    @Test("Redis 5.0 is accepted, and so is a server that reports a future version", arguments: ["5.0.0", "9.1.0"])
     func oldEnough(version: String) async throws {
         var options = FakeLockNode.Options()
         options.version = version
@@ -37,7 +37,7 @@ struct ConnectingErrorTests {
     }
 
     @Test(
-        "A server that turns connections away for now is asked again",
+        "The client reconnects to a server that temporarily rejects connections",
         arguments: ["ERR max number of clients reached", "LOADING Redis is loading the dataset in memory"])
     func turnedAway(line: String) async throws {
         var options = FakeLockNode.Options()
@@ -51,7 +51,7 @@ struct ConnectingErrorTests {
         #expect(node.requestsBesidesRenewals.map(\.script) == [.acquire, .release])
     }
 
-    @Test("A server of a cluster that names another one is asked for its role, for it may have been demoted")
+    @Test("After a MOVED reply, the client asks the server for its role, because it may have been demoted")
     func moved() async throws {
         _ = try await withFakeNode { _, _ in
             .error("MOVED 3999 127.0.0.1:6381")
@@ -64,7 +64,7 @@ struct ConnectingErrorTests {
         }
     }
 
-    @Test("A server that refuses who we are is asked once, so that no account is locked")
+    @Test("The client tries a refused login only once, so that it cannot get the account locked")
     func refusedOnce() async throws {
         var options = FakeLockNode.Options()
         options.turnsAway = ["NOAUTH Authentication required.", "NOAUTH Authentication required."]
@@ -80,7 +80,7 @@ struct ConnectingErrorTests {
         #expect(node.requests.isEmpty)
     }
 
-    @Test("An unknown host and a server that never answers are unreachable, and the message says which")
+    @Test("An unknown host and a server that never replies both give `quorumUnreachable`, with different messages")
     func unreachableInRealTime() async throws {
         var configuration = RedisLocks.Configuration.patient
         configuration.connectTimeout = .milliseconds(300)
@@ -103,7 +103,7 @@ struct ConnectingErrorTests {
         await peer.stop()
     }
 
-    /// A client to which every host name is unknown.
+    /// Creates a client that cannot resolve any host name.
     private func withoutNameService(_ url: String, _ configuration: RedisLocks.Configuration) throws -> RedisLocks {
         var factory = try NodeFactory(.node(url), configuration: configuration)
         factory.connection.lookup = { Resolver.lookUp($0, asksNameService: false) }
@@ -113,7 +113,7 @@ struct ConnectingErrorTests {
         return try RedisLocks(nodes: 1, configuration: configuration, logger: logger, runtime: runtime)
     }
 
-    @Test("A child of a task group inside the body asks for the name in vain, and at once")
+    @Test("A child task inside a lock's body fails at once with `reentrant` if it asks for the same name")
     func reentrantChild() async throws {
         let node = try await withFakeNode { request, _ in
             .healthy(request.script)

@@ -15,7 +15,7 @@ struct CredentialsTests {
         try await RedisTestServer.with(options) { try await body($0, .node("redis://locks@127.0.0.1:\($0.port)")) }
     }
 
-    @Test("Each connection asks anew: a lease is renewed, and a waiter told, after the password has changed")
+    @Test("Each connection asks for the credentials again, so renewals and notifications survive a password change")
     func rotation() async throws {
         let password = Mutex("first")
         try await withServer { server, nodes in
@@ -40,7 +40,9 @@ struct CredentialsTests {
         }
     }
 
-    @Test("A provider that fails or hangs is asked again, and its error is not shown", arguments: [false, true])
+    @Test(
+        "A credentials provider that fails or hangs is called again, and its error text is not exposed",
+        arguments: [false, true])
     func outageInRealTime(hangs: Bool) async throws {
         let isDown = Atomic(true)
         try await withServer { _, nodes in
@@ -62,7 +64,9 @@ struct CredentialsTests {
         }
     }
 
-    @Test("A provided password does not cross a network in the clear either, and a user needs one")
+    @Test(
+        "The client refuses to send a provider's password unencrypted to another host, and refuses a user without a password"
+    )
     func refused() {
         var configuration = RedisLocks.Configuration.patient
         let lone = #expect(throws: LockError.self) { try RedisLocks(.node("redis://geheim@127.0.0.1:1")) }
@@ -74,7 +78,7 @@ struct CredentialsTests {
         #expect(clear?.message.contains("unencrypted") == true)
     }
 
-    @Test("They are not printed")
+    @Test("The description and the dump of `Credentials` do not contain the password")
     func hidden() {
         var text = "\(RedisLocks.Credentials(password: "geheim"))"
         dump(RedisLocks.Credentials(password: "geheim"), to: &text)

@@ -6,7 +6,7 @@ import Testing
 @Suite("Detached leases on real servers", .serialized, .timeLimit(.minutes(5)))
 struct DetachTests {
     @Test(
-        "Of two copies of a job, one gets the lock, and an old handle harms nobody",
+        "Only one of two clients can resume the same handle, and an outdated handle does not affect a later holder",
         arguments: ModeFleet.Topology.allCases)
     func deliveredTwice(_ topology: ModeFleet.Topology) async throws {
         try await ModeFleet.with(topology, ModeFleet.configuration.with { $0.holderName = "web-3" }) { fleet in
@@ -32,7 +32,7 @@ struct DetachTests {
         }
     }
 
-    @Test("The script refuses a handle of another form", arguments: ["", "tickets:1", "abc"])
+    @Test("The resume script refuses a handle that is not 40 hexadecimal digits", arguments: ["", "tickets:1", "abc"])
     func script(_ handle: String) async throws {
         try await RedisTestServer.with { server in
             if !handle.isEmpty { try server.command("SET", "x", handle) }
@@ -44,7 +44,9 @@ struct DetachTests {
         }
     }
 
-    @Test("A handle releases its lock once", arguments: ModeFleet.Topology.allCases)
+    @Test(
+        "The current handle releases its lock, and a handle that was already resumed does not",
+        arguments: ModeFleet.Topology.allCases)
     func release(_ topology: ModeFleet.Topology) async throws {
         try await ModeFleet.with(topology, ModeFleet.configuration.with { $0.holderName = "web-3" }) { fleet in
             let first = try await fleet.hold("x", as: .exclusive).detach(wait: .seconds(20))

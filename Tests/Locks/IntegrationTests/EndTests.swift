@@ -6,14 +6,14 @@ import Testing
 
 @testable import RedisLocks
 
-@Suite("What is left when it is over", .timeLimit(.minutes(5)))
+@Suite("Cleanup after requests, leases and clients have ended", .timeLimit(.minutes(5)))
 struct EndTests {
-    @Test("A request that has to be sent again behind its own release leaves no key")
+    @Test("An acquire that is resent after its own release leaves no key behind")
     func overtakenByRelease() async throws {
         try await withLocks { server, locks in
             try await locks.connect()
-            // The server forgets the scripts, and is taught RELEASE again: an ACQUIRE is then asked twice, the second time
-            // behind the RELEASE of the task that was cancelled.
+            // The server loses its scripts, and only RELEASE is loaded again. The next ACQUIRE is therefore sent twice,
+            // the second time after the RELEASE of the cancelled task.
             let lease = try await locks.acquire("other")
             #expect(try server.command("SCRIPT", "FLUSH") == "OK")
             try await lease.release()
@@ -25,31 +25,35 @@ struct EndTests {
             waiter.cancel()
             await #expect(throws: LockError.self) { _ = try await waiter.value }
             try server.resume()
-            // Behind everything else on the same connection, twice: once for the repeated ACQUIRE, once for its RELEASE.
+            // Each call queues behind all earlier requests on the connection: first the repeated ACQUIRE, then its
+            // RELEASE.
             _ = try await locks.status(of: "y")
             _ = try await locks.status(of: "y")
             #expect(try server.command("EXISTS", "x") == "0")
         }
     }
 
-    @Test("What a server reads when it goes on, long after everybody gave up, is taken back at once")
+    @Test("A lock that a frozen server grants long after the client gave up is released at once")
     func stoodStillInRealTime() async throws {
         try await withLocks(configuration: .short(.seconds(3))) { server, locks in
             try await locks.connect()
             try server.pause()
-            // Longer than the connection is kept on which the request went out: its RELEASE has to wait for another one.
+            // The freeze outlasts the connection that carried this request, so its RELEASE has to wait for a new one.
             await #expect(throws: LockError.self) {
                 _ = try await locks.acquire("x", wait: .upTo(.seconds(1)))
             }
-            try await Task.sleep(for: .seconds(7))  // sleep: the server stands still for more than twice the ttl
+            try await Task.sleep(for: .seconds(7))  // sleep: the server stays frozen for more than twice the ttl
             try server.resume()
             try await waitUntil("the request is executed") { try server.commandCounts()["set", default: 0] > 0 }
             try await waitUntil("nobody has the name") { try server.command("EXISTS", "x") == "0" }
-            #expect(try server.command("INFO", "stats").contains("expired_keys:0"), "it was given back, not waited out")
+            #expect(
+                try server.command("INFO", "stats").contains("expired_keys:0"), "the key must be released, not expire")
         }
     }
 
-    @Test("A client that is thrown away leaves no object behind", arguments: ["unused", "used", "holding"])
+    @Test(
+        "Dropping a client deallocates all its objects, and leaves no lock behind",
+        arguments: ["unused", "used", "holding"])
     func freed(state: String) async throws {
         try await RedisTestServer.with { server in
             let weak = WeakParts()
@@ -72,7 +76,7 @@ struct EndTests {
         }
     }
 
-    @Test("A request whose time is up is let go of, although the server is away")
+    @Test("A request that has timed out is deallocated, even while the server is down")
     func lateRequest() async throws {
         try await withLocks(configuration: .fourSecondsPerRequest) { server, locks in
             try await locks.connect()
@@ -87,13 +91,15 @@ struct EndTests {
                     withExtendedLifetime(witness) { answered.resume(returning: result) }
                 }
             }
-            guard case .failed = result else { throw TestSupportError("No server has granted a lock.") }
-            try await waitUntil("it is let go of") { weak.isEmpty }
+            guard case .failed = result else {
+                throw TestSupportError("The request did not fail, although the server is down.")
+            }
+            try await waitUntil("the request is deallocated") { weak.isEmpty }
             #expect(weak.isEmpty)
         }
     }
 
-    @Test("A lease that goes together with its client is reported all the same")
+    @Test("A lease that is dropped together with its client is still logged as dropped")
     func abandonedWithClient() async throws {
         let handler = InMemoryLogHandler()
         let logger = Logger(label: "test", factory: { _ in handler })
@@ -101,7 +107,7 @@ struct EndTests {
             for _ in 0..<20 {
                 handler.clear()
                 do { _ = try await RedisLocks(.node(server.url), configuration: .patient, logger: logger).acquire("x") }
-                try await waitUntil("it is reported") {
+                try await waitUntil("the dropped lease is logged") {
                     handler.entries.contains { "\($0.message)".hasPrefix("A lease was dropped") }
                 }
             }

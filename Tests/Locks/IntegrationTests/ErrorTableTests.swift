@@ -3,11 +3,11 @@ import Testing
 
 @testable import RedisLocks
 
-/// The documentation's table of errors, acquire by acquire. What servers say is from their sources.
-@Suite("Errors, and what an acquire does about them", .timeLimit(.minutes(5)))
+/// Covers the manual's error table for acquires. The error texts come from the servers' source code.
+@Suite("How an acquire handles errors", .timeLimit(.minutes(5)))
 struct ErrorTableTests {
     @Test(
-        "Not applied: the next attempt has a new owner value, and nothing is taken back",
+        "After an error that means \"not applied\", the next attempt uses a new owner value, and no cleanup is sent",
         arguments: [
             "MOVED 3999 127.0.0.1:6381", "ASK 3999 127.0.0.1:6381",
             "TRYAGAIN Multiple keys request during rehashing of slot",
@@ -18,7 +18,7 @@ struct ErrorTableTests {
             "NOREPLICAS Not enough good replicas to write.",
             "MISCONF Redis is configured to save RDB snapshots, but it's currently unable to persist to disk.",
             "OOM command not allowed when used memory > 'maxmemory'.", "ERR max number of clients reached",
-            // As servers before 7.0 say it inside a script.
+            // Servers before 7.0 use this form for an error inside a script.
             "ERR Error running script (call to f_0a1b): @user_script:55: @user_script: 55: -READONLY You can't write",
         ])
     func notApplied(line: String) async throws {
@@ -49,7 +49,7 @@ struct ErrorTableTests {
     }
 
     @Test(
-        "A setting fails at once, whatever the wait: one request, and none to clean up",
+        "A configuration error fails an acquire at once, whatever its wait, after one request and without cleanup",
         arguments: [
             "NOPERM this user has no permissions to run the 'evalsha' command",
             "ERR The user executing the script can't run this command or subcommand script: 12, on @user_script:3.",
@@ -65,7 +65,7 @@ struct ErrorTableTests {
             }
             #expect(error.code == .misconfigured)
             let word = line.prefix { $0 != " " }
-            #expect("\(error)".contains(word), "the server's words")
+            #expect("\(error)".contains(word), "the error must quote the server")
         }
         #expect(node.requests.map(\.script) == [.acquire])
     }
@@ -82,7 +82,9 @@ struct ErrorTableTests {
         #expect(node.requests(.acquire).map(\.connection) == [1, 2])
     }
 
-    @Test("Ambiguous: the same owner value is sent again, until it is granted", arguments: Ambiguity.all)
+    @Test(
+        "After an ambiguous reply, the acquire is repeated with the same owner value until it is granted",
+        arguments: Ambiguity.all)
     func ambiguous(_ ambiguity: Ambiguity) async throws {
         let node = try await withFakeNode(ambiguity.configuration) { request, earlier in
             guard request.script == .acquire else { return .healthy(request.script) }
@@ -94,10 +96,12 @@ struct ErrorTableTests {
             try await lease.release()
         }
         #expect(node.requests(.acquire).count >= 3)
-        #expect(Set(node.requests.map(\.owner)).count == 1, "the release's among them")
+        #expect(Set(node.requests.map(\.owner)).count == 1, "all requests, including the release, have one owner")
     }
 
-    @Test("Ambiguous to the end: repeated at least once, and a RELEASE goes out behind it", arguments: Ambiguity.all)
+    @Test(
+        "An acquire whose replies stay ambiguous is repeated once, even without a wait, and then followed by a RELEASE",
+        arguments: Ambiguity.all)
     func ambiguousToTheEnd(_ ambiguity: Ambiguity) async throws {
         let node = try await withFakeNode(ambiguity.configuration) { request, _ in
             request.script == .acquire ? ambiguity.answer : .released(1)
@@ -113,7 +117,9 @@ struct ErrorTableTests {
         #expect(node.requests.last?.script == .release)
     }
 
-    @Test("An ambiguous answer, then a plain no: what the first request may have taken is given back")
+    @Test(
+        "If an ambiguous reply is followed by \"held\", the client releases whatever the first request may have acquired"
+    )
     func ambiguousThenHeld() async throws {
         let node = try await withFakeNode { request, earlier in
             guard request.script == .acquire else { return .released(1) }
@@ -147,7 +153,7 @@ struct ErrorTableTests {
     }
 }
 
-/// A way in which an answer gets lost, with settings under which that takes little time.
+/// A way in which a reply becomes ambiguous, with a configuration that keeps the test short.
 struct Ambiguity: Sendable, CustomTestStringConvertible {
     let testDescription: String
     let answer: FakeLockNode.Answer
@@ -172,7 +178,8 @@ struct Ambiguity: Sendable, CustomTestStringConvertible {
 }
 
 extension RedisLocks.Configuration {
-    /// Longer than a connection may owe an answer: the timeout and its end fall on one instant.
+    /// Exceeds the time for which a connection may leave a request unanswered, so the request times out at the instant
+    /// when the connection is closed.
     static var sixSecondsPerRequest: RedisLocks.Configuration {
         var configuration = RedisLocks.Configuration.patient
         configuration.nodeTimeout = .seconds(6)
@@ -180,7 +187,7 @@ extension RedisLocks.Configuration {
     }
 }
 
-/// A scripted node and a client of it. Returns the node, which has heard all that the client had to say.
+/// Runs `body` with a scripted node and a client. Returns the node after it has received all the client's requests.
 func withFakeNode(
     _ configuration: RedisLocks.Configuration = .patient,
     _ options: FakeLockNode.Options = .init(),

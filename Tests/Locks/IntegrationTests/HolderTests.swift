@@ -3,13 +3,13 @@ import RedisLocksTesting
 import TestSupport
 import Testing
 
-@Suite("Who holds a lock", .timeLimit(.minutes(5)))
+@Suite("Holder names, lists of held locks, and forgotten runs", .timeLimit(.minutes(5)))
 struct HolderTests {
     enum Topology: CaseIterable { case node, redlock, sentinel, cluster }
 
     private static let name = "wéb-3\n\u{1B}[2J :holder: 7"
 
-    /// Gives `body` a client with a name, and one without.
+    /// Gives `body` a client with a holder name, and one without.
     private func withClients(on topology: Topology, _ body: (RedisLocks, RedisLocks) async throws -> Void) async throws
     {
         func run(_ nodes: LockNodes, _ configuration: RedisLocks.Configuration = .patient) async throws {
@@ -26,7 +26,9 @@ struct HolderTests {
         }
     }
 
-    @Test("Status, list and a refusal name the holder in every mode", arguments: Topology.allCases)
+    @Test(
+        "`status`, `heldLocks` and the error of a refused acquire name the holder in every mode",
+        arguments: Topology.allCases)
     func everyMode(topology: Topology) async throws {
         var modes: [(LockMode, HeldLock.Mode)] = [
             (.exclusive, .exclusive), (.fair, .exclusive), (.shared, .shared), (.leader(), .leader),
@@ -55,7 +57,9 @@ struct HolderTests {
             #expect(first.locks.map(\.name) == ["job:0", "job:1"] && first.isTruncated)
 
             async let waiting = other.acquire("job:1", as: .fair, wait: .patient)
-            try await waitUntil("it waits") { try await named.heldLocks(prefix: "job:1").locks.first?.waiting == 1 }
+            try await waitUntil("the waiter is queued") {
+                try await named.heldLocks(prefix: "job:1").locks.first?.waiting == 1
+            }
             for lease in leases + [anonymous] { try await lease.release() }
             try await waiting.release()
         }
@@ -73,7 +77,9 @@ struct HolderTests {
         }
     }
 
-    @Test("A list has no other key, takes its prefix as text, and finds a lock among thousands of keys")
+    @Test(
+        "`heldLocks` ignores keys that are not locks, matches its prefix literally, and finds locks among thousands of keys"
+    )
     func foreignKeys() async throws {
         let digits = String(repeating: "a", count: 40)
         try await withLocks(configuration: .patient) { server, locks in
@@ -93,7 +99,7 @@ struct HolderTests {
         }
     }
 
-    @Test("A list leaves out what its user may not read")
+    @Test("`heldLocks` omits the locks that its ACL user may not read")
     func restrictedUser() async throws {
         try await withLocks(configuration: .patient) { server, locks in
             try server.command("ACL", "SETUSER", "seats", "on", ">secret", "~seat:*", "~{*}:fence", "+@all")
@@ -105,7 +111,7 @@ struct HolderTests {
         }
     }
 
-    @Test("A list tells of a shard that is away")
+    @Test("`heldLocks` reports an unreachable shard, and lists the locks of the other shards")
     func missingShard() async throws {
         try await withShards(.unguarded.with { $0.connectTimeout = .seconds(8) }) { cluster, locks in
             let name = try cluster.name(onShard: 0)
@@ -117,12 +123,14 @@ struct HolderTests {
         }
     }
 
-    @Test("A run that was forgotten is due again, and the one before it is not", arguments: Topology.allCases)
+    @Test(
+        "After `forgetLastRun`, the last occurrence is due again, but earlier occurrences are not",
+        arguments: Topology.allCases)
     func forget(topology: Topology) async throws {
         try await withClients(on: topology) { locks, _ in try await expectForgetting(locks) }
     }
 
-    @Test("The test bed knows holders and runs, too")
+    @Test("The test bed supports holder names and `forgetLastRun`")
     func testBed() async throws {
         let bed = try LockTestBed(configuration: RedisLocks.Configuration().with { $0.holderName = "ann" })
         let locks = bed.locks
@@ -150,7 +158,7 @@ struct HolderTests {
         }
     }
 
-    @Test("No run is forgotten while a node is away, for that node would still suppress it")
+    @Test("`forgetLastRun` fails while a Redlock node is down, because that node would still suppress the run")
     func forgetNeedsAll() async throws {
         try await RedisTestQuorum.with(.init()) { quorum in
             try await RedisLocks.with(.redlock(quorum.urls), configuration: .patient) { locks in
@@ -164,13 +172,13 @@ struct HolderTests {
         }
     }
 
-    @Test("A name that is too long is refused")
+    @Test("A holder name that is too long is refused")
     func longName() {
         let configuration = RedisLocks.Configuration().with { $0.holderName = String(repeating: "é", count: 129) }
         #expect(throws: LockError.self) { try RedisLocks(.node("redis://127.0.0.1:1"), configuration: configuration) }
     }
 
-    @Test("A list uses plain commands if the server refuses its script")
+    @Test("`heldLocks` falls back to plain commands if the server refuses its script")
     func listWithoutScript() async throws {
         try await RedisTestServer.with { server in
             try server.command("EVAL", "for i = 1, 2000 do redis.call('SET', 'cache' .. i, i, 'EX', 600) end", "0")

@@ -4,8 +4,8 @@ import Testing
 
 @testable import RedisLocks
 
-/// The documentation's table of errors, for leases that are held: renewal and release.
-@Suite("Errors, and what a lease does about them", .timeLimit(.minutes(5)))
+/// Covers the manual's error table for renewals and releases.
+@Suite("How a held lease handles errors", .timeLimit(.minutes(5)))
 struct HoldingErrorTests {
     static let errorLines = [
         "MOVED 3999 127.0.0.1:6381", "CLUSTERDOWN down", "READONLY replica", "MASTERDOWN down", "LOADING loading",
@@ -14,7 +14,7 @@ struct HoldingErrorTests {
     ]
 
     @Test(
-        "A renewal that fails leaves the lease standing until its deadline, and is tried again until then",
+        "While renewals fail, the lease stays valid and the client keeps retrying until the deadline",
         arguments: errorLines.map(Fault.refuse) + [.hang, .unreachable, .loseReply, .applyThenLoseReply])
     func stands(fault: Fault) async throws {
         try await LockTestBed.with { bed in
@@ -23,7 +23,7 @@ struct HoldingErrorTests {
             bed.nodes[0].inject(fault, into: [.extend])
             await bed.advance(to: deadline - .microseconds(1))
             #expect(lease.isValid)
-            #expect(lease.deadline == deadline, "nothing that failed counts")
+            #expect(lease.deadline == deadline, "a failed renewal must not move the deadline")
             #expect(bed.nodes[0].requestCount(.extend) >= 3)
             await bed.advance(by: .microseconds(1))
             #expect(await lease.lost() == .expired)
@@ -31,7 +31,7 @@ struct HoldingErrorTests {
     }
 
     @Test(
-        "A renewal that fails once is repeated, and renews",
+        "A renewal that fails once is retried, and extends the lease",
         arguments: errorLines.map(Fault.refuse) + [.hang, .unreachable, .loseReply, .applyThenLoseReply])
     func recovers(fault: Fault) async throws {
         try await LockTestBed.with { bed in
@@ -45,7 +45,7 @@ struct HoldingErrorTests {
     }
 
     @Test(
-        "On the wire: what is answered badly is asked again with the same owner value, and renews",
+        "A renewal that gets an error or a broken reply over a socket is retried with the same owner value, and succeeds",
         arguments: [Ambiguity.errorReply("NOPERM no"), .errorReply("READONLY no"), .errorReply("LOADING no")]
             + Ambiguity.all.filter { !$0.testDescription.contains("timeout") })
     func recoversOnTheWire(_ ambiguity: Ambiguity) async throws {
@@ -62,7 +62,7 @@ struct HoldingErrorTests {
         #expect(Set(node.requests.map(\.owner)).count == 1)
     }
 
-    @Test("\"Not yours\" ends the lease at once")
+    @Test("A lease is lost at once if a renewal finds that the client no longer owns the lock")
     func taken() async throws {
         let node = try await withFakeNode(.fourSecondsPerRequest) { request, _ in
             request.script == .extend ? .notOurs : .healthy(request.script)
@@ -75,9 +75,11 @@ struct HoldingErrorTests {
         #expect(node.requests(.extend).count == 1)
     }
 
-    @Test("A release whose answer is ambiguous is repeated twice, then once more quietly", arguments: Ambiguity.all)
+    @Test(
+        "A release with ambiguous replies is retried twice before it throws, and once more in the background",
+        arguments: Ambiguity.all)
     func ambiguousRelease(_ ambiguity: Ambiguity) async throws {
-        // A repetition waits for a new connection, and is not written when that takes longer than it may.
+        // A retry waits for a new connection, and is not sent if connecting takes longer than the request timeout.
         let node = try await withFakeNode(.fourSecondsPerRequest) { request, earlier in
             request.script == .release && earlier < 3 ? ambiguity.answer : .healthy(request.script)
         } body: { node, locks in
@@ -90,13 +92,14 @@ struct HoldingErrorTests {
         }
         let releases = node.requests(.release)
         try #require(releases.count >= 4)
-        // Where a connection comes late, the fourth goes out behind half a reply. Nobody hears its answer then, and it is repeated, too.
+        // If the new connection is late, the fourth release is sent behind an incomplete reply. Its own reply is then
+        // never read, so it is retried, too.
         let isUnheard = ambiguity.isHalfReply && releases[3].connection == releases[2].connection
         #expect(releases.count <= (isUnheard ? 5 : 4))
         #expect(Set(node.requests.map(\.owner)).count == 1)
     }
 
-    @Test("A release whose answer got lost and that then finds nothing to delete was a release")
+    @Test("A release succeeds if its first reply is lost and its retry finds nothing to delete")
     func releasedBefore() async throws {
         let node = try await withFakeNode { request, earlier in
             guard request.script == .release else { return .healthy(request.script) }
@@ -108,7 +111,7 @@ struct HoldingErrorTests {
     }
 
     @Test(
-        "A release that was certainly not applied is not repeated in haste: once more, quietly",
+        "A release that was certainly not applied throws at once, and is retried once in the background",
         arguments: [
             "LOADING no", "BUSY no", "MISCONF no", "NOREPLICAS no", "READONLY no", "NOPERM no", "CLUSTERDOWN no",
         ])
@@ -125,7 +128,7 @@ struct HoldingErrorTests {
         #expect(node.requests(.release).count == 2)
     }
 
-    @Test("A cancelled task's wait ends at once, and what its request took is given back")
+    @Test("Cancelling a task ends its acquire at once, and releases whatever its request has acquired")
     func cancelled() async throws {
         let node = try await withFakeNode { request, _ in
             request.script == .acquire ? .late(FakeLockNode.Answer.acquired(1, 5)) : .released(1)
@@ -140,13 +143,13 @@ struct HoldingErrorTests {
         #expect(Set(node.requests.map(\.owner)).count == 1)
     }
 
-    @Test("Renewals come within a tenth of a third of the ttl, and not in step")
+    @Test("Renewals come every third of the ttl, with a random jitter of up to 10 %")
     func jitter() async throws {
         var configuration = RedisLocks.Configuration()
         configuration.maximumHold = nil
         try await LockTestBed.with(configuration: configuration) { bed in
             let lease = try await bed.locks.acquire("job", ttl: .seconds(30))
-            // A deadline tells when the request that set it began.
+            // Each deadline reveals when the request that set it began.
             var deadlines = [lease.deadline]
             while deadlines.count <= 100 {
                 await bed.advance(by: .seconds(1))
@@ -162,7 +165,7 @@ struct HoldingErrorTests {
         }
     }
 
-    @Test("What cleans up behind a cancelled task does not keep a connection that has gone silent")
+    @Test("The cleanup after a cancelled task does not keep the client on a connection that has gone silent")
     func silentAfterCleanUpInRealTime() async throws {
         _ = try await withFakeNode(.brisk) { request, earlier in
             if request.connection > 1 { return .healthy(request.script) }
@@ -178,11 +181,12 @@ struct HoldingErrorTests {
         }
     }
 
-    @Test("A master that becomes a replica while a lease is held: it ends by its deadline, and the next says why")
+    @Test(
+        "If the master becomes a replica, a held lease expires at its deadline, and the next acquire's error says why")
     func demotedWhileHoldingInRealTime() async throws {
         try await withLocks(configuration: .short(.seconds(3))) { server, locks in
             let lease = try await locks.acquire("x")
-            // Nobody listens there: the replica keeps its data, and says READONLY.
+            // Nothing listens on that port, so the replica keeps its data, and replies READONLY.
             #expect(try server.command("REPLICAOF", "127.0.0.1", "1") == "OK")
             #expect(await lease.lost() == .expired)
             let error = try await #require(throws: LockError.self) {
@@ -199,6 +203,6 @@ extension Ambiguity {
         Ambiguity(testDescription: line, answer: .error(line))
     }
 
-    /// Whatever follows is taken for the rest of it.
+    /// Whether the reply is incomplete, so that the client reads any later bytes as part of it.
     var isHalfReply: Bool { if case .bytes(let reply) = answer { reply.hasPrefix("$") } else { false } }
 }

@@ -11,20 +11,20 @@ import Testing
     import Glibc
 #endif
 
-/// Each in a process of its own: other tests open descriptors and start threads, and metrics belong to the process.
-@Suite("What a process keeps, and where it is called back", .timeLimit(.minutes(5)))
+/// Each test runs in its own process, because other tests open descriptors and start threads, and metrics are global.
+@Suite("Resource leaks, and the threads on which callbacks run", .timeLimit(.minutes(5)))
 struct LeakTests {
     #if os(Linux)
-        @Test("Waiters, leases and clients by the hundred leave no descriptor, no thread and no connection behind")
+        @Test("Hundreds of waiters, leases and clients leak no descriptors, threads or connections")
         func nothingLeaks() async {
             await #expect(processExitsWith: .success) {
                 try await RedisTestServer.with { server in
                     try await LeakWork.all(server, waiters: 50, leases: 50, clients: 2)
                     let before = ProcessUse.now
                     try await LeakWork.all(server, waiters: 1000, leases: 1000, clients: 100)
-                    // Of the rest some are not ours and come and go by a few: threads of the runtime's pool, pipes to the
-                    // symbolizer that a sanitizer starts. Ours would remain by the hundred.
-                    try await waitUntil("everything is given back") {
+                    // The margin of 8 allows for the runtime's pool threads, and for pipes to a sanitizer's symbolizer.
+                    // A leak in the client would leave hundreds.
+                    try await waitUntil("all descriptors and threads are freed") {
                         let now = ProcessUse.now
                         return now.sockets <= before.sockets && now.otherDescriptors <= before.otherDescriptors + 8
                             && now.threads <= before.threads + 8
@@ -48,7 +48,7 @@ struct LeakTests {
                     locks in
                     let reactor = locks.engine.runtime.reactor
                     watch.watch(reactor)
-                    // The control: the thread is known.
+                    // As a control, check that the watch recognizes the reactor's thread.
                     let isKnown = await withCheckedContinuation { continuation in
                         reactor.execute { continuation.resume(returning: watch.isOnReactor) }
                     }
@@ -73,7 +73,7 @@ struct LeakTests {
     }
 }
 
-/// The work after which nothing must be left.
+/// A workload that must leak nothing.
 private enum LeakWork {
     static func all(_ server: RedisTestServer, waiters: Int, leases: Int, clients: Int) async throws {
         try await RedisLocks.with(.node(server.url), configuration: .patient) { locks in
@@ -97,7 +97,7 @@ private enum LeakWork {
 }
 
 #if os(Linux)
-    /// What this process has of the system.
+    /// The descriptors and threads that this process uses.
     private struct ProcessUse {
         var sockets = 0
         var otherDescriptors = 0
@@ -132,7 +132,7 @@ private enum LeakWork {
     }
 #endif
 
-/// Counts calls, and those on the Reactor's thread.
+/// Counts all calls, and separately those on the reactor's thread.
 private final class ReactorWatch: Sendable {
     struct Counts {
         var logs = 0

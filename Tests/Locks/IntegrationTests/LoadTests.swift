@@ -3,9 +3,9 @@ import Testing
 
 @testable import RedisLocks
 
-@Suite("Many at once", .timeLimit(.minutes(5)))
+@Suite("Locks under load", .timeLimit(.minutes(5)))
 struct LoadTests {
-    @Test("A thousand tasks on one name: one at a time, in the order in which they asked, without polling")
+    @Test("A thousand tasks hold one name one at a time, with increasing tokens and without polling")
     func thousandWaiters() async throws {
         try await withLocks { server, locks in
             try await locks.connect()
@@ -28,7 +28,7 @@ struct LoadTests {
             #expect(tokens.count == 1000)
             #expect(zip(tokens, tokens.dropFirst()).allSatisfy { $0 < $1 })
             let sent = try server.commandCounts()["evalsha", default: 0] - before
-            #expect(sent < 2000, "less than one acquire and one release each: most get a lease that is passed on")
+            #expect(sent < 2000, "most tasks should get their lease by hand-off, without an acquire and a release")
             #expect(try server.command("EXISTS", "hot") == "0")
         }
     }
@@ -36,9 +36,9 @@ struct LoadTests {
     @Test("A thousand leases are renewed by one process")
     func thousandLeases() async throws {
         var configuration = RedisLocks.Configuration.patient
-        // Renewed after a third of it: what is left is for a machine that needs long for a thousand of them.
+        // Renewal starts after a third of the ttl. The rest gives a slow machine time for a thousand renewals.
         configuration.ttl = .seconds(30)
-        // All thousand are sent at once, and a slow machine has to read all of their answers in that time.
+        // All thousand requests are sent at once, and a slow machine has to read all replies within this timeout.
         configuration.nodeTimeout = .seconds(5)
         try await withLocks(configuration: configuration) { server, locks in
             let leases = try await withThrowingTaskGroup(of: Lease.self) { group in
@@ -67,18 +67,18 @@ struct LoadTests {
             let stillValid = leases.count { $0.isValid }
             #expect(stillValid == 1000)
             for lease in leases { try await lease.release() }
-            #expect(try server.command("DBSIZE") == "1", "the last token, and no lock")
+            #expect(try server.command("DBSIZE") == "1", "only the token sequence may remain")
         }
     }
 
-    @Test("Processes that fight for a name exclude each other")
+    @Test("Clients that compete for a name exclude each other")
     func clients() async throws {
         try await RedisTestServer.with { server in
             let log = VisitLog()
             try await withThrowingTaskGroup(of: Void.self) { group in
                 for _ in 0..<8 {
                     group.addTask {
-                        // A client of its own stands for a process: nothing is shared but the server.
+                        // Each client stands for a process, because the clients share nothing but the server.
                         try await RedisLocks.with(.node(server.url), configuration: .patient) { locks in
                             for _ in 0..<25 {
                                 try await locks.withLock("hot", wait: .upTo(.seconds(120))) { lease in
@@ -117,7 +117,7 @@ struct LoadTests {
                 group.cancelAll()
                 for try await _ in group {}
             }
-            // Whatever they had sent is behind us on the same connection.
+            // This request queues behind the waiters' requests on the same connection.
             #expect(try await locks.status(of: "hot").isHeld == false)
             try await locks.withLock("hot", wait: .upTo(.zero)) { _ in }
         }
@@ -128,11 +128,12 @@ struct LoadTests {
         try await withLocks { _, locks in
             try await locks.withLock("x") { _ in }
             let reactor = locks.engine.runtime.reactor
-            // The last command's deadline still wakes the reactor. A client that polls never has a quiet second.
+            // The last command's deadline still wakes the reactor once, but a polling client would never be idle for a
+            // second.
             await #expect(throws: Never.self) {
                 try await waitUntil("a second passes without a wake-up") {
                     let before = reactor.wakeUpCount
-                    try await Task.sleep(for: .seconds(1))  // sleep: that nothing happens is the subject
+                    try await Task.sleep(for: .seconds(1))  // sleep: the test checks that nothing happens
                     return reactor.wakeUpCount == before
                 }
             }

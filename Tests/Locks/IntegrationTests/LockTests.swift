@@ -7,7 +7,9 @@ import Testing
 
 @Suite("A lock on one Redis server", .timeLimit(.minutes(5)))
 struct LockTests {
-    @Test("A lease is a key with the name, an owner value and an expiry, and nothing of it stays but the last token")
+    @Test(
+        "A lease is a key with the lock's name, an owner value and an expiry, and its release leaves only the last token"
+    )
     func keys() async throws {
         try await withLocks { server, locks in
             let lease = try await locks.acquire("seat:A12", ttl: .seconds(60))
@@ -29,7 +31,7 @@ struct LockTests {
     @Test("Acquire and release are one round trip each, and a free name takes the short path of the script")
     func roundTrips() async throws {
         try await withLocks { server, locks in
-            // The first lock begins the sequence of tokens.
+            // The first lock creates the token sequence.
             try await locks.withLock("first") { _ in }
             let before = try server.commandCounts()
             for _ in 0..<50 {
@@ -40,7 +42,7 @@ struct LockTests {
                 #expect(after[command, default: 0] - before[command, default: 0] == 50 * each, "\(command)")
             }
             #expect(after["eval", default: 0] == before["eval", default: 0])
-            // What scripts call is counted as well; nothing else was sent.
+            // The server also counts the commands that scripts call. No other command may have been sent.
             let inner: Set = ["evalsha", "time", "set", "xadd", "get", "del", "info"]
             for (command, count) in after where !inner.contains(command) {
                 #expect(count == before[command, default: 0], "\(command)")
@@ -63,7 +65,7 @@ struct LockTests {
         }
     }
 
-    @Test("What somebody else holds is nil at once, and an error after the budget")
+    @Test("If another client holds the lock, the `IfAvailable` calls return nil, and a waiting call times out")
     func contention() async throws {
         try await withLocks { server, locks in
             #expect(try server.command("SET", "taken", "foreign", "PX", "60000") == "OK")
@@ -78,12 +80,12 @@ struct LockTests {
                 return
             }
             #expect(remaining > .zero && remaining <= .seconds(60))
-            #expect(try server.command("GET", "taken") == "foreign", "nobody else's key is touched")
+            #expect(try server.command("GET", "taken") == "foreign", "the foreign key must be unchanged")
             #expect(try await locks.withLockIfAvailable("free") { $0.fencingToken } != nil)
         }
     }
 
-    @Test("A key without expiry is waited for until it is deleted")
+    @Test("A waiter gets a lock once a foreign key without an expiry is deleted")
     func foreignKeyWithoutExpiry() async throws {
         try await withLocks { server, locks in
             #expect(try server.command("SET", "stuck", "foreign") == "OK")
@@ -119,7 +121,9 @@ struct LockTests {
         }
     }
 
-    @Test("Several names are taken if all are free; whether a body without a result has run may be ignored")
+    @Test(
+        "The `IfAvailable` calls acquire several names only if all are free, and the result of a Void body may be discarded"
+    )
     func severalIfAvailable() async throws {
         try await withLocks { server, locks in
             let (first, second) = (Flag(), Flag())
@@ -138,7 +142,7 @@ struct LockTests {
         }
     }
 
-    @Test("Nodes that are asked by a connection that has just broken, unnoticed, are asked again")
+    @Test("A request is retried if it was sent on a connection that had just broken unnoticed")
     func unnoticedLoss() async throws {
         try await withLocks { server, locks in
             try await locks.connect()
@@ -146,7 +150,8 @@ struct LockTests {
             let reactor = engine.runtime.reactor
             let answer: NodeResponse? = await withCheckedContinuation { answered in
                 reactor.execute {
-                    // While this keeps the client's thread busy, it cannot notice; and the question follows in the same turn.
+                    // This blocks the reactor, so the client cannot notice the disconnect before it sends the request
+                    // in the same turn.
                     _ = try? server.command("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes")
                     Task(executorPreference: reactor) {
                         answered.resume(returning: await engine.withNodes { $0.reach(0, completion: $1) })
@@ -157,7 +162,7 @@ struct LockTests {
         }
     }
 
-    @Test("A Redis Cluster of one shard locks one name, and names of two slots")
+    @Test("A Redis Cluster with one shard can lock a single name, and two names in different slots")
     func cluster() async throws {
         var options = RedisTestServer.Options()
         options.configuration = ["cluster-enabled yes", "cluster-port \(try LoopbackPort.findFree())"]
@@ -181,7 +186,7 @@ struct LockTests {
         }
     }
 
-    @Test("The value and the error of the body come through, and the lock is released either way")
+    @Test("`withLock` returns the body's value or rethrows its error, and releases the lock in both cases")
     func bodies() async throws {
         try await withLocks { server, locks in
             let value = try await locks.withLock("x") { _ in "value" }
@@ -197,7 +202,7 @@ struct LockTests {
         }
     }
 
-    @Test("A second release is an error, and leaves a new holder alone")
+    @Test("Releasing a lease twice throws `notHeld`, and does not affect the next holder")
     func doubleRelease() async throws {
         try await withLocks { server, locks in
             let first = try await locks.acquire("x")
@@ -211,7 +216,7 @@ struct LockTests {
         }
     }
 
-    @Test("status reads and changes nothing; breakLock takes the lock away and keeps the fence")
+    @Test("`status` reports a lock without changing it, and `breakLock` removes the lock but keeps its last token")
     func operators() async throws {
         try await withLocks { server, locks in
             #expect(try await locks.status(of: "x").isHeld == false)
@@ -228,7 +233,7 @@ struct LockTests {
             #expect(try await !locks.breakLock("x"))
             #expect(try await locks.status(of: "x").nodes.first?.fence == lease.fencingToken)
             let next = try await locks.acquireIfAvailable("x")
-            #expect(next == nil, "in this process the lease is believed until its next renewal")
+            #expect(next == nil, "this client considers the lease valid until its next renewal")
             let error = try await #require(throws: LockError.self) { try await lease.release() }
             #expect(error.code == .leaseLost(.taken))
         }
@@ -259,7 +264,7 @@ struct LockTests {
         }
     }
 
-    @Test("breakLock does not keep a silent connection for as long as a new one may take")
+    @Test("`breakLock` gives up on a silent connection well before the connect timeout")
     func silentBreak() async throws {
         var configuration = RedisLocks.Configuration.fourSecondsPerRequest
         configuration.connectTimeout = .seconds(40)
@@ -276,7 +281,7 @@ struct LockTests {
         }
     }
 
-    @Test("A name inside its own body fails at once; a task that outlives the body may ask")
+    @Test("Acquiring a name inside its own body fails at once, but a task that outlives the body may acquire it")
     func reentrancy() async throws {
         try await withLocks { _, locks in
             let (escaped, token) = try await locks.withLock("outer") { lease in
@@ -297,7 +302,7 @@ struct LockTests {
         }
     }
 
-    @Test("Tasks that each start the next one in their body do not hand on all leases that there were")
+    @Test("A chain of tasks, each started in the body of the previous one, does not keep all earlier leases in memory")
     func chain() async throws {
         try await withLocks { _, locks in
             let chain = Chain(locks)
@@ -307,7 +312,7 @@ struct LockTests {
     }
 }
 
-/// A task that starts the next one like it in its body, and leaves it to itself.
+/// A chain of unstructured tasks, each of which starts the next from inside a lock's body.
 private final class Chain: Sendable {
     private struct Reference: Sendable {
         weak var state: LeaseState?
@@ -340,7 +345,7 @@ private struct BodyFailure: Error {
     let number: Int
 }
 
-/// A private server and a client of it.
+/// Runs `body` with a private server and a client for it.
 func withLocks(
     _ options: RedisTestServer.Options = .init(),
     configuration: RedisLocks.Configuration = .patient,

@@ -27,7 +27,7 @@ struct LoginOutageTests {
         }
     }
 
-    /// Takes a holder, a waiter, a standby, an observer and a handle through the trouble.
+    /// Checks that a holder, a waiter, a standby, an observer and a handle survive the outage from `begin` to `end`.
     private func expectSurvival(
         of locks: RedisLocks, in fleet: ModeFleet, cause: String, code: LockError.Code = .misconfigured,
         begin: () throws -> Void, end: () throws -> Void
@@ -42,7 +42,9 @@ struct LoginOutageTests {
             isObserving.set()
             return $0?.metadata == "standby"
         }
-        try await waitUntil("all wait") { try await locks.status(of: "leader").queueLength == 1 && isObserving.isSet }
+        try await waitUntil("the standby and the observer wait") {
+            try await locks.status(of: "leader").queueLength == 1 && isObserving.isSet
+        }
 
         try begin()
         try await waitUntilLogged(cause)
@@ -58,13 +60,15 @@ struct LoginOutageTests {
         #expect(try await observed??.metadata == "standby")
         let leases = try await [held, waiter, standby, resumed]
         for lease in leases {
-            try await waitUntil("its server is back") { try await locks.status(of: lease.name).isHeld == true }
+            try await waitUntil("the lease's server is usable again") {
+                try await locks.status(of: lease.name).isHeld == true
+            }
             #expect(lease.isValid)
         }
     }
 
     @Test(
-        "Holders, waiters, standbys and observers go on, and a wait that ends names the cause",
+        "Holders, waiters, standbys and observers survive a login outage, and a wait that times out names the cause",
         arguments: LoginTrouble.Kind.allCases.map { ($0, ModeFleet.Topology.node) }
             + [ModeFleet.Topology.redlock, .sentinel, .cluster].map { (LoginTrouble.Kind.oldToken, $0) })
     func outageInRealTime(kind: LoginTrouble.Kind, topology: ModeFleet.Topology) async throws {
@@ -82,7 +86,7 @@ struct LoginOutageTests {
     }
 
     @Test(
-        "A client outlasts a server that has no password yet, wants one for a while, or has not restored permissions",
+        "A client survives a server that temporarily lacks its password, requires one, or lacks a permission",
         arguments: [
             (":secret@", ">secret", "nopass", "without any password"), ("", "nopass", ">secret", "NOAUTH"),
             ("", "+@all", "-del", "NOPERM"),
@@ -125,14 +129,14 @@ struct LoginOutageTests {
     }
 
     @Test(
-        "A login at a Sentinel, or at a minority of the nodes, does not make a wrong password an outage",
+        "A wrong password still fails at once if the client has logged in only at a Sentinel or a minority of the nodes",
         arguments: [ModeFleet.Topology.sentinel, .redlock])
     func neverLoggedInRealTime(topology: ModeFleet.Topology) async throws {
         try await ModeFleet.with(topology) { fleet in
             _ = try LoginTrouble(.oldToken, on: topology == .redlock ? [fleet.servers[0]] : [])
             let provider: RedisLocks.Credentials.Provider = { _ in .init(user: "app", password: "secret") }
             try await withClient(fleet.nodes, provider) { locks in
-                // The wait of an hour would outlast the test's time limit.
+                // If the client waited, its wait of one hour would exceed the test's time limit.
                 let error = await #expect(throws: LockError.self) { try await locks.acquire("x") }
                 #expect(error?.code == .misconfigured)
             }

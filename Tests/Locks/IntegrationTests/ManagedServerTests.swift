@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Servers that lack a command or a field of INFO, as managed ones do", .timeLimit(.minutes(5)))
 struct ManagedServerTests {
-    /// Takes and releases a lock. No refusal may use up the wait.
+    /// Acquires and releases a lock, and returns the error message if that fails. A refusal must not use up the wait.
     private func refusal(
         by nodes: LockNodes, configuration: RedisLocks.Configuration = .patient,
         log: InMemoryLogHandler = InMemoryLogHandler()
@@ -14,7 +14,7 @@ struct ManagedServerTests {
         let logger = Logger(label: "test") { _ in log }
         return try await RedisLocks.with(nodes, configuration: configuration, logger: logger) { locks in
             do throws(LockError) {
-                // The second one finds a sequence of tokens, and needs no script.
+                // The second acquire finds an existing token sequence, so it takes the short path.
                 for _ in 0..<2 {
                     let lease = try await locks.acquire("x", wait: .upTo(.seconds(3600)))
                     #expect(lease.isValid)
@@ -61,34 +61,36 @@ struct ManagedServerTests {
         #expect(refusal?.contains("unsafeAllowEviction") == true)
     }
 
-    @Test("Either of them is enough to show that it does not evict")
+    @Test("A server is accepted if either its memory limit or its policy shows that it does not evict")
     func noEviction() async throws {
         #expect(try await refusal(hiding: "maxmemory:", Self.memory(limit: "100mb", policy: "noeviction")) == nil)
         #expect(try await refusal(hiding: "maxmemory_policy:", Self.memory(limit: nil, policy: "volatile-lru")) == nil)
     }
 
-    @Test("Where neither can be read, the log says so once")
+    @Test("If a server hides both its memory limit and its eviction policy, the client logs that once")
     func unknownEviction() async throws {
         let log = InMemoryLogHandler()
         #expect(try await refusal(hiding: "maxmemory", log: log) == nil)
-        try await waitUntil("it is logged") { log.entries.contains { "\($0.metadata)".contains("evict") } }
+        try await waitUntil("the warning is logged") { log.entries.contains { "\($0.metadata)".contains("evict") } }
         #expect(log.entries.count { "\($0.metadata)".contains("evict") } == 1)
     }
 
     @Test(
-        "One node without the restart guard needs no field",
+        "A single node without the restart guard works if a field of INFO is hidden",
         arguments: ["redis_version:", "run_id:", "redis_mode:", "role:", "aof_enabled:"])
     func needlessField(field: String) async throws {
         #expect(try await refusal(hiding: field) == nil)
     }
 
-    @Test("The restart guard needs run_id, and says so")
+    @Test("The restart guard refuses a server that hides run_id, and the error names the field")
     func runID() async throws {
         let guarded = RedisLocks.Configuration.patient.with { $0.restartGuard = .on }
         #expect(try await refusal(hiding: "run_id:", configuration: guarded)?.contains("run_id") == true)
     }
 
-    @Test("It does without these commands", arguments: ["ROLE", "INFO", "SCRIPT", "EVAL", "CLIENT", "PING", "CONFIG"])
+    @Test(
+        "Locks work on a server that lacks a nonessential command",
+        arguments: ["ROLE", "INFO", "SCRIPT", "EVAL", "CLIENT", "PING", "CONFIG"])
     func needlessCommand(command: String) async throws {
         try await RedisTestServer.with(Self.without(command)) { server async throws in
             #expect(try await refusal(by: .node(server.url)) == nil)
@@ -96,7 +98,7 @@ struct ManagedServerTests {
     }
 
     @Test(
-        "Without these it fails at once, and names the command",
+        "An acquire fails at once if an essential command is missing or forbidden, and the error names the command",
         arguments: ["EVALSHA", "TIME", "GET", "SET", "DEL", "PEXPIRE", "EXISTS", "XADD"], [false, true])
     func essentialCommand(command: String, isForbidden: Bool) async throws {
         var options = isForbidden ? RedisTestServer.Options() : Self.without(command)
@@ -108,13 +110,13 @@ struct ManagedServerTests {
     }
 
     @Test(
-        "A lock that could not be renewed is not granted",
+        "No lock is granted to a user who lacks a permission that renewals need",
         arguments: ["@scripting", "evalsha", "time", "get"])
     func unrenewable(missing: String) async throws {
         var options = RedisTestServer.Options()
         options.users = ["locks on >secret ~* &* +@all -\(missing)"]
         try await RedisTestServer.with(options) { server in
-            // Leaves a sequence of tokens.
+            // This creates the token sequence.
             #expect(try await refusal(by: .node(server.url)) == nil)
             let url = server.url(user: "locks", password: "secret")
             try await RedisLocks.with(.node(url), configuration: .patient) { locks in
@@ -125,7 +127,7 @@ struct ManagedServerTests {
     }
 
     @Test(
-        "Several nodes need these, too",
+        "Redlock fails at once if the nodes lack a command that it needs, and the error says what is missing",
         arguments: [
             ("INFO", "run_id"), ("HMGET", "HMGET"), ("ZSCORE", "ZSCORE"), ("ZRANGE", "ZRANGE"), ("ZADD", "ZADD"),
         ])
@@ -142,7 +144,7 @@ struct ManagedServerTests {
         }
     }
 
-    @Test("A user without the commands of administrators takes locks, and still knows a replica")
+    @Test("A user without the @admin commands can acquire locks, and the client still recognizes a replica")
     func withoutAdministration() async throws {
         var options = RedisTestServer.Options()
         options.users = ["default on nopass ~* &* +@all -@admin"]
@@ -156,7 +158,7 @@ struct ManagedServerTests {
         }
     }
 
-    @Test("The status of a lock is told without these", arguments: ["INFO", "XINFO", "HMGET"])
+    @Test("`status` works on a server that lacks INFO, XINFO or HMGET", arguments: ["INFO", "XINFO", "HMGET"])
     func status(command: String) async throws {
         try await withLocks(Self.without(command), configuration: .patient) { server, locks in
             try server.command("SET", "x", "foreign")
@@ -164,7 +166,7 @@ struct ManagedServerTests {
         }
     }
 
-    @Test("A Sentinel is called one")
+    @Test("If `.node` is given a Sentinel's address, the error says that the server is a Sentinel")
     func sentinel() async throws {
         var options = RedisTestServer.Options()
         options.isSentinel = true

@@ -10,8 +10,8 @@ import Testing
 
 @testable import RedisLocks
 
-/// The metrics and tracing systems are the process's: this suite is the only one that sets them.
-@Suite("What can be watched", .serialized, .timeLimit(.minutes(5)))
+/// The metrics and tracing systems are global to the process, and only this suite sets them up.
+@Suite("Metrics, traces and logs", .serialized, .timeLimit(.minutes(5)))
 struct ObservabilityTests {
     private static let metrics: TestMetrics = {
         let metrics = TestMetrics()
@@ -24,8 +24,8 @@ struct ObservabilityTests {
         return tracer
     }()
 
-    /// In a process of its own, for metrics can be set up only once in each.
-    @Test("What goes wrong is counted even if metrics are set up after the client")
+    /// Runs in its own process, because a process can set up metrics only once.
+    @Test("Failures are counted even if metrics are set up after the client was created")
     func lateMetrics() async {
         await #expect(processExitsWith: .success) {
             let locks = try RedisLocks(.node("redis://127.0.0.1:1"))
@@ -40,7 +40,7 @@ struct ObservabilityTests {
     @Test("Acquires, releases, waits, losses and node outcomes are counted")
     func metrics() async throws {
         let metrics = Self.metrics
-        // Other suites share the process: compare what this one adds, at least.
+        // Other suites share the process and its counters, so the test can only check for a minimum increase.
         let acquired = Self.count(metrics, "redis_locks_acquired_total")
         try await withLocks(configuration: .renewing) { server, locks in
             try await locks.withLock("observed") { _ in }
@@ -56,23 +56,23 @@ struct ObservabilityTests {
         var configuration = RedisLocks.Configuration.patient
         configuration.handOff.maximumTime = .seconds(60)
         try await withLocks(configuration: configuration) { _, locks in
-            // A task may come so late that nobody waits any more.
-            try await waitUntil("a lease was passed on") {
+            // Repeats until a hand-off happens, because a task may be so late that no other is still waiting.
+            try await waitUntil("a lease was handed off") {
                 let first = try await locks.acquire("observed")
                 async let second: Void = locks.acquire("observed").release()
                 async let third: Void = locks.acquire("observed").release()
-                try await waitUntil("two wait") { locks.engine.waiterCount == 2 }
+                try await waitUntil("two tasks wait") { locks.engine.waiterCount == 2 }
                 try await first.release()
                 _ = try await (second, third)
                 return Self.count(metrics, "redis_locks_hand_offs_total") > handOffs
             }
         }
-        try await waitUntil("the loss is counted, by a task of its own") {
+        try await waitUntil("the background task has counted the loss") {
             Self.count(metrics, "redis_locks_lost_total", [("reason", "taken")]) >= 1
         }
     }
 
-    @Test("An acquire is a span with the name, the token and the attempts; a failure is recorded in it")
+    @Test("An acquire creates a span with the name and the token, and a failed acquire marks its span as an error")
     func spans() async throws {
         let tracer = Self.tracer
         try await withLocks { server, locks in
@@ -89,7 +89,7 @@ struct ObservabilityTests {
         }
     }
 
-    @Test("Logs tell of losses, failures and connections, with constant messages and without secrets")
+    @Test("The log reports lost leases, failed renewals and connections, with constant messages and without secrets")
     func logsInRealTime() async throws {
         let handler = InMemoryLogHandler()
         var logger = Logger(label: "test", factory: { _ in handler })
@@ -105,7 +105,7 @@ struct ObservabilityTests {
                 try server.pause()
                 #expect(await lease.lost() == .expired)
                 try server.resume()
-                try await waitUntil("the log is written, by a task of its own") {
+                try await waitUntil("the background task has written the log") {
                     handler.entries.contains { $0.message == "Lease lost" }
                 }
                 let messages = Set(handler.entries.map { "\($0.message)" })
@@ -118,7 +118,7 @@ struct ObservabilityTests {
         }
     }
 
-    @Test("What went well in the background is logged for those who listen: renewals and pipelined releases")
+    @Test("Successful renewals are logged at trace level, and pipelined releases at debug level")
     func successes() async throws {
         let handler = InMemoryLogHandler()
         var logger = Logger(label: "test", factory: { _ in handler })
@@ -128,7 +128,7 @@ struct ObservabilityTests {
                 try await locks.withLock("quick", release: .pipelined) { _ in }
                 let lease = try await locks.acquire("kept")
                 for message in ["Lock released", "Lease renewed"] {
-                    try await waitUntil("it is logged, by a task of its own") {
+                    try await waitUntil("the background task has logged the message") {
                         handler.entries.contains { $0.message.description == message }
                     }
                 }
@@ -140,16 +140,16 @@ struct ObservabilityTests {
         #expect(levels["Lease renewed"] == .trace)
     }
 
-    @Test("A demoted server is told of once, and so is a lease that it does not renew, however often both are tried")
+    @Test("A demoted server and a failing renewal are each logged once, however often the client retries")
     func refusals() async throws {
         let handler = InMemoryLogHandler()
         let logger = Logger(label: "test", factory: { _ in handler })
         try await withLocks(configuration: .renewing, logger: logger) { server, locks in
             let lease = try await locks.acquire("x")
-            // Nobody is there, so that it keeps its data.
+            // Nothing listens on that port, so the replica keeps its data.
             _ = try server.command("REPLICAOF", "127.0.0.1", "1")
             #expect(await lease.lost() != nil)
-            try await waitUntil("the log is written, by a task of its own") {
+            try await waitUntil("the background task has written the log") {
                 handler.entries.contains { $0.message == "Lease lost" }
             }
         }
@@ -158,7 +158,9 @@ struct ObservabilityTests {
         #expect(told.count { $0.hasPrefix("Lease renewal failed") } == 1, "\(told)")
     }
 
-    @Test("A server that would forget its locks is mentioned, once; one with an append-only file is not")
+    @Test(
+        "The log warns once about a server that would lose its locks in a restart, but not if it has an append-only file"
+    )
     func caveat() async throws {
         for keepsLog in [false, true] {
             let handler = InMemoryLogHandler()
@@ -171,7 +173,7 @@ struct ObservabilityTests {
                         _ = try server.command("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes")
                     }
                     try await locks.connect()
-                    try await waitUntil("the log is written, by a task of its own") {
+                    try await waitUntil("the background task has written the log") {
                         handler.entries.count { $0.message == "Lock node connected" } >= 2
                     }
                 }
@@ -180,7 +182,7 @@ struct ObservabilityTests {
         }
     }
 
-    @Test("A server that does not tell when locks are free is counted, once until it does")
+    @Test("A server that refuses key tracking is counted as one watch failure, however often the client retries")
     func watchFailures() async throws {
         let metrics = Self.metrics
         var options = RedisTestServer.Options()
@@ -194,7 +196,7 @@ struct ObservabilityTests {
             try await RedisLocks.with(.node(url), configuration: .patient) { locks in
                 try server.command("SET", "job", "foreign", "PX", "600000")
                 async let waiting = locks.acquire("job", wait: .upTo(.seconds(600)))
-                try await waitUntil("the failure is counted, by a task of its own") { failures() == 1 }
+                try await waitUntil("the background task has counted the failure") { failures() == 1 }
                 try server.command("ACL", "SETUSER", "locks", "+@all")
                 try await server.waitUntilRegistered()
                 try server.command("DEL", "job")
@@ -204,7 +206,7 @@ struct ObservabilityTests {
         }
     }
 
-    @Test("As a service it connects, serves, and shuts down with its group")
+    @Test("As a service, the client connects, grants locks, and shuts down with its service group")
     func service() async throws {
         try await RedisTestServer.with { server in
             let locks = try RedisLocks(.node(server.url), configuration: .patient)
@@ -220,7 +222,7 @@ struct ObservabilityTests {
         }
     }
 
-    @Test("The failover guard shows its master's term, replicas and pause, and counts what was not confirmed")
+    @Test("The failover guard's metrics show the master's term, replicas and pause, and count unconfirmed grants")
     func failoverGuard() async throws {
         let metrics = Self.metrics
         try await RedisTestGroup.with(.init(hasRelays: true)) { group in
@@ -230,21 +232,21 @@ struct ObservabilityTests {
             }
             try await RedisLocks.with(.node(group.url), configuration: .guarded()) { locks in
                 try await locks.connect()
-                try await waitUntil("the pause is shown, by a task of its own") { gauge("pause_seconds") ?? 0 > 0 }
+                try await waitUntil("the gauge shows the pause") { gauge("pause_seconds") ?? 0 > 0 }
                 #expect(try gauge("term") == Int(group.master.term().prefix(8), radix: 16).map(Double.init))
                 #expect(gauge("replicas") == 2 && Self.count(metrics, "redis_locks_terms_total", dimensions) == 1)
                 try await locks.initialize()
-                try await waitUntil("it is over") { gauge("pause_seconds") == 0 }
+                try await waitUntil("the pause is over") { gauge("pause_seconds") == 0 }
                 try group.cut(.silent)
                 #expect(try await locks.attempt("job").attempt == .unconfirmed)
-                try await waitUntil("that is counted") {
+                try await waitUntil("the unconfirmed grant is counted") {
                     Self.count(metrics, "redis_locks_unconfirmed_total", dimensions) > 0
                 }
             }
         }
     }
 
-    @Test("A service that cannot work ends with the reason")
+    @Test("`run()` throws `misconfigured` if the client cannot log in")
     func brokenService() async throws {
         var options = RedisTestServer.Options()
         options.password = "open-sesame"
@@ -255,7 +257,7 @@ struct ObservabilityTests {
         }
     }
 
-    @Test("Every loss is counted, also when more are lost at once than the log can take")
+    @Test("Every lost lease is counted, even if more are lost at once than the log can take")
     func burst() async throws {
         let metrics = Self.metrics
         let count = { Self.count(metrics, "redis_locks_lost_total", [("reason", "clockStepped")]) }
@@ -263,8 +265,8 @@ struct ObservabilityTests {
         let observer = LockObserver(logger: Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() }))
         for _ in 0..<20_000 { observer.post(.leaseLost(names: ["x"], reason: .clockStepped)) }
         observer.finish()
-        try await waitUntil("all are counted") { count() >= before + 20_000 }
-        #expect(count() >= before + 20_000, "others may lose some, too")
+        try await waitUntil("all losses are counted") { count() >= before + 20_000 }
+        #expect(count() >= before + 20_000, "every loss must be counted; other tests may add more")
     }
 
     private static func count(_ metrics: TestMetrics, _ label: String, _ dimensions: [(String, String)] = []) -> Int64 {

@@ -2,24 +2,24 @@ import RedisLocks
 import TestSupport
 import Testing
 
-/// A quorum of real servers in plain use. What is done to it by faults stands in the files beside this.
+/// Normal use of a quorum of real servers. The tests that inject faults are in the folder `Quorum`.
 @Suite("A quorum of real servers", .timeLimit(.minutes(5)))
 struct QuorumTests {
-    @Test("A name that is free costs each node an acquire and a release")
+    @Test("Locking a free name costs each node one acquire and one release")
     func commandCounts() async throws {
         try await withQuorum(3, configuration: .patient) { servers, locks in
             try await locks.acquire("warm").release()
             try await locks.readAllAnswers()
             let before = try servers.map { try $0.commandCounts()["evalsha"] ?? 0 }
             for _ in 0..<10 { try await locks.acquire("job").release() }
-            // An acquire returns when two have answered. The third may still have the last release before it.
+            // A call returns when two nodes have replied, so the third may not have run the last release yet.
             try await locks.readAllAnswers()
             let after = try servers.map { try $0.commandCounts()["evalsha"] ?? 0 }
             #expect(zip(after, before).map { $0 - $1 } == [20, 20, 20])
         }
     }
 
-    @Test("One server under two names is found out by its run_id, and does not vote twice")
+    @Test("One server under two host names is detected by its run_id, and does not vote twice")
     func sameServerTwice() async throws {
         try await RedisTestServer.with { server in
             let urls = ["redis://127.0.0.1:\(server.port)", "redis://localhost:\(server.port)"]
@@ -33,11 +33,11 @@ struct QuorumTests {
         }
     }
 
-    @Test("New servers do not vote until they are told that they are new, or the quarantine is over")
+    @Test("New servers do not vote until they are initialized, or their quarantine ends")
     func newServersInRealTime() async throws {
         try await withServers(3) { servers in
             var configuration = RedisLocks.Configuration.patient
-            // Long enough for a machine that stands still for a moment.
+            // Long enough to tolerate a machine that stalls for a moment.
             configuration.maximumTTL = .seconds(4)
             configuration.ttl = .seconds(4)
             configuration.nodeTimeout = .milliseconds(1_300)
@@ -50,7 +50,7 @@ struct QuorumTests {
                     status.nodes.allSatisfy {
                         $0.quarantine.map { $0 > .zero && $0 <= .milliseconds(6_040) } == true
                     })
-                // It ends by itself.
+                // The quarantine ends without any action.
                 try await locks.acquire("job", wait: .upTo(.seconds(30))).release()
             }
             try await RedisLocks.with(.redlock(servers.map(\.url)), configuration: .patient) { locks in
@@ -67,7 +67,7 @@ struct QuorumTests {
         }
     }
 
-    @Test("A server that is said to be durable but has no append-only file is refused")
+    @Test("A server that is declared durable but has no append-only file is refused")
     func notDurable() async throws {
         try await RedisTestServer.with { server in
             try await RedisLocks.with(.node(server.url, isDurable: true), configuration: .patient) { locks in
@@ -78,7 +78,9 @@ struct QuorumTests {
         }
     }
 
-    @Test("A minority that refuses to serve is tolerated by connect, and told to the log", arguments: [1, 2])
+    @Test(
+        "`connect` tolerates a minority of nodes that refuse the login, but fails if a majority does",
+        arguments: [1, 2])
     func refusingNodes(count: Int) async throws {
         try await withServers(3) { servers in
             for server in servers.prefix(count) { try server.command("CONFIG", "SET", "requirepass", "secret") }
@@ -96,7 +98,7 @@ struct QuorumTests {
     }
 }
 
-/// Servers that are gone when `body` returns, started side by side.
+/// Starts servers in parallel, and removes them when `body` returns.
 func withServers<Value: Sendable>(
     _ count: Int, _ options: RedisTestServer.Options = RedisTestServer.Options(),
     _ body: ([RedisTestServer]) async throws -> Value
@@ -109,7 +111,7 @@ func withServers<Value: Sendable>(
     return try await body(servers)
 }
 
-/// A client over new servers that have been told so.
+/// Runs `body` with new, initialized servers and a client for them.
 func withQuorum<Value: Sendable>(
     _ count: Int, configuration: RedisLocks.Configuration = .patient,
     _ body: ([RedisTestServer], RedisLocks) async throws -> Value

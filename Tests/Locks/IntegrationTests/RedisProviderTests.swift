@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// One test for each row of the manual's table of providers. Azure's certificates are in `CertificateTests`.
-@Suite("Imitated providers of Redis", .timeLimit(.minutes(5)))
+@Suite("Simulated Redis providers", .timeLimit(.minutes(5)))
 struct RedisProviderTests {
     /// Blocks the commands that all providers block, and `others`. Returns the URL for that user.
     private func restrict(_ url: String, on servers: [RedisTestServer], blocking others: String...) throws -> String {
@@ -87,8 +87,10 @@ struct RedisProviderTests {
         }
     }
 
-    /// The part `servers` runs this on Valkey.
-    @Test("A Cluster's database works where the server has one, and is refused with the remedy elsewhere")
+    /// The `servers` part of `scripts/test` also runs this test on Valkey.
+    @Test(
+        "A database number in a Cluster's URL works if the server supports it, and otherwise the error names the remedy"
+    )
     func clusterDatabase() async throws {
         let hasDatabases = try await RedisTestServer.with {
             try !$0.command("CONFIG", "GET", "cluster-databases").isEmpty

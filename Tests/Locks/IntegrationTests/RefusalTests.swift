@@ -5,9 +5,9 @@ import Testing
 
 @testable import RedisLocks
 
-@Suite("Servers that cannot be lock nodes, and errors of those that are", .timeLimit(.minutes(5)))
+@Suite("Servers that cannot be lock nodes, and errors from lock nodes", .timeLimit(.minutes(5)))
 struct RefusalTests {
-    /// What an acquire with a long wait says: settings must not use it up.
+    /// Returns the error of an acquire with a long wait. A configuration error must not use up that wait.
     func error(
         _ url: String, configuration: RedisLocks.Configuration = .init(), name: String = "x"
     ) async throws -> LockError {
@@ -18,7 +18,7 @@ struct RefusalTests {
         }
     }
 
-    @Test("A wrong or missing password is a setting, and is not shown")
+    @Test("A wrong or missing password gives `misconfigured`, and the error does not contain the password")
     func credentials() async throws {
         var options = RedisTestServer.Options()
         options.password = "correct-horse"
@@ -39,7 +39,7 @@ struct RefusalTests {
     }
 
     @Test(
-        "A user who may take locks, and not renew them or give them back, is told which permission is missing",
+        "If a user lacks a permission for acquiring, renewing or releasing, the acquire's error names that permission",
         arguments: ["evalsha", "del", "pexpire"])
     func permissions(missing: String) async throws {
         var options = RedisTestServer.Options()
@@ -52,7 +52,7 @@ struct RefusalTests {
         }
     }
 
-    @Test("The minimal user of the documentation can do everything, and no more than its names")
+    @Test("The manual's minimal ACL user can use all plain lock operations, but only on the permitted names")
     func minimalUser() async throws {
         let page = try readText(sourceFolder(above: #filePath) + "/docs/redis.md")
         let line = try #require(page.split(separator: "\n").first { $0.hasPrefix("ACL SETUSER locks ") })
@@ -78,7 +78,7 @@ struct RefusalTests {
         }
     }
 
-    @Test("A replica counts like a server that is away, and so does a master that became one; the error names the role")
+    @Test("A replica or a demoted master counts as unreachable, and the error says that it is not a master")
     func replica() async throws {
         try await RedisTestServer.with { master in
             var options = RedisTestServer.Options()
@@ -106,11 +106,11 @@ struct RefusalTests {
         }
     }
 
-    @Test("A task that waits outlasts a failover: it gets the lock when the replica is a master")
+    @Test("A waiter survives a failover, and gets the lock when the replica is promoted")
     func failover() async throws {
         let log = InMemoryLogHandler()
         try await withLocks(logger: Logger(label: "test", factory: { _ in log })) { server, locks in
-            // Nobody is there, so that it keeps its data.
+            // Nothing listens on that port, so the replica keeps its data.
             _ = try server.command("REPLICAOF", "127.0.0.1", "1")
             async let waiting = locks.acquire("x", wait: .upTo(.seconds(60)))
             try await waitUntil("the client has met the replica") { log.entries.contains { $0.isAboutRole } }
@@ -122,7 +122,7 @@ struct RefusalTests {
     }
 
     @Test(
-        "When a name leads to another server, that one tells waiters, too, though the old one lives on",
+        "When an address moves to another server, the new server notifies waiters, although the old server is still up",
         arguments: [Duration.seconds(600), .milliseconds(300)])
     func failoverByName(patience: Duration) async throws {
         try await RedisTestServer.with { old in
@@ -133,7 +133,7 @@ struct RefusalTests {
                         async let waiting = locks.acquire("x", eachTimeFor: patience)
                         try await old.waitUntilRegistered()
                         proxy.lead(to: new.port)
-                        // The connection that asks for locks breaks, and not the one that hears of them.
+                        // Breaks the connection for lock requests, but not the one for notifications.
                         try old.command("CLIENT", "KILL", "TYPE", "normal")
                         try await new.waitUntilRegistered()
                         #expect(try new.command("DEL", "x") == "1")
@@ -144,14 +144,14 @@ struct RefusalTests {
         }
     }
 
-    @Test("A waiter notices that its master became a replica, although a replica goes on saying \"held\"")
+    @Test("A waiter notices that its master has become a replica, although the replica keeps replying \"held\"")
     func demotedWhileWaiting() async throws {
         let log = InMemoryLogHandler()
         try await withLocks(logger: Logger(label: "test", factory: { _ in log })) { demoted, locks in
             _ = try demoted.command("SET", "x", "foreign")
             try await locks.connect()
             async let waiting = locks.acquire("x", wait: .upTo(.seconds(60)))
-            // Nobody is there, so that it keeps its data.
+            // Nothing listens on that port, so the replica keeps its data.
             _ = try demoted.command("REPLICAOF", "127.0.0.1", "1")
             try await waitUntil("the client has noticed") { log.entries.contains { $0.isAboutRole } }
             _ = try demoted.command("REPLICAOF", "NO", "ONE")
@@ -180,7 +180,7 @@ struct RefusalTests {
         }
     }
 
-    @Test("Out of memory: no new locks, while those that are held are renewed and released")
+    @Test("A server that is out of memory grants no new locks, but still renews and releases held ones")
     func outOfMemory() async throws {
         try await withLocks(configuration: .renewing) { server, locks in
             let lease = try await locks.acquire("held")
@@ -199,7 +199,7 @@ struct RefusalTests {
         }
     }
 
-    @Test("Keys that are something else are named and left alone")
+    @Test("A key of the wrong type or an exhausted token sequence gives `misconfigured`, and no lock is created")
     func collisions() async throws {
         try await RedisTestServer.with { server in
             _ = try server.command("LPUSH", "list", "1")
@@ -221,7 +221,7 @@ struct RefusalTests {
         }
     }
 
-    @Test("A flushed script cache is refilled without anybody noticing")
+    @Test("Renewals and releases succeed after the server's script cache was flushed")
     func scriptFlush() async throws {
         try await withLocks(configuration: .renewing) { server, locks in
             for _ in 0..<3 {
@@ -235,7 +235,7 @@ struct RefusalTests {
         }
     }
 
-    @Test("A server that is not there is unreachable, and the message says where and why")
+    @Test("A server that is down gives `quorumUnreachable`, and the message names the address and the cause")
     func unreachable() async throws {
         let port = try await RedisTestServer.with { $0.port }
         try await RedisLocks.with(.node("redis://127.0.0.1:\(port)"), configuration: .fourSecondsPerRequest) { locks in
@@ -248,7 +248,7 @@ struct RefusalTests {
         }
     }
 
-    @Test("A server in cluster mode is refused beside others, for names share fencing tokens there")
+    @Test("Redlock refuses a server in cluster mode, because names share their fencing tokens under Redlock")
     func clusterAmongOthers() async throws {
         let inCluster = { () throws -> RedisTestServer.Options in
             var options = RedisTestServer.Options()
@@ -267,7 +267,7 @@ struct RefusalTests {
     }
 
     @Test(
-        "Bad URLs are refused when the client is made, naming the part",
+        "A malformed URL is refused when the client is created, and the error names the faulty part",
         arguments: [
             ("http://127.0.0.1:1", "redis://"), ("redis://127.0.0.1:65537", "port"),
             ("redis://127.0.0.1:1/abc", "database"), ("", "redis://"),
@@ -280,7 +280,7 @@ struct RefusalTests {
 
     @Test("A password for another machine is not sent in the clear unless that is overridden")
     func plaintextPassword() throws {
-        // The guard takes this spelling of ::1 for another machine.
+        // The check treats this spelling of ::1 as another machine.
         let error = #expect(throws: LockError.self) { try RedisLocks(.node("redis://:hush@[0::1]:1")) }
         #expect(error?.code == .misconfigured)
         #expect(error?.message.contains("hush") == false)

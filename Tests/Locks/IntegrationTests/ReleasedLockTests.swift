@@ -6,14 +6,14 @@ import Testing
 
 @testable import RedisLocks
 
-@Suite("What was released of the locks", .timeLimit(.minutes(5)))
+@Suite("Compatibility of the locks with released versions", .timeLimit(.minutes(5)))
 struct ReleasedLockTests {
-    @Test("Their metrics are still registered")
+    @Test("All released lock metrics are still registered")
     func metrics() throws {
         let made = TestMetrics()
         withMetricsFactory(made) {
             let metrics = LockMetrics()
-            // These are made when they are first needed.
+            // These metrics are created on first use.
             _ = [metrics.failed(.waitTimedOut), metrics.lost(.taken)]
             _ = [metrics.replanted(at: "a"), metrics.clockStepped(at: "a"), metrics.watchFailed(at: "a")]
             metrics.record(NodeTiming(report: NodeReport(node: "a", outcome: .won), latency: nil))
@@ -30,25 +30,25 @@ struct ReleasedLockTests {
         try Released.expect("locks", of: "metrics.txt", in: found)
     }
 
-    @Test("What scripts/torture passes on is still read")
+    @Test("lock-worker still accepts every released flag that scripts/torture passes on")
     func torture() async throws {
         for line in try Released.lines("torture/lock-worker flag", of: "scripts.txt") {
             let flag = String(line.split(separator: " ")[2])
-            // It ignores what it does not know, but refuses a bad value of what it knows.
+            // lock-worker ignores unknown flags, but refuses a bad value for a known flag.
             let said = try await run("lock-worker", [flag == "--count" ? "latency" : "torture", flag, "x"])
-            #expect(said.contains("\(flag) is no number"), "Released, and gone or changed: \(line)")
+            #expect(said.contains("\(flag) is no number"), "A released option was removed or changed: \(line)")
         }
     }
 
-    @Test("What scripts/simulate passes on is still taken")
+    @Test("The simulator still accepts every released option that scripts/simulate passes on")
     func simulate() async throws {
         let values = ["--regime": "inside", "--mutant": "tokenOfMinority", "--without": "crash", "--scenario": "all"]
         for line in try Released.lines("simulate/simulate", of: "scripts.txt") {
             let words = line.split(separator: " ").dropFirst(2).map(String.init)
-            // It stops at the first word that it does not know.
+            // The simulator stops at the first unknown argument, which must be `--last`.
             let arguments = words.map { $0 == "VALUE" ? values[words[0]] ?? "1" : $0 } + ["--last", "1"]
             let said = try await run("simulate", arguments)
-            #expect(said.contains("--last is unknown"), "Released, and gone or changed: \(line)")
+            #expect(said.contains("--last is unknown"), "A released option was removed or changed: \(line)")
         }
     }
 

@@ -1,8 +1,8 @@
 import TestSupport
 
-/// What tests of waiting ask of a server, and do to it.
+/// Server queries and faults for the tests of waiting.
 extension RedisTestServer {
-    /// Breaks the connections of a type, and waits until the name that is waited for is registered again.
+    /// Kills the connections of one type, and waits until the server tracks the awaited name again.
     func reconnect(_ type: String) async throws {
         let before = try trackingCount()
         try command("CLIENT", "KILL", "TYPE", type, "SKIPME", "yes")
@@ -10,21 +10,21 @@ extension RedisTestServer {
         try await waitUntilRegistered()
     }
 
-    /// What was called, but for what tests look with.
+    /// The command counts, without the commands that the tests themselves use to inspect the server.
     func commands() throws -> [String: Int] {
         try commandCounts().filter { !["info", "auth", "client|setname"].contains($0.key) }
     }
 
-    /// How many scripts have been run, when no more come.
+    /// Waits until the number of calls of these commands stops changing, and returns that number.
     func settledCount(of names: [String] = ["evalsha"]) async throws -> Int {
         var (last, looks) = (-1, 0)
         while true {
             let count = try calls(of: names)
             looks = count == last ? looks + 1 : 0
-            // Twice may be chance where many tests run at the same time.
+            // Two equal readings may be a coincidence when many tests run at the same time.
             if looks == 2 { return count }
             last = count
-            try await Task.sleep(for: .milliseconds(300))  // sleep: that nothing happens meanwhile is the subject
+            try await Task.sleep(for: .milliseconds(300))  // sleep: the test checks that nothing happens
         }
     }
 
@@ -42,7 +42,7 @@ extension RedisTestServer {
         }
     }
 
-    /// Waits until the server would tell of changes of that many keys.
+    /// Waits until the server tracks at least `count` keys for changes.
     func waitUntilRegistered(_ count: Int = 1) async throws {
         try await waitUntil("\(count) names are registered") { try registeredCount() >= count }
     }

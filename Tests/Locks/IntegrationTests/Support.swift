@@ -4,7 +4,7 @@ import Synchronization
 @testable import Hiredis
 @testable import RedisLocks
 
-/// Something that has happened.
+/// Records that an event has happened.
 final class Flag: Sendable {
     private let value = Mutex(false)
 
@@ -12,7 +12,7 @@ final class Flag: Sendable {
     var isSet: Bool { value.withLock { $0 } }
 }
 
-/// Who was inside a lock, in which order, and whether ever two at once.
+/// Records the holders of a lock in order, and counts how often they overlapped.
 final class VisitLog: Sendable {
     private struct Fields {
         var inside = 0
@@ -36,7 +36,7 @@ final class VisitLog: Sendable {
     var tokens: [Int64] { fields.withLock { $0.tokens } }
 }
 
-/// Waits for the next renewal, which an early warning may precede; false when the lease ends before.
+/// Waits for the next renewal, skipping any early warning. Returns `false` if the lease ends first.
 func isRenewed(_ events: AsyncStream<LeaseEvent>) async -> Bool {
     for await event in events {
         if case .renewed = event { return true }
@@ -69,7 +69,7 @@ extension RedisLocks {
 }
 
 extension LockEngine {
-    /// How often the present connections handed bytes to their sockets.
+    /// How many socket writes the current connections have made.
     var writeCount: Int {
         (session?.context.nodes.nodes ?? []).reduce(0) {
             $0 + (((($1 as? ClusterNode)?.shards.seed ?? $1) as? RedisLockNode)?.connection.link?.writeCount ?? 0)

@@ -6,14 +6,16 @@ import Testing
 
 @testable import RedisLocks
 
-@Suite("When a task hears of its lock", .timeLimit(.minutes(5)))
+@Suite("The order in which tasks are resumed and requests are written", .timeLimit(.minutes(5)))
 struct TellingTests {
-    @Test("Not before a pipelined release is written: whoever hears of it may end the process")
+    @Test(
+        "`withLock` returns only after a pipelined release has been written, because the caller may then exit the process"
+    )
     func behindWrites() async throws {
         try await withLocks { server, locks in
             // The server must know the script, or the release would have to be sent twice.
             try await locks.withLock("x") { _ in }
-            // A task whose answer is there at once is not suspended, and shows nothing.
+            // If the reply is ready at once, the task is never suspended and the witness sees nothing, so try again.
             var wasReleased: Bool?
             while wasReleased == nil {
                 let witness = Witness(locks.engine.runtime.reactor, server)
@@ -28,8 +30,8 @@ struct TellingTests {
     }
 }
 
-/// Runs tasks on the global pool. When the Reactor resumes one after the release, holds the Reactor up and asks the
-/// server: only what was written before can arrive then.
+/// Runs tasks on the global pool. When the reactor resumes a task after the release, this executor blocks the reactor
+/// and polls the server, so the key can vanish only if the release was already written.
 private final class Witness: TaskExecutor {
     private let reactor: Reactor
     private let server: RedisTestServer

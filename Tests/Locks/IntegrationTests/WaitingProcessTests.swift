@@ -3,10 +3,10 @@ import Testing
 
 @testable import RedisLocks
 
-/// Holders and waiters that are processes of their own, and die as processes do. What they ask is counted by the server.
+/// Holders and waiters run as separate processes, which can be killed. The server counts their requests.
 @Suite("Waiting without polling, across processes", .timeLimit(.minutes(5)))
 struct WaitingProcessTests {
-    @Test("A holder that is killed is followed when its key expires, and nobody has asked until then")
+    @Test("Waiters get the lock when a killed holder's key expires, and do not poll until then")
     func killedHolder() async throws {
         try await withLocks { server, locks in
             try await withTemporaryDirectory { folder in
@@ -27,18 +27,18 @@ struct WaitingProcessTests {
                     }
                 }
                 try await server.waitUntilTracking(clients: 3)
-                // Killed after a renewal: most of its lease is still to come.
-                try await waitUntil("it has renewed") { try server.remaining("x") < 11_500 }
-                try await waitUntil("it has renewed") { try server.remaining("x") > 12_500 }
+                // Kills the holder right after a renewal, so that most of its lease remains.
+                try await waitUntil("a renewal is nearly due") { try server.remaining("x") < 11_500 }
+                try await waitUntil("the holder has renewed") { try server.remaining("x") > 12_500 }
                 try holder.process.kill()
                 let asked = try await server.settledCount()
-                try await Task.sleep(for: .seconds(1))  // sleep: that nothing is asked meanwhile is the subject
+                try await Task.sleep(for: .seconds(1))  // sleep: the test checks that no waiter polls
                 #expect(try server.commands()["evalsha", default: 0] == asked)
-                #expect(try server.remaining("x") > 0, "it has not expired yet")
-                try await waitUntil("somebody follows") { !order.tokens.isEmpty }
+                #expect(try server.remaining("x") > 0, "the key must not have expired yet")
+                try await waitUntil("a waiter gets the lock") { !order.tokens.isEmpty }
                 for task in tasks { try await task.value }
-                // Once because the time is over, once because the server says so; then rows of four, each with a release, and an
-                // acquire of those whom it wakes.
+                // Each client asks once on its timer and once on the server's notification. Each of the 12 grants then
+                // costs up to four calls: a release, and an acquire from each client that the release wakes.
                 #expect(try server.commands()["evalsha", default: 0] - asked <= 3 * 2 + 12 * 4)
                 #expect(order.overlaps == 0 && order.tokens.count == 12 && order.tokens.allSatisfy { $0 > token })
                 for other in others { await other.shutdown() }
@@ -46,7 +46,7 @@ struct WaitingProcessTests {
         }
     }
 
-    @Test("A holder of a quorum that is killed is followed when its keys expire, and nobody has asked until then")
+    @Test("On a quorum, a waiter gets the lock when a killed holder's keys expire, and does not poll until then")
     func killedHolderOfQuorum() async throws {
         try await withNodes { quorum, locks in
             try await withTemporaryDirectory { folder in
@@ -61,12 +61,13 @@ struct WaitingProcessTests {
                 try holder.process.kill()
                 var asked: [Int] = []
                 for server in quorum.servers { asked.append(try await server.settledCount()) }
-                try await Task.sleep(for: .seconds(1))  // sleep: that nothing is asked meanwhile is the subject
+                try await Task.sleep(for: .seconds(1))  // sleep: the test checks that no waiter polls
                 #expect(try quorum.servers.map { try $0.evaluations } == asked)
-                #expect(try quorum.holders(of: "x") == [0, 1, 2], "it has not expired yet")
+                #expect(try quorum.holders(of: "x") == [0, 1, 2], "the key must not have expired yet")
                 let lease = try await waiting
                 #expect(lease.fencingToken > token)
-                // One try when a majority should be free, and some when the nodes' clocks do not quite agree.
+                // Allows for one attempt when a majority should be free, and a few more if the nodes' clocks differ
+                // slightly.
                 for (server, asked) in zip(quorum.servers, asked) { #expect(try server.evaluations - asked <= 16) }
                 try await lease.release()
             }
@@ -74,16 +75,16 @@ struct WaitingProcessTests {
     }
 
     @Test(
-        "A release for which 64 clients wait, processes among them, costs only a few acquires for each of them and name"
+        "A release for which up to 64 clients wait, some in other processes, costs at most three acquires per client"
     )
     func herd() async throws {
-        // However slow the machine is, the winners do not renew meanwhile: that is a script, too.
+        // With this ttl the winners never renew, however slow the machine is. A renewal would count as a script call.
         let ttl = Duration.seconds(3_600)
         var configuration = RedisLocks.Configuration.patient
         (configuration.ttl, configuration.maximumTTL) = (ttl, ttl)
         try await withLocks { [configuration] server, _ in
             try await withTemporaryDirectory { folder in
-                // The workers' name, and one for which only clients in this process wait.
+                // The workers also wait for "x", but only clients in this process wait for "y".
                 for name in ["x", "y"] { try server.command("SET", name, "foreign", "PX", "600000") }
                 let workers = try (0..<8).map { index in
                     try StepWorker(
@@ -91,20 +92,21 @@ struct WaitingProcessTests {
                         firstID: index * 1000, wait: .seconds(600), ttl: ttl)
                 }
                 let clients = try (0..<56).map { _ in try RedisLocks(.node(server.url), configuration: configuration) }
-                // Whoever has it keeps it: what follows a second release is not counted.
+                // The winner keeps the lock, so that no second release adds to the count.
                 let tasks = clients.flatMap { client in
                     ["x", "x", "y"].map { name in
                         Task { try await client.withLock(name, wait: .upTo(.seconds(600))) { _ in await endless() } }
                     }
                 }
-                try await waitUntil("all wait") { clients.allSatisfy { $0.engine.waiterCount == 3 } }
+                try await waitUntil("all tasks wait") { clients.allSatisfy { $0.engine.waiterCount == 3 } }
                 try await server.waitUntilTracking(clients: 64)
-                try await waitUntil("all have registered") { try server.registrationCount() >= 64 + 56 }
+                try await waitUntil("all clients have registered") { try server.registrationCount() >= 64 + 56 }
                 for (name, count) in [("x", 64), ("y", 56)] {
                     let asked = try await server.settledCount()
                     try server.command("DEL", name)
-                    try await waitUntil("all have asked") { try server.calls(of: ["evalsha"]) >= asked + count }
-                    // A client that finds the name kept for an older one asks again when that has taken it, or is late.
+                    try await waitUntil("all clients have asked") { try server.calls(of: ["evalsha"]) >= asked + count }
+                    // A client that finds the name kept for an older waiter asks again when that waiter has taken it,
+                    // or is late.
                     #expect(try await server.settledCount() <= asked + 3 * count)
                 }
                 for worker in workers { try worker.process.kill() }
@@ -115,7 +117,7 @@ struct WaitingProcessTests {
         }
     }
 
-    @Test("A client that has waited before, and loses the race after a notification, has asked once as well")
+    @Test("A client that is already waiting for another name sends only one acquire for each notification")
     func warmLoser() async throws {
         try await withLocks { server, locks in
             for name in ["other", "x"] { try server.command("SET", name, "foreign", "PX", "600000") }
@@ -125,7 +127,7 @@ struct WaitingProcessTests {
             try await server.waitUntilRegistered(2)
             for change in 1...3 {
                 let asked = try server.evaluations
-                // As if another had been faster: it is told of a change, and the name is held.
+                // Simulates a lost race: the client is notified of a change, but the name is still held.
                 try server.command("PEXPIRE", "x", "\(600_000 + change * 1_000)")
                 try await server.waitUntilRegistered(2)
                 #expect(try server.evaluations == asked + 1, "after change \(change)")
@@ -150,7 +152,7 @@ struct WaitingProcessTests {
                         }
                     }
                 }
-                try await waitUntil("they are at it") { order.tokens.count > 100 }
+                try await waitUntil("the busy tasks are running") { order.tokens.count > 100 }
                 for _ in 0..<10 {
                     try await other.withLock("job", wait: .upTo(.seconds(5))) { lease in
                         order.enter(lease.fencingToken)
@@ -165,7 +167,7 @@ struct WaitingProcessTests {
     }
 }
 
-/// Until the task is cancelled.
+/// Suspends until the task is cancelled.
 private func endless() async {
     let (stream, continuation) = AsyncStream.makeStream(of: Never.self)
     for await _ in stream {}
@@ -175,6 +177,6 @@ private func endless() async {
 extension RedisTestServer {
     fileprivate var evaluations: Int { get throws { try commands()["evalsha", default: 0] } }
 
-    /// Milliseconds.
+    /// The key's remaining ttl in milliseconds.
     fileprivate func remaining(_ name: String) throws -> Int { try Int(command("PTTL", name)) ?? -2 }
 }

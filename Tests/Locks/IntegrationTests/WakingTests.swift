@@ -3,8 +3,8 @@ import Testing
 
 @testable import RedisLocks
 
-/// Foreign locks and waits last longer than a test may take, so that no timer can hide a missing announcement.
-@Suite("What a waiter does when it is told, on real servers", .timeLimit(.minutes(5)))
+/// Foreign locks and waits outlast the test's time limit, so that no timer can hide a missing notification.
+@Suite("How a waiter reacts to notifications from real servers", .timeLimit(.minutes(5)))
 struct WakingTests {
     /// Milliseconds.
     private static let ttl = 20_000_000
@@ -26,7 +26,9 @@ struct WakingTests {
         }
     }
 
-    @Test("A renewal costs one acquire that is refused, and the release behind it is heard of")
+    @Test(
+        "Each renewal by the holder costs a waiter one refused acquire, and the waiter is still notified of the release"
+    )
     func renewal() async throws {
         try await Self.whileWaiting { server in
             let asked = try await server.settledCount()
@@ -40,18 +42,18 @@ struct WakingTests {
         }
     }
 
-    @Test("A name that the server refuses to register leaves nobody asleep")
+    @Test("A waiter falls back to polling if the server refuses to track the name")
     func refusedRegistration() async throws {
         try await Self.whileWaiting { server in
             let asked = try await server.settledCount()
             try server.command("ACL", "SETUSER", "locks", "-client|caching")
             try server.command("PEXPIRE", "job", "\(Self.ttl + 1_000)")
-            try await waitUntil("it asks by itself") { try server.commands()["evalsha", default: 0] > asked + 1 }
-            #expect(try server.registeredCount() == 0, "so it is not by an announcement that it gets the lock")
+            try await waitUntil("the waiter polls") { try server.commands()["evalsha", default: 0] > asked + 1 }
+            #expect(try server.registeredCount() == 0, "the waiter must get the lock without a notification")
         }
     }
 
-    @Test("A task that has waited may give its lease back, or drop it, at once")
+    @Test("A lease that a waiter releases or drops right after its grant is deleted on the server")
     func quickHolder() async throws {
         try await withLocks { server, locks in
             for round in 0..<100 {
@@ -63,7 +65,7 @@ struct WakingTests {
                 try await server.waitUntilRegistered()
                 try server.command("DEL", "job")
                 try await holder.value
-                try await waitUntil("it is given back") { try server.command("EXISTS", "job") == "0" }
+                try await waitUntil("the lock is released") { try server.command("EXISTS", "job") == "0" }
                 #expect(try server.commands()["del", default: 0] >= 2 * (round + 1))
             }
         }

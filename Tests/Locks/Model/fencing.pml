@@ -1,20 +1,21 @@
 /*
- * The rule by which a quorum of Redis servers issues fencing tokens: the client proposes a token, each server accepts it if it is
- * greater than all that it has accepted before, and the token is issued when a majority has accepted it.
+ * The rule by which a quorum of Redis servers issues fencing tokens: the client proposes a token, each server accepts
+ * it if it is greater than all that the server has accepted before, and it is issued when a majority has accepted it.
  *
- * Clients choose tokens by the clock, which is left out: here they propose whatever they like.
+ * The model omits the clock from which real clients derive their tokens. Here, clients may propose any token.
  *
- * So is the lock itself. Who holds the name plays no part in the rule: a server that has given the name to somebody else accepts a
- * token all the same here, which the real one mostly does not. So each run of the real thing is a run of the model.
+ * The model also omits the lock, because the rule does not depend on the holder. Here, a server accepts a token even if
+ * another client holds the name, which a real server usually does not. So every real run is also a run of the model.
  *
- * - A request that is lost is one that is never delivered. So is one whose answer is lost, but for the token that the server has
- *   accepted: the client need not use any answer.
- * - A client may propose another token at any time, and goes on hearing answers to the ones before. It counts only answers to the last.
- * - A token is "issued before the other attempt was invoked" when no request of the other one had been sent by then.
- * - Attempts are alike, so the one that begins first is number 0. Servers are alike, so what they had accepted before is in order.
+ * - A lost request is one that is never delivered. A lost reply is one that the client ignores, although the server has
+ *   accepted the token.
+ * - A client may propose another token at any time, and may still receive replies to earlier proposals. It counts only
+ *   the replies to its last proposal.
+ * - A token is "issued before the other attempt was invoked" if the other attempt had not sent any request by then.
+ * - By symmetry, the attempt that begins first is number 0, and the servers' initial tokens are in ascending order.
  *
- * Bounds: three servers, two attempts, tokens from 1 to TOKENS, ROUNDS proposals of each attempt, and DUPLICATES requests delivered once
- * more in a run, each at any time after its first delivery.
+ * Bounds: three servers, two attempts, tokens from 1 to TOKENS, ROUNDS proposals per attempt, and DUPLICATES duplicate
+ * deliveries per run, each at any time after the request's first delivery.
  *
  * Variants: see README.md.
  */
@@ -37,10 +38,10 @@
 
 typedef Attempt {
     byte request[ROUNDS];       /* servers to which the proposal of each round is under way, as a set of bits */
-    byte proposed[ROUNDS];      /* the token in it */
-    byte rounds;                /* how many have begun */
+    byte proposed[ROUNDS];      /* the token that each round proposes */
+    byte rounds;                /* the number of rounds that have begun */
     byte accepted;              /* servers that are known to have accepted the last proposal, as a set of bits */
-    byte token                  /* what was issued */
+    byte token                  /* the issued token */
 };
 
 byte last[SERVERS];             /* the last token that each server has accepted */
@@ -69,7 +70,7 @@ inline forget(b, r) {
     fi
 }
 
-/* The network hands over a proposal, and may keep a copy. Its answer may come too late for a client that has begun another round. */
+/* Delivers a proposal, and may keep a copy. The reply does not count if the client has begun another round. */
 inline serve(a, round) {
     if
     :: attempt[a].request[round] = attempt[a].request[round] & ~BIT(n)
@@ -95,7 +96,7 @@ inline serve(a, round) {
 #else
        :: attempt[a].token == NOTHING && round + 1 == attempt[a].rounds -> attempt[a].accepted = attempt[a].accepted | BIT(n)
 #endif
-       :: true                          /* nobody hears of it */
+       :: true                          /* the reply is lost */
        fi
     :: else
     fi
@@ -128,7 +129,7 @@ inline issue() {
     assert(attempt[0].token != attempt[1].token);
     assert(a == 0 || overlapped || attempt[0].token == NOTHING || attempt[1].token > attempt[0].token);
 #ifdef FIND
-    /* Claims what is not so: that no token is issued in that round while the other attempt has one, too. */
+    /* Fails on purpose if a token is issued in round FIND or later while the other attempt also has one. */
     assert(attempt[1 - a].token == NOTHING || attempt[a].rounds < FIND);
 #endif
     attempt[a].accepted = 0
@@ -151,7 +152,7 @@ end:
        :: else
        fi;
 #ifndef OLD_ANSWERS
-       /* Nobody counts what comes of the proposal before. That a server may still accept it could only make it refuse more. */
+       /* Drops the previous proposal: its replies do not count, and accepting it could only make a server refuse more. */
        if
        :: attempt[a].rounds > 0 ->
           attempt[a].request[attempt[a].rounds - 1] = 0;

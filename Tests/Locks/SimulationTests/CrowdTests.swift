@@ -10,7 +10,7 @@ struct CrowdTests {
     enum Departure: CaseIterable { case killed, frozen, cancelled }
 
     @Test(
-        "If a crowd of 32 grows to 128 or 256, the requests for each grant at most double, and all get their share",
+        "If a crowd of 32 clients grows to 128 or 256, the requests per grant at most double, and every client gets a turn",
         arguments: [(256, 1, 1), (128, 3, 1), (128, 1, 2)])
     func growth(clients: Int, servers: Int, names: Int) async throws {
         var costs: [Double] = []
@@ -31,12 +31,13 @@ struct CrowdTests {
     }
 
     @Test(
-        "Waiters that leave delay the others once, by at most 7.5 ms each and one grace", arguments: Departure.allCases,
+        "Waiters that leave delay the others only once, by at most 7.5 ms each plus one grace period",
+        arguments: Departure.allCases,
         [8, 64])
     func departure(_ departure: Departure, count: Int) async throws {
         let gaps = try await Crowd.with(count) { crowd in
             crowd.run(grants: 2 * count)
-            // The two that stay are far back in the order, and already quiet.
+            // The two clients that stay are far back in the order, and already in their quiet period.
             let staying = crowd.grants.suffix(4).prefix(2).map(\.client)
             for client in 0..<count where !staying.contains(client) { crowd.remove(client, departure) }
             crowd.run(grants: 20)
@@ -100,7 +101,7 @@ struct CrowdTests {
                 ask(client)
             }
             world.drain(until: 0)
-            // A link takes one and a half times its latency in each direction.
+            // A message takes 1.5 times its link's latency in each direction.
             for link in world.clients.flatMap(\.links) {
                 link.latency = link.client.index.isMultiple(of: 2) ? 100_000 : 433_000
             }

@@ -3,7 +3,8 @@ import RedisLocks
 import Simulator
 import Testing
 
-/// A few schedules, with all of the compiler's checks; `scripts/simulate --check` runs thousands in a release build.
+/// Runs a few schedules with all of the compiler's checks. `scripts/simulate --check` runs thousands in a release
+/// build.
 @Suite("Simulated schedules", .timeLimit(.minutes(5)))
 struct ScheduleTests {
     private func onReactor<Result: Sendable>(_ work: @escaping @Sendable (Reactor) -> Result) async throws -> Result {
@@ -13,7 +14,9 @@ struct ScheduleTests {
         return result
     }
 
-    @Test("Nothing is violated, whatever goes wrong", arguments: SimulationRegime.allCases, [false, true])
+    @Test(
+        "Simulated schedules with random faults violate no invariant", arguments: SimulationRegime.allCases,
+        [false, true])
     func fixedSeeds(regime: SimulationRegime, hasModes: Bool) async throws {
         let reactor = try Reactor(name: "simulation")
         let campaign = SimulationCampaign(options: SimulationOptions(regime: regime, hasModes: hasModes))
@@ -28,7 +31,7 @@ struct ScheduleTests {
         }
     }
 
-    @Test("Seeds that once failed do not")
+    @Test("The seeds in the corpus of past failures violate no invariant")
     func corpus() async throws {
         let folder = #filePath.prefix(upTo: #filePath.lastIndex(of: "/") ?? #filePath.endIndex)
         let corpus = try SimulationCorpus(parsing: try contents(of: "\(folder)/corpus.txt"))
@@ -41,7 +44,7 @@ struct ScheduleTests {
         }
     }
 
-    @Test("A seed does the same every time, and another one something else")
+    @Test("The same seed gives the same run, and another seed gives a different run")
     func determinism() async throws {
         let digests = try await onReactor { reactor in
             [7, 8, 7].map { (seed: UInt64) in Simulation.run(seed: seed, on: reactor) }.map(\.digest)
@@ -50,7 +53,7 @@ struct ScheduleTests {
         #expect(digests[0] != digests[1])
     }
 
-    @Test("To keep a trace changes nothing")
+    @Test("Recording a trace does not change a run")
     func trace() async throws {
         let (silent, traced) = try await onReactor { reactor in
             (
@@ -65,7 +68,7 @@ struct ScheduleTests {
         #expect(traced.trace?.around(.max) == Array(lines.suffix(60)))
     }
 
-    @Test("What is left out of a schedule is left out: faults, clients, operations")
+    @Test("A schedule can be reduced by excluding faults, and by limiting clients and operations")
     func smaller() async throws {
         let whole = try await onReactor { Simulation.run(seed: 21, on: $0) }
         let fault = try #require(whole.faults.list.first)

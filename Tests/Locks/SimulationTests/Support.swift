@@ -6,7 +6,7 @@ import TestSupport
     import Glibc
 #endif
 
-/// A small file of ours.
+/// Reads a text file of at most 64 KiB.
 func contents(of path: String) throws -> String {
     guard let file = fopen(path, "r") else { throw TestSupportError("\(path) cannot be read.") }
     defer { fclose(file) }

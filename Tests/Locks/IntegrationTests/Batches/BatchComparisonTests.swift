@@ -3,8 +3,8 @@ import Testing
 
 @testable import RedisLocks
 
-/// Two real servers get the same random turns, one in batches and the other one by one.
-@Suite("Batches do what single calls do", .timeLimit(.minutes(5)))
+/// Two real servers get the same random requests, one in batches and the other one by one.
+@Suite("Batched requests have the same effects as single requests", .timeLimit(.minutes(5)))
 struct BatchComparisonTests {
     private static let names = (0..<48).map { "seat:\($0)" }
 
@@ -71,7 +71,7 @@ struct BatchComparisonTests {
     ) -> NodeRequest {
         let number = Int.random(in: names.indices, using: &generator)
         let owner = Int.random(in: 0..<3, using: &generator)
-        // Later than any clock, and sometimes behind what an earlier round has proposed.
+        // The proposed token is ahead of any clock, and sometimes smaller than a proposal of an earlier round.
         let top = hasLanes ? 4_000_000_000_000_000 + Int64(round * 100) + .random(in: 0..<500, using: &generator) : 0
         let acquire = NodeRequest.acquire(
             names[number], by: owner, ttl: number < 40 ? 3_600_000 : 7_200_000, top: top, guardTime: guardTime)
@@ -85,7 +85,7 @@ struct BatchComparisonTests {
         }
     }
 
-    /// Without what depends on a server's clock.
+    /// Describes a response without the parts that depend on the server's clock.
     private static func summary(_ response: NodeResponse, hasLanes: Bool) -> String {
         switch response {
         case .reply(.granted(let top)): hasLanes ? "granted \(top)" : "granted"

@@ -4,7 +4,7 @@ import Testing
 
 @testable import RedisLocks
 
-@Suite("Batches behind a proxy that shards", .timeLimit(.minutes(5)))
+@Suite("Batches behind a sharding proxy", .timeLimit(.minutes(5)))
 struct BatchProxyTests {
     enum Routing: CaseIterable {
         case slotRanges, oneSmallShard, fnv, prefix
@@ -19,7 +19,7 @@ struct BatchProxyTests {
         }
     }
 
-    /// Takes names all at once, and expects that they are refused when asked for one by one.
+    /// Acquires many names in one turn, and expects that another owner is refused each of them in a single request.
     private func expectExclusion(_ rig: NodeRig) async {
         let stems = ["job", "seat"]
         let granted = await rig.turn(stems.flatMap { NodeRequest.acquires(24, of: $0) })
@@ -29,7 +29,7 @@ struct BatchProxyTests {
         }
     }
 
-    @Test("No name gets a second holder", arguments: Routing.allCases)
+    @Test("No name gets a second holder behind a sharding proxy", arguments: Routing.allCases)
     func sharded(_ routing: Routing) async throws {
         try await RedisTestQuorum.with(.init(count: 2)) { quorum in
             try await ShardingRelay.with(quorum.servers, shard: routing.shard) { relay in
@@ -39,7 +39,7 @@ struct BatchProxyTests {
         }
     }
 
-    @Test("A proxy before one server gets batches")
+    @Test("Requests are batched behind a proxy that has only one server")
     func unsharded() async throws {
         try await RedisTestServer.with { server in
             try await ShardingRelay.with([server], shard: { _ in 0 }) { relay in
@@ -50,7 +50,7 @@ struct BatchProxyTests {
         }
     }
 
-    @Test("What one connection has shown says nothing about the next")
+    @Test("Locks stay exclusive if the client reconnects and its address now leads to a sharding proxy")
     func replacedByProxy() async throws {
         try await RedisTestQuorum.with(.init(count: 2)) { quorum in
             try await ShardingRelay.with(quorum.servers, shard: Routing.fnv.shard) { relay in
@@ -66,7 +66,7 @@ struct BatchProxyTests {
         }
     }
 
-    @Test("The probe has a key in each sixteenth of the slots")
+    @Test("The sharding probe has a key in each sixteenth of the hash slots")
     func keys() {
         #expect(
             ShardingProbe.tags.map(Keyspace.unprefixed.shardingProbeKey).map { HashSlot.of(Array($0.utf8)) / 1024 }

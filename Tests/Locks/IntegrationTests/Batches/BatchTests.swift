@@ -18,7 +18,9 @@ struct BatchTests {
         request.arguments[0] == "EVALSHA" && request.script == nil
     }
 
-    @Test("A turn takes one script for each 32 acquires", arguments: [(1, 1), (2, 1), (32, 1), (33, 2), (100, 4)])
+    @Test(
+        "The acquires of one reactor turn take one script call for every 32 of them",
+        arguments: [(1, 1), (2, 1), (32, 1), (33, 2), (100, 4)])
     func size(requests: Int, scripts: Int) async throws {
         try await withRig { server, rig in
             let count = try await server.scripts {
@@ -29,7 +31,7 @@ struct BatchTests {
         }
     }
 
-    @Test("Releases go first, so that their names can be taken in the same turn")
+    @Test("Releases are sent before acquires, so that a released name can be acquired in the same turn")
     func releasesFirst() async throws {
         try await withRig { server, rig in
             _ = await rig.turn(NodeRequest.acquires(10))
@@ -43,7 +45,7 @@ struct BatchTests {
         }
     }
 
-    @Test("The setting turns batches and their probe off")
+    @Test("Turning `batchesRequests` off disables batches and the sharding probe")
     func setting() async throws {
         try await withRig(.patient.with { $0.batchesRequests = false }) { server, rig in
             let count = try await server.scripts { _ = await rig.turn(NodeRequest.acquires(10)) }
@@ -51,7 +53,7 @@ struct BatchTests {
         }
     }
 
-    @Test("A request that is out of time fails alone")
+    @Test("A request whose deadline has passed fails without affecting the rest of its batch")
     func deadlines() async throws {
         try await withRig { _, rig in
             let responses = await rig.turn(NodeRequest.acquires(5), timeouts: [.seconds(60), .zero])
@@ -59,7 +61,7 @@ struct BatchTests {
         }
     }
 
-    @Test("The manual's user gets batches, and a name that it may not use fails no other")
+    @Test("The manual's ACL user can send batches, and a forbidden name does not fail the other names of its batch")
     func permissions() async throws {
         let manual = URL(filePath: #filePath).appending(path: "../../../../../docs/redis.md").standardized
         let page = try String(contentsOf: manual, encoding: .utf8)
@@ -76,7 +78,7 @@ struct BatchTests {
         }
     }
 
-    @Test("A user who could not release a lock gets none")
+    @Test("A batch grants no lock to a user who lacks the GET permission that a release needs")
     func withoutGet() async throws {
         try await RedisTestServer.with { server in
             try server.command("ACL", "SETUSER", "blind", "on", ">secret", "~*", "+@all", "-get")
@@ -86,7 +88,9 @@ struct BatchTests {
         }
     }
 
-    @Test("A full server grants nothing, but releases, and tells what is held", arguments: [0, 4_000_000_000_000_000])
+    @Test(
+        "On a server that is out of memory, a batch grants nothing, but still releases locks and reports held names",
+        arguments: [0, 4_000_000_000_000_000])
     func fullServer(top: Int64) async throws {
         try await withRig { server, rig in
             _ = await rig.turn((0..<3).map { .acquire("seat:\($0)", by: 0, top: top) })
@@ -101,7 +105,7 @@ struct BatchTests {
         }
     }
 
-    @Test("A server that has lost its scripts gets them again")
+    @Test("A batch succeeds after the server's script cache was flushed")
     func flushedScripts() async throws {
         try await withRig { server, rig in
             try server.command("SCRIPT", "FLUSH")
@@ -109,7 +113,7 @@ struct BatchTests {
         }
     }
 
-    @Test("When the answer is lost, all are in doubt, and their repetition is granted")
+    @Test("If a batch's reply is lost, all its acquires are ambiguous, and repeating them grants new tokens")
     func lostAnswer() async throws {
         try await RedisTestServer.with { server in
             try await FaultProxy.with(to: server.port) { proxy in
@@ -125,7 +129,7 @@ struct BatchTests {
         }
     }
 
-    @Test("A proxy's error may come after the script has run, so a release that met one is in doubt, and not denied")
+    @Test("A proxy's error makes a batch of releases ambiguous, because the script may have run")
     func errorOfProxy() async throws {
         try await RedisTestServer.with { server in
             try await FaultProxy.with(to: server.port) { proxy in
@@ -140,7 +144,9 @@ struct BatchTests {
         }
     }
 
-    @Test("Under the failover guard, a batch checks the term once, and pauses as a whole")
+    @Test(
+        "Under the failover guard, a batch takes one script call, and a pause or a missing confirmation affects all of it"
+    )
     func failoverGuard() async throws {
         try await RedisTestGroup.with { group in
             try await NodeRig.with(group.url, configuration: .guarded()) { rig in
@@ -160,7 +166,7 @@ struct BatchTests {
         }
     }
 
-    @Test("A batch that waits behind a WAIT does not go to the next connection, which may lead to a proxy")
+    @Test("A batch that is queued behind a WAIT is split up on the next connection, which may lead to a proxy")
     func nextConnection() async throws {
         try await RedisTestGroup.with { group in
             try await FaultProxy.with(to: group.master.port) { proxy in
@@ -172,7 +178,7 @@ struct BatchTests {
                     let turns = await rig.turns
                     async let batch = rig.turn(NodeRequest.acquires(5))
                     try await waitUntil("the batch was asked for") { await rig.turns > turns }
-                    // It fails at the end of a turn, so the batch has been handed to the connection by then.
+                    // This ping fails at the end of a turn, by which time the batch has been handed to the connection.
                     _ = await rig.turn([.ping], timeouts: [.zero])
                     proxy.set(.requests, .pass)
                     proxy.cut()
@@ -184,7 +190,7 @@ struct BatchTests {
         }
     }
 
-    @Test("A Cluster gets no batches, even for names of one hash tag")
+    @Test("Requests to a Cluster are not batched, even if their names share a hash tag")
     func cluster() async throws {
         try await RedisTestCluster.with(.init()) { cluster in
             let master = try cluster.master(of: "{hall}")

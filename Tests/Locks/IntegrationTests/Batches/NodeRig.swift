@@ -34,13 +34,13 @@ actor NodeRig {
         if let failure { throw failure }
     }
 
-    /// Connects, and keeps the node busy until it has probed its server.
+    /// Connects, and sends enough requests to make the node run its sharding probe.
     func warmUp() async {
         while await turn([.ping]) != [.reply(.pong)], !Task.isCancelled {}
         _ = await turn((0..<8).map { .release("\(prefix)seat:warm:\($0)", by: 0) })
     }
 
-    /// Sends all requests in one turn. `timeouts` are those of the first requests.
+    /// Sends all requests in one turn. `timeouts` apply to the first requests, and the others get 60 s.
     func turn(_ requests: [NodeRequest], timeouts: [Duration] = []) async -> [NodeResponse] {
         turns += 1
         return await withCheckedContinuation { continuation in
@@ -62,7 +62,7 @@ actor NodeRig {
 }
 
 extension OwnerID {
-    /// The same for the same number. Odd ones have a holder's name.
+    /// Returns the same owner for the same number. Owners with odd numbers have a holder name.
     static func numbered(_ number: Int) -> OwnerID {
         var generator = SeededGenerator(seed: UInt64(number) + 1)
         return OwnerID(using: &generator, holderName: number.isMultiple(of: 2) ? nil : "host-\(number)")
@@ -93,7 +93,7 @@ extension NodeResponse {
 }
 
 extension RedisTestServer {
-    /// How many scripts `body` has made the server run.
+    /// Counts the scripts that the server runs during `body`.
     func scripts(during body: () async throws -> Void) async throws -> Int {
         let before = try calls(of: ["evalsha", "eval"])
         try await body()

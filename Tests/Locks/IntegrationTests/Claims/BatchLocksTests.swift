@@ -2,10 +2,11 @@ import RedisLocks
 import TestSupport
 import Testing
 
-@Suite("The locks of batches on real servers", .timeLimit(.minutes(5)))
+@Suite("`BatchLocks` on real servers", .timeLimit(.minutes(5)))
 struct BatchLocksTests {
     @Test(
-        "A set of 128 names finds the one that is blocked", arguments: [ModeFleet.Topology.node, .redlock, .sentinel])
+        "`BatchLocks` finds the one blocked name in a set of 128, and acquires the set once that name is free",
+        arguments: [ModeFleet.Topology.node, .redlock, .sentinel])
     func largeSet(on topology: ModeFleet.Topology) async throws {
         try await ModeFleet.with(topology) { fleet in
             let locks = BatchLocks(fleet.first, ttl: .seconds(3600))
@@ -23,7 +24,7 @@ struct BatchLocksTests {
     }
 
     @Test(
-        "A cart gets five names that another process takes again and again",
+        "A cart acquires five names although another process keeps locking each of them",
         arguments: [ModeFleet.Topology.node, .redlock, .cluster])
     func cartIsNotStarvedInRealTime(on topology: ModeFleet.Topology) async throws {
         try await ModeFleet.with(topology) { fleet in
@@ -42,7 +43,9 @@ struct BatchLocksTests {
             let cart = BatchLocks(fleet.second, ttl: .seconds(3600))
             for _ in 0..<3 {
                 for name in names {
-                    try await waitUntil("it is being sold") { try await fleet.second.status(of: name).isHeld == true }
+                    try await waitUntil("the seller holds the name") {
+                        try await fleet.second.status(of: name).isHeld == true
+                    }
                 }
                 try await cart.withLock(names, wait: .seconds(20), waitsForBlocked: true) { #expect($0.isValid) }
             }

@@ -11,7 +11,7 @@ struct ClaimTests {
     private static let name = "seat:1"
     private static let key = "{seat:1}:seat:1:{next}:fence"
 
-    /// `body` gets the masters that have the name.
+    /// `body` gets the masters that store the name.
     private func withClient(
         on topology: Topology, _ body: ([RedisTestServer], RedisLocks) async throws -> Void
     ) async throws {
@@ -46,23 +46,23 @@ struct ClaimTests {
     }
 
     @Test(
-        "A waiter leaves a claim, respects an older one for its grace, and deletes its own",
+        "A waiter leaves a claim, defers to an older claim during its grace period, and deletes its own claim in the end",
         arguments: Topology.allCases, [["seat:1"], ["seat:1", "seat:2"]])
     func claims(on topology: Topology, names: [String]) async throws {
         try await withClient(on: topology) { servers, locks in
             for server in servers { try server.command("SET", Self.name, "stranger", "PX", "600000") }
             async let waiting = locks.acquire(names, wait: .seconds(600))
-            try await waitUntil("it has claimed") {
+            try await waitUntil("the waiter has left a claim") {
                 try servers.allSatisfy { try $0.command("EXISTS", Self.key) == "1" }
             }
-            // The claim of a waiter that has waited since 1970, and has a grace of 100 s.
+            // This is the claim of a waiter that has waited since 1970, and has a grace period of 100 s.
             for server in servers { try server.command("SET", Self.key, "1 1 100000 0 stranger", "PX", "600000") }
             for server in servers { try server.command("DEL", Self.name) }
-            try await waitUntil("it has found the name kept") {
+            try await waitUntil("the waiter has found the older claim") {
                 try servers.contains { try Int($0.command("PTTL", Self.key)) ?? 0 <= 100_000 }
             }
             for server in servers { #expect(try server.command("EXISTS", Self.name) == "0") }
-            // The grace ends, and a change of the name wakes the waiter.
+            // Ends the grace period, and changes the name's key to wake the waiter.
             let script = "redis.call('DEL', KEYS[2]) redis.call('SET', KEYS[1], 'stranger', 'PX', 100)"
             for server in servers { _ = try server.send(["EVAL", script, "2", Self.name, Self.key]) }
             try await waiting.release()
@@ -72,7 +72,7 @@ struct ClaimTests {
         }
     }
 
-    @Test("A user that may not use the key of a claim waits without one")
+    @Test("A user who has no permission for the claim's key waits without a claim, and gets the lock")
     func withoutPermission() async throws {
         let rule = "ACL SETUSER locks on >secret ~seat:1 ~{seat:1}:fence ~{redis-locks:*}:fence &* +@all"
         try await withUser(rule) { server, locks in

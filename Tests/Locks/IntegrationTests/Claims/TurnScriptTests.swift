@@ -41,13 +41,13 @@
             if case .reply(.held(_, let quiet, _)) = try ask(client, age: age) { quiet } else { nil }
         }
 
-        /// The client 0 holds the name, and the others wait in the order of their numbers.
+        /// Makes client 0 the holder and queues the others by number. Returns the waiters' quiet periods.
         private func lineUp(_ count: Int) throws -> [Int32?] {
             try ask(0, age: nil)
             return try (1...count).map { try quiet(of: $0, age: 5000 - $0) }
         }
 
-        @Test("The first two waiters are never quiet, and the others for at most a second")
+        @Test("The first two waiters get no quiet period, and the others get one of at most a second")
         func ranks() throws {
             let periods = try lineUp(1100)
             #expect(periods.prefix(4) == [0, 0, 3000, 4500] && periods[100] == 150_000 && periods.last == 1_000_000)
@@ -67,7 +67,7 @@
         }
 
         @Test(
-            "A grant forgets the waiters ahead of it, and the list ends with its last waiter or by itself",
+            "A grant removes the waiters ahead of the winner, and the waiter list is deleted when empty, or else expires",
             arguments: [9, 10])
         func forgetting(winner: Int) throws {
             let key = "{x}:x:{waiters}:fence"
@@ -78,7 +78,7 @@
             #expect(try server.redis.command("PTTL", key) == (winner == 9 ? "2000" : "-2"))
         }
 
-        @Test("A waiter behind a long hold is not quiet for those that have timed out")
+        @Test("Waiters that have timed out during a long hold do not add to a new waiter's quiet period")
         func alone() throws {
             try ask(0, age: nil)
             for client in 1...20 {
@@ -89,7 +89,7 @@
         }
 
         @Test(
-            "A list that cannot be written gives no advice, and no error",
+            "If the waiter list cannot be written, waiters get no quiet period and no error",
             arguments: ["SET {x}:x:{waiters}:fence text", "CONFIG SET maxmemory 1", "ACL SETUSER default -@sortedset"])
         func unusableList(trouble: String) throws {
             try ask(0, age: nil)
@@ -110,7 +110,7 @@
             #expect(try server.redis.command("GET", key) == "4 1 10 1 89abcdef")
         }
 
-        @Test("Behind a set that is waiting for another name as well, the first eight waiters are not quiet")
+        @Test("The first seven waiters behind a set that also waits for another name get no quiet period")
         func blockedSet() throws {
             try server.execute(Self.request(["x", "y"], by: 0, age: nil))
             try server.execute(Self.request(["x", "y"], by: 4, age: .seconds(9)))
@@ -118,7 +118,7 @@
             #expect(try (11...18).map { try quiet(of: $0) } == [0, 0, 0, 0, 0, 0, 0, 12_000])
         }
 
-        @Test("A claimant that does not come delays the others by one grace, however often they ask")
+        @Test("A claimant that never returns delays the other waiters by one grace period, however often they ask")
         func deadClaimant() throws {
             try ask(0, age: nil)
             try ask(4, age: 900)
@@ -130,7 +130,9 @@
             #expect(try ask(2, age: 0).token != nil)
         }
 
-        @Test("If clients that ignore claims keep passing the claimant, only every eighth release is kept for it")
+        @Test(
+            "If clients that ignore claims keep overtaking the claimant, only every eighth release is kept for the claimant"
+        )
         func passed() throws {
             try ask(100, age: nil)
             try ask(4, age: 900)
@@ -147,7 +149,7 @@
             #expect(kept == [0, 1, 8, 16])
         }
 
-        @Test("The test bed's copy gives the same replies, and keeps the same claims")
+        @Test("The in-memory server gives the same replies and keeps the same claims as the real script")
         func conformance() async throws {
             let kinds = try await RedisTestServer.blocking { [server] in
                 var model = InMemoryRedis(runID: Array(server.runID.utf8))
@@ -171,7 +173,7 @@
                 }
                 return kinds
             }
-            // For a held name and for a kept one, with and without the advice to stay quiet.
+            // The replies covered a held name and a name kept for a claimant, each with and without a quiet period.
             #expect(kinds.count == 4)
         }
 

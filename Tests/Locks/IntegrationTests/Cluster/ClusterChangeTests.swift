@@ -2,9 +2,9 @@ import RedisLocks
 import TestSupport
 import Testing
 
-@Suite("A Cluster that changes under held locks", .timeLimit(.minutes(5)))
+@Suite("A Cluster that changes while locks are held", .timeLimit(.minutes(5)))
 struct ClusterChangeTests {
-    @Test("A lease is renewed and released at each stage of its slot's move, also where the scripts are unknown")
+    @Test("A lease is renewed and released while its slot migrates, even if the target has not loaded the scripts")
     func moving() async throws {
         var configuration = RedisLocks.Configuration.unguarded
         configuration.nodeTimeout = .seconds(4)
@@ -30,7 +30,9 @@ struct ClusterChangeTests {
         }
     }
 
-    @Test("A move that was abandoned is named by its slot, and a waiter gets the name when it is finished")
+    @Test(
+        "An acquire during a stalled migration names the slot in its error, and a waiter gets the lock once it is finished"
+    )
     func abandoned() async throws {
         var configuration = RedisLocks.Configuration.unguarded
         configuration.nodeTimeout = .seconds(4)
@@ -65,7 +67,7 @@ struct ClusterChangeTests {
     }
 
     @Test(
-        "Under the guard a lease outlives its master, and excludes a waiter until it is released",
+        "Under the failover guard, a lease survives its master's death, and excludes a waiter until it is released",
         arguments: [false, true])
     func failover(isPlainAddress: Bool) async throws {
         try await RedisTestCluster.with(.init(replicas: 2)) { cluster in

@@ -4,7 +4,7 @@ import Testing
 
 @Suite("A Cluster: routing, and names of several slots", .timeLimit(.minutes(5)))
 struct ClusterRoutingTests {
-    @Test("Each name is locked on its shard, by whichever address the client knows the Cluster")
+    @Test("Each name is locked on its own shard, whichever address of the Cluster the client was given")
     func addresses() async throws {
         try await RedisTestCluster.with(.init(replicas: 1)) { cluster in
             let (master, replica) = (cluster.shards[0][0], cluster.shards[1][1])
@@ -25,7 +25,7 @@ struct ClusterRoutingTests {
         }
     }
 
-    @Test("A seed that has left the Cluster, and knows no slots, does not keep the others from being asked")
+    @Test("The client tries the other seeds if one seed has left the Cluster and knows no slots")
     func formerSeed() async throws {
         var options = RedisTestServer.Options()
         options.configuration = ["cluster-enabled yes", "cluster-port \(try LoopbackPort.findFree())"]
@@ -40,7 +40,7 @@ struct ClusterRoutingTests {
         }
     }
 
-    @Test("Status, break and init reach the shard that has the name")
+    @Test("`status`, `breakLock` and `initializeNodes` reach the shard that owns the name")
     func operators() async throws {
         try await withShards { cluster, locks in
             #expect(try await locks.initializeNodes().map(\.outcome) == [.initialized])
@@ -57,7 +57,7 @@ struct ClusterRoutingTests {
         }
     }
 
-    @Test("Init does not take a shard that connects late for one that has restarted")
+    @Test("`initializeNodes` does not mistake a shard that connects late for one that has restarted")
     func lateShard() async throws {
         try await RedisTestCluster.with { cluster in
             let (prompt, late) = (cluster.shards[0][0], cluster.shards[2][0])
@@ -72,7 +72,7 @@ struct ClusterRoutingTests {
         }
     }
 
-    @Test("Init does not spend the minute that it has for searching on a shard that is away")
+    @Test("`initializeNodes` reports an unresponsive shard without using up its one-minute search time")
     func absentShard() async throws {
         try await RedisTestCluster.with { cluster in
             try cluster.shards[2][0].pause()
@@ -103,7 +103,7 @@ struct ClusterRoutingTests {
         }
     }
 
-    @Test("Names of one hash tag take one script, and share their tokens")
+    @Test("Names with the same hash tag are acquired in one script call, and share one token stream")
     func oneTag() async throws {
         try await withShards { cluster, locks in
             try await locks.connect()
@@ -117,7 +117,7 @@ struct ClusterRoutingTests {
         }
     }
 
-    @Test("Each lock keeps its stream of tokens for another week")
+    @Test("Each acquire extends the expiry of its token stream to a week")
     func streamExpiry() async throws {
         try await withShards { cluster, locks in
             let master = try cluster.master(of: "job")
@@ -129,7 +129,7 @@ struct ClusterRoutingTests {
         }
     }
 
-    @Test("A lease over several slots has a token above each name's last one, and below each name's next")
+    @Test("The token of a lease over several slots is greater than each name's last token, and smaller than its next")
     func tokens() async throws {
         try await withShards { cluster, locks in
             let names = try cluster.namesOnAllShards()
@@ -144,7 +144,7 @@ struct ClusterRoutingTests {
         }
     }
 
-    @Test("Who waits for several slots holds none meanwhile, and is woken by the shard that had the last")
+    @Test("A waiter for several slots holds none of them while it waits, and is woken by the shard of the blocked name")
     func waiting() async throws {
         try await withShards { cluster, locks in
             let names = try cluster.namesOnAllShards().sorted()
@@ -162,7 +162,7 @@ struct ClusterRoutingTests {
         }
     }
 
-    @Test("To lose one name of several slots is to lose the lease")
+    @Test("A lease over several slots is lost when one of its names is deleted")
     func oneLost() async throws {
         var configuration = RedisLocks.Configuration.unguarded
         configuration.nodeTimeout = .seconds(4)
@@ -174,7 +174,7 @@ struct ClusterRoutingTests {
         }
     }
 
-    @Test("A shard that stands still delays no other's renewals, and a lock that needs it leaves nothing on the others")
+    @Test("A frozen shard delays no renewals on other shards, and an acquire that needs it leaves no keys on them")
     func shardDown() async throws {
         var configuration = RedisLocks.Configuration.unguarded
         configuration.nodeTimeout = .seconds(4)
@@ -200,7 +200,7 @@ struct ClusterRoutingTests {
         }
     }
 
-    @Test("A server that is no Cluster, and the restart guard in one, are refused with what to do")
+    @Test("`.cluster` refuses a standalone server and the restart guard, and the errors say what to do")
     func refusals() async throws {
         try await RedisTestServer.with { server in
             let error = await #expect(throws: LockError.self) {
@@ -216,7 +216,7 @@ struct ClusterRoutingTests {
         }
     }
 
-    @Test("The user of the manual can take guarded locks over several slots, and follow them when they move")
+    @Test("The manual's ACL user can hold a guarded lock over several slots, and release it while a slot migrates")
     func user() async throws {
         let rules = try ["redis.md": "ACL SETUSER locks reset ", "failover.md": "ACL SETUSER locks +"]
             .sorted { $0.key > $1.key }.map { page, start in

@@ -9,7 +9,7 @@ extension RedisLocks.Configuration {
     }
 }
 
-/// A Cluster without replicas, and a client of it without the guard.
+/// Starts a Cluster without replicas, and a client that by default has no failover guard.
 func withShards(
     _ configuration: RedisLocks.Configuration = .unguarded, server: RedisTestServer.Options = .init(),
     _ body: (RedisTestCluster, RedisLocks) async throws -> Void
@@ -26,7 +26,7 @@ extension RedisTestCluster {
 
     func isHeld(_ name: String) throws -> Bool { try master(of: name).command("EXISTS", name) == "1" }
 
-    /// Returns when the master of the name has registered it for somebody who waits.
+    /// Waits until the name's master tracks a key for a waiter.
     func waitForWaiter(on name: String) async throws {
         try await waitUntil("\(name) is tracked") {
             try !master(of: name).command("INFO", "stats").contains("tracking_total_keys:0")

@@ -2,9 +2,9 @@ import RedisLocks
 import TestSupport
 import Testing
 
-@Suite("Servers that answer, but cannot be used as they are set up", .timeLimit(.minutes(5)))
+@Suite("Servers that respond, but are set up in a way that the client cannot use", .timeLimit(.minutes(5)))
 struct AnnouncedAddressTests {
-    /// What `connect`, `status` and a single attempt say.
+    /// Returns the error texts of `connect`, a single attempt and `status`.
     private func complaints(about url: String, _ configuration: RedisLocks.Configuration) async throws -> [String] {
         try await RedisLocks.with(.node(url), configuration: configuration) { locks in
             let connecting = await #expect(throws: LockError.self) { try await locks.connect() }
@@ -14,7 +14,9 @@ struct AnnouncedAddressTests {
         }
     }
 
-    @Test("The address that Sentinels announce is named, whether it refuses or is silent", arguments: [false, true])
+    @Test(
+        "The error names the address that the Sentinels announce, whether that address refuses connections or is silent",
+        arguments: [false, true])
     func sentinelInRealTime(isSilent: Bool) async throws {
         try await RedisTestServer.with { master in
             try await master.withSentinel { sentinel in
@@ -28,7 +30,7 @@ struct AnnouncedAddressTests {
     }
 
     @Test(
-        "So is the address that a Cluster announces, and its ?",
+        "The error names an unusable address that a Cluster announces, or the setting to fix if it announces no host name",
         arguments: [
             ("cluster-announce-port", "1", "announces 127.0.0.1:1"),
             ("cluster-preferred-endpoint-type", "hostname", "cluster-announce-hostname"),
@@ -42,7 +44,7 @@ struct AnnouncedAddressTests {
         }
     }
 
-    @Test("A Sentinel that wants a password is not told the master's, and the error says where its own goes")
+    @Test("A Sentinel that requires a password is not sent the master's, and the error names `sentinel_password`")
     func sentinelPassword() async throws {
         var options = RedisTestGroup.Options(sentinels: 1)
         options.server.password = "secret1"
@@ -56,7 +58,9 @@ struct AnnouncedAddressTests {
         }
     }
 
-    @Test("A server that checks slots without calling itself a Cluster is refused at once, with the way out")
+    @Test(
+        "A server that enforces hash slots but hides its cluster mode is refused at once, and the error names the remedy"
+    )
     func hiddenCluster() async throws {
         try await RedisTestCluster.with(.init(shards: 1)) { cluster in
             try await FaultProxy.with(to: cluster.servers[0].port) { proxy in
@@ -71,11 +75,11 @@ struct AnnouncedAddressTests {
         }
     }
 
-    @Test("Where scripts may not call INFO, the guard is refused at once, and the setting that the error names works")
+    @Test("If scripts may not call INFO, the failover guard fails at once, and the setting that the error names works")
     func infoInScripts() async throws {
         try await RedisTestGroup.with { group in
             try await FaultProxy.with(to: group.master.port) { proxy in
-                // No script may call ROLE.
+                // Redis forbids ROLE in scripts, so this simulates a forbidden INFO.
                 proxy.set(.requests, .replace("call('INFO', 'replication')", with: "call('ROLE'               )"))
                 try await RedisLocks.with(.node(proxy.url), configuration: .guarded()) { locks in
                     let error = await #expect(throws: LockError.self) {

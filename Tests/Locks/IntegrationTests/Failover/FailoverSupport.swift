@@ -6,13 +6,13 @@ extension RedisLocks.Configuration {
     static func guarded(_ failoverGuard: FailoverGuard = .on(replicas: 2)) -> RedisLocks.Configuration {
         var configuration = patient
         configuration.failoverGuard = failoverGuard
-        // Leases are left behind on servers that are gone.
+        // These tests leave leases on dead servers, and shutdown should not wait for them.
         configuration.shutdownGrace = .zero
         return configuration
     }
 }
 
-/// What came of one attempt.
+/// The outcome of one attempt.
 enum Attempt: Equatable {
     case granted, held, paused, unconfirmed
 }
@@ -50,7 +50,7 @@ extension Lease {
 }
 
 extension RedisTestServer {
-    /// A Sentinel that only tells clients of this master: alone it has no quorum.
+    /// Starts a Sentinel that only announces this master. It cannot reach its quorum, so it never fails over.
     func withSentinel<Result>(
         epoch: Int = 0, _ body: (RedisTestServer) async throws -> Result
     ) async throws -> Result {
@@ -60,6 +60,6 @@ extension RedisTestServer {
         return try await RedisTestServer.with(options, body)
     }
 
-    /// Of a Sentinel.
+    /// The service URL, if this server is a Sentinel.
     var serviceURL: String { "redis+sentinel://\(address)/locks" }
 }

@@ -3,14 +3,14 @@ import TestSupport
 import Testing
 
 #if os(Linux)
-    /// One client stays with the first master. The other one comes after the promotion, and asks a Sentinel.
+    /// One client stays connected to the first master. The other connects after the promotion, through a Sentinel.
     @Suite("Faults of a master with two replicas", .timeLimit(.minutes(5)))
     struct FaultTableTests {
         enum Fault: CaseIterable {
             case crash, grantNotReplicated, laggingReplica, laggingReplicaAndSnapshot
             case isolatedByReset, isolatedSilently, isolatedWithReplica, stall, emptyRestart
 
-            /// What the two clients get under the guard.
+            /// The outcomes of the two clients' attempts under the failover guard.
             var guarded: [Attempt] {
                 switch self {
                 case .crash: [.granted, .held]
@@ -22,14 +22,17 @@ import Testing
         }
 
         @Test(
-            "Under the guard one holds the lock, and only a master that may lack it pauses", arguments: Fault.allCases)
+            "With the failover guard, only one client gets the lock, and only a new master that may lack the lock pauses",
+            arguments: Fault.allCases)
         func guarded(_ fault: Fault) async throws {
             let result = try await Self.run(fault, .on(replicas: 2))
             #expect(result.attempts == fault.guarded)
             #expect(result.isPaused == fault.guarded.contains(.paused))
         }
 
-        @Test("Without it two hold the lock, unless the promoted replica has it", arguments: Fault.allCases)
+        @Test(
+            "Without the failover guard, two clients hold the lock, unless it reached the promoted replica",
+            arguments: Fault.allCases)
         func unguarded(_ fault: Fault) async throws {
             let result = try await Self.run(fault, .unsafeOff)
             #expect(result.attempts == [.granted, fault == .crash ? .held : .granted])
@@ -42,7 +45,7 @@ import Testing
             var options = RedisTestGroup.Options(hasRelays: true, hasClocks: true)
             options.server.configuration = ["repl-timeout 3600"]
             return try await RedisTestGroup.with(options) { group in
-                // They have been up for longer than a pause.
+                // Makes the servers appear to have been up for longer than a pause.
                 for clock in group.clocks { try clock.jump(by: .seconds(100)) }
                 let configuration = RedisLocks.Configuration.guarded(failoverGuard)
                 return try await RedisLocks.with(.node(group.url), configuration: configuration) { old in
@@ -63,15 +66,15 @@ import Testing
             }
         }
 
-        /// Ends with a new term that a replica follows.
+        /// Injects the fault around `attempt`. Afterwards a new term has begun, and a replica follows its master.
         private static func strike<Result>(
             _ fault: Fault, _ group: RedisTestGroup, attempt: () async throws -> Result
         ) async throws -> Result {
             let (master, successor, other) = (group.servers[0], group.servers[1], group.servers[2])
             func cut(_ cut: ByteRelay.Cut, both: Bool) async throws {
                 if both { try group.cut(cut, [other]) }
-                // So the other one is not ahead by anything but the grant.
-                try await waitUntil("the successor has all") {
+                // This ensures that the other replica is ahead by nothing but the grant.
+                try await waitUntil("the successor has caught up") {
                     let offset = try master.info("replication")["master_repl_offset"]
                     return try successor.info("replication")["master_repl_offset"] == offset
                 }

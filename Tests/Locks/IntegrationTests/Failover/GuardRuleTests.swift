@@ -4,7 +4,7 @@ import Testing
 
 @Suite("The failover guard on real servers", .timeLimit(.minutes(5)))
 struct GuardRuleTests {
-    /// The client reaches the master through a proxy, as through a managed address.
+    /// The client reaches the master through a proxy, which simulates the fixed address of a managed service.
     private func withManagedGroup(
         _ configuration: RedisLocks.Configuration = .guarded(),
         _ body: (RedisTestGroup, FaultProxy, RedisLocks) async throws -> Void
@@ -19,7 +19,7 @@ struct GuardRuleTests {
         }
     }
 
-    @Test("A WAIT on a new connection, which has written nothing, confirms no grant of the one before")
+    @Test("A WAIT on a new connection does not confirm a grant that was written on the previous connection")
     func reconnection() async throws {
         try await withManagedGroup { group, proxy, locks in
             try await locks.withLock("warm", wait: .patient) { _ in }
@@ -36,19 +36,21 @@ struct GuardRuleTests {
         }
     }
 
-    @Test("Many acquires at once, far more than one read of a server takes, share a few WAITs")
+    @Test("500 concurrent acquires, more than a server reads at once, share WAIT commands")
     func batches() async throws {
         try await RedisTestGroup.with { group in
             try await RedisLocks.with(.node(group.url), configuration: .guarded()) { locks in
                 try await locks.initialize()
                 try group.master.command("CONFIG", "RESETSTAT")
-                // They queue up behind the first WAIT.
+                // With the replicas frozen, the acquires queue up behind the first WAIT.
                 for replica in group.replicas { try replica.pause() }
                 let leases = try await withThrowingTaskGroup(of: Lease.self) { tasks in
                     for number in 0..<500 {
                         tasks.addTask { try await locks.acquire("job:\(number)", wait: .patient) }
                     }
-                    try await waitUntil("all have asked") { try group.master.command("EXISTS", "job:499") == "1" }
+                    try await waitUntil("all acquires have arrived") {
+                        try group.master.command("EXISTS", "job:499") == "1"
+                    }
                     for replica in group.replicas { try replica.resume() }
                     return try await tasks.reduce(into: []) { $0.append($1) }
                 }
@@ -58,7 +60,7 @@ struct GuardRuleTests {
         }
     }
 
-    @Test("A connection that outlives a promotion there and back is not granted what the other master has granted")
+    @Test("A master that is demoted and promoted again pauses, even for a client whose connection stayed open")
     func thereAndBack() async throws {
         try await withManagedGroup { group, proxy, locks in
             let (first, second) = (group.servers[0], group.servers[1])
@@ -75,7 +77,9 @@ struct GuardRuleTests {
         }
     }
 
-    @Test("At a managed address a lease leaves a master that is cut off, and the next grant comes after the pause")
+    @Test(
+        "Behind a managed address, a lease moves from an isolated master to the new one, and the next grant follows the pause"
+    )
     func managedAddress() async throws {
         try await withManagedGroup(.guarded().lasting(.seconds(15))) { group, proxy, locks in
             let lease = try await locks.acquire("job", wait: .patient)
@@ -95,7 +99,7 @@ struct GuardRuleTests {
 
     #if os(Linux)
         @Test(
-            "A promoted replica whose clock is ahead keeps the name until its holder's deadline",
+            "The failover guard makes a promoted replica whose clock is ahead keep a lock until its holder's deadline",
             arguments: [true, false])
         func clockAhead(isGuarded: Bool) async throws {
             try await RedisTestGroup.with(.init(hasClocks: true)) { group in
@@ -138,7 +142,7 @@ struct GuardRuleTests {
 }
 
 extension RedisTestServer {
-    /// What its clock says.
+    /// The time on the server's clock.
     fileprivate func milliseconds() throws -> Int64 {
         try #require(info("server")["server_time_usec"].flatMap { Int64($0) }) / 1000
     }

@@ -4,9 +4,9 @@ import RedisLocks
 import TestSupport
 import Testing
 
-@Suite("What the failover guard tells a newcomer", .timeLimit(.minutes(5)))
+@Suite("Setting up the failover guard", .timeLimit(.minutes(5)))
 struct GuardSetUpTests {
-    /// What a client logs while it connects, up to that message.
+    /// Connects a client, and returns its first log entry with `message`.
     private func entry(
         _ message: Logger.Message, of url: String, _ configuration: RedisLocks.Configuration
     ) async throws -> InMemoryLogHandler.Entry {
@@ -14,14 +14,15 @@ struct GuardSetUpTests {
         let logger = Logger(label: "test", factory: { _ in handler })
         try await RedisLocks.with(.node(url), configuration: configuration, logger: logger) { locks in
             try await locks.connect()
-            try await waitUntil("the log is written, by a task of its own") {
+            try await waitUntil("the background task has written the log") {
                 handler.entries.contains { $0.message == message }
             }
         }
         return try #require(handler.entries.first { $0.message == message })
     }
 
-    @Test("A new group pauses, says for how long and what to run, and init ends that for a task that waits")
+    @Test(
+        "A new group pauses, the error gives the duration and the command to run, and init ends the pause for a waiter")
     func newGroup() async throws {
         try await RedisTestGroup.with { group in
             try await RedisLocks.with(.node(group.url), configuration: .guarded()) { locks in
@@ -55,7 +56,7 @@ struct GuardSetUpTests {
         }
     #endif
 
-    @Test("Without a replica nothing is granted, and the setting that the error names works")
+    @Test("A guarded master without replicas grants nothing, and the setting that the error names works")
     func noReplica() async throws {
         try await RedisTestServer.with { server in
             let locks = try RedisLocks(.node(server.url), configuration: .guarded())
@@ -73,7 +74,7 @@ struct GuardSetUpTests {
         }
     }
 
-    @Test("One replica is warned of, and while it is away a lease is lost and none is granted")
+    @Test("A single replica causes a warning, and while it is down, held leases expire and no lock is granted")
     func oneReplicaInRealTime() async throws {
         try await RedisTestGroup.with(.init(replicas: 1)) { group in
             let configuration = RedisLocks.Configuration.guarded().lasting(.seconds(8))
@@ -90,7 +91,9 @@ struct GuardSetUpTests {
         }
     }
 
-    @Test("More replicas than are counted on are refused; of four that are, two must confirm")
+    @Test(
+        "The guard refuses a master with more replicas than configured, and needs two confirmations if four are configured"
+    )
     func fourReplicas() async throws {
         try await RedisTestGroup.with(.init(replicas: 4, hasRelays: true)) { group in
             let locks = try RedisLocks(.node(group.url), configuration: .guarded())
@@ -107,7 +110,9 @@ struct GuardSetUpTests {
         }
     }
 
-    @Test("A server without WAIT is refused, and the setting that the error names works", arguments: [false, true])
+    @Test(
+        "The failover guard refuses a server without WAIT, and the setting that the error names works",
+        arguments: [false, true])
     func withoutWait(isRenamed: Bool) async throws {
         try await RedisTestGroup.with { group in
             try group.master.command("ACL", "SETUSER", "locks", "on", ">secret", "~*", "&*", "+@all", "-wait")
@@ -128,7 +133,7 @@ struct GuardSetUpTests {
         }
     }
 
-    @Test("A plain address with replicas works as before, and the log says what that risks")
+    @Test("A plain address with replicas is unguarded by default, and the log warns of the risk")
     func plainAddress() async throws {
         try await RedisTestGroup.with { group in
             let caveat = try await entry("Lock node with a caveat", of: group.url, .patient)

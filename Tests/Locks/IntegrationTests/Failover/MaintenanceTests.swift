@@ -6,7 +6,7 @@ import Testing
 @Suite("Planned maintenance under the failover guard", .timeLimit(.minutes(5)))
 struct MaintenanceTests {
     @Test(
-        "A third replica refuses grants, and those who wait get the lock when it has gone",
+        "No lock is granted while an unexpected third replica is attached, and waiters get the lock once it is gone",
         arguments: [LockMode.exclusive, .leader()])
     func thirdReplica(mode: LockMode) async throws {
         try await RedisTestGroup.with(.init(replicas: 3)) { group in
@@ -26,7 +26,7 @@ struct MaintenanceTests {
         }
     }
 
-    @Test("The half-open link of a replica that has reconnected ends no wait")
+    @Test("A waiter keeps waiting while the master still lists the half-open link of a replica that has reconnected")
     func halfOpenLink() async throws {
         try await RedisTestGroup.with(.init(hasRelays: true)) { group in
             try await RedisLocks.with(.node(group.url), configuration: .guarded()) { locks in
@@ -38,7 +38,7 @@ struct MaintenanceTests {
                 #expect(refusal?.code == .quorumUnreachable && refusal?.message.contains("repl-timeout") == true)
                 async let waiting = locks.acquire("job", wait: .patient)
                 await #expect(throws: LockError.self) { try await locks.acquire("other", wait: .zero) }
-                // Cut first, or it may reconnect before the cut, and leave another half-open link.
+                // Cut the link first, or the replica may reconnect before the cut, and leave another half-open link.
                 try group.cut(.silent, [group.replicas[1]])
                 try group.master.command("CLIENT", "KILL", "TYPE", "replica")
                 try await group.follow(group.replicas[1])
@@ -47,7 +47,7 @@ struct MaintenanceTests {
         }
     }
 
-    @Test("A call that waits out pauses tells of one at once, and outlasts its own wait")
+    @Test("With `waitsOutPauses`, a call reports a pause to `onPause` once, and waits beyond its own wait limit")
     func waitsOutPause() async throws {
         try await RedisTestServer.with { server in
             let pauses = Mutex<[Duration?]>([])
@@ -77,7 +77,7 @@ struct MaintenanceTests {
                             }
                         }
                     }
-                    // The order has one member that is no ticket.
+                    // The sorted set has one extra member, which is not a ticket.
                     try await waitUntil("waiter \(number) has a ticket, or the pause is over") {
                         try server.command("ZCARD", "{job}:job:{order}:fence") == "\(number + 1)"
                             || order.tokens.count == number
@@ -89,7 +89,7 @@ struct MaintenanceTests {
         }
     }
 
-    @Test("A job that the new master never heard of ends well during its pause")
+    @Test("A lease that never reached the new master is released without an error during the pause")
     func releaseDuringPause() async throws {
         try await RedisTestGroup.with { group in
             try await FaultProxy.with(to: group.master.port) { proxy in
@@ -110,7 +110,7 @@ struct MaintenanceTests {
         }
     }
 
-    @Test("A lease that runs out says what its renewals were answered")
+    @Test("The error of an expired lease says why its renewals failed")
     func causeOfLoss() async throws {
         try await RedisTestGroup.with(.init(replicas: 1)) { group in
             try await RedisLocks.with(.node(group.url), configuration: .guarded().lasting(.seconds(15))) { locks in
@@ -124,7 +124,7 @@ struct MaintenanceTests {
         }
     }
 
-    @Test("A new master that only MOVED has named reads its own shard's key of terms")
+    @Test("A new master that the client knows only from a MOVED reply uses its own shard's key for terms")
     func clusterFailover() async throws {
         try await RedisTestCluster.with(.init(replicas: 2)) { cluster in
             try await RedisLocks.with(.cluster(cluster.url), configuration: .guarded()) { locks in
@@ -144,12 +144,12 @@ struct MaintenanceTests {
         }
     }
 
-    @Test("Silent seeds leave the others their time")
+    @Test("Unresponsive seeds do not use up the time for connecting to the other seeds")
     func silentSeeds() async throws {
         try await RedisTestCluster.with { cluster in
             let name = try cluster.name(onShard: 2)
             for shard in cluster.shards[..<2] { try shard[0].pause() }
-            // One after the other, the two would take one and a half times the connect timeout.
+            // If they were tried in sequence, the two frozen seeds would take 1.5 times the connect timeout.
             try await RedisLocks.with(.cluster(cluster.url), configuration: .unguarded) { locks async throws in
                 #expect(try await locks.status(of: name).isHeld == false)
                 #expect(try await locks.withLockIfAvailable(name) { _ in 1 } == 1)

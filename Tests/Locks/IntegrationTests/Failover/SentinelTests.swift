@@ -6,9 +6,9 @@ import Testing
 
 @Suite("Locks under Sentinel", .timeLimit(.minutes(5)))
 struct SentinelTests {
-    @Test("A lease and a waiter go on when a Sentinel replaces the dead master, and no password is logged")
+    @Test("A lease and a waiter survive when a Sentinel replaces the dead master, and no password is logged")
     func masterDies() async throws {
-        // One Sentinel wins each election.
+        // A single Sentinel wins every election.
         var options = RedisTestGroup.Options(sentinels: 1)
         (options.server.password, options.sentinel.password) = ("data-secret", "watch-secret")
         let handler = InMemoryLogHandler()
@@ -36,7 +36,7 @@ struct SentinelTests {
         #expect(log.contains("Lease renewed") && !log.contains("-secret"))
     }
 
-    @Test("A client leaves a master that lives when the Sentinels replace it, and the successor pauses")
+    @Test("The client leaves a live master when the Sentinels replace it, and the new master pauses")
     func plannedFailover() async throws {
         try await RedisTestGroup.with(.init(sentinels: 3)) { group in
             try await RedisLocks.with(.sentinel(group.url), configuration: .guarded(.automatic)) { locks in
@@ -50,17 +50,21 @@ struct SentinelTests {
         }
     }
 
-    @Test("A switch is heard of, though nothing is wrong with the former master")
+    @Test("The client follows a switch that a Sentinel announces, even if the former master is healthy")
     func announcement() async throws {
         try await withTwoMasters { first, second in
             try await first.withSentinel { sentinel in
                 try await RedisLocks.with(.sentinel(sentinel.serviceURL), configuration: .unguarded) { locks in
                     try await locks.connect()
-                    try await waitUntil("it listens") { try sentinel.command("CLIENT", "LIST").contains(" sub=1 ") }
-                    // What a Sentinel says that has won an election.
+                    try await waitUntil("the client has subscribed") {
+                        try sentinel.command("CLIENT", "LIST").contains(" sub=1 ")
+                    }
+                    // A Sentinel publishes this message after it has won an election.
                     let hello = "127.0.0.1,1,\(String(repeating: "a", count: 40)),1,locks,127.0.0.1,\(second.port),1"
                     try sentinel.command("PUBLISH", "__sentinel__:hello", hello)
-                    try await waitUntil("it has left") { try !first.command("CLIENT", "LIST").contains("redis-locks") }
+                    try await waitUntil("the client has left the former master") {
+                        try !first.command("CLIENT", "LIST").contains("redis-locks")
+                    }
                     let lease = try await locks.acquire("job", wait: .patient)
                     #expect(try second.command("EXISTS", lease.name) == "1")
                 }
@@ -69,7 +73,8 @@ struct SentinelTests {
     }
 
     @Test(
-        "Of Sentinels that disagree, the one that knows the latest failover is believed; without any, the last master")
+        "If Sentinels disagree, the client trusts the one with the latest failover, and keeps that master when they go down"
+    )
     func disagreement() async throws {
         try await withTwoMasters { former, latest in
             try await former.withSentinel(epoch: 1) { behind in
@@ -77,8 +82,10 @@ struct SentinelTests {
                     let url = "redis+sentinel://127.0.0.1:1,\(behind.address),\(ahead.address)/locks/3"
                     try await RedisLocks.with(.sentinel(url), configuration: .unguarded) { locks in
                         try await locks.connect()
-                        // Its answer may be the late one.
-                        try await waitUntil("it has come") { try latest.command("CLIENT", "LIST").contains(" db=3 ") }
+                        // The up-to-date Sentinel may be the last to reply.
+                        try await waitUntil("the client has reached the latest master") {
+                            try latest.command("CLIENT", "LIST").contains(" db=3 ")
+                        }
                         for sentinel in [ahead, behind] {
                             try sentinel.kill()
                             try latest.command("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes")
@@ -91,7 +98,9 @@ struct SentinelTests {
         }
     }
 
-    @Test("A wrong service, a missing password and a server that is no Sentinel are refused with what to do")
+    @Test(
+        "A wrong service name, a bad Sentinel password and a server that is no Sentinel fail with errors that name the remedy"
+    )
     func refusals() async throws {
         var options = RedisTestGroup.Options(replicas: 0, sentinels: 1)
         options.sentinel.password = "watch-secret"
@@ -121,7 +130,9 @@ struct SentinelTests {
                 let url = "\(sentinel.serviceURL)?sentinel_username=locks&sentinel_password=secret"
                 try await RedisLocks.with(.sentinel(url), configuration: .unguarded) { locks in
                     #expect(try await locks.attempt("job").attempt == .granted)
-                    try await waitUntil("it listens") { try sentinel.command("CLIENT", "LIST").contains(" sub=1 ") }
+                    try await waitUntil("the client has subscribed") {
+                        try sentinel.command("CLIENT", "LIST").contains(" sub=1 ")
+                    }
                 }
             }
         }

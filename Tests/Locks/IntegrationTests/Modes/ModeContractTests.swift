@@ -4,7 +4,7 @@ import Testing
 
 @Suite("The contract of lock modes", .serialized, .timeLimit(.minutes(5)))
 struct ModeContractTests {
-    @Test("Every mode keeps its promises, and leaves nothing behind", arguments: ModeFleet.Topology.allCases)
+    @Test("Every mode meets its contract, and leaves no lock keys behind", arguments: ModeFleet.Topology.allCases)
     func contract(_ topology: ModeFleet.Topology) async throws {
         try await ModeFleet.with(topology) { fleet in
             let contract = ModeContract(fleet: fleet, topology: topology)
@@ -37,7 +37,7 @@ struct ModeContractTests {
                 #expect(try await fleet.second.breakLock(broken.name))
             }
             for ((kept, broken, next), deadline) in zip(leases, leases.map(\.kept.deadline)) {
-                try await waitUntil("it is renewed") { kept.deadline > deadline || !kept.isValid }
+                try await waitUntil("the lease is renewed") { kept.deadline > deadline || !kept.isValid }
                 #expect(await broken.lost() == .taken)
                 #expect(try await next.value.fencingToken > broken.fencingToken)
                 try await kept.release()
@@ -47,7 +47,7 @@ struct ModeContractTests {
     }
 }
 
-/// The clauses share one set of servers, which take seconds to start.
+/// The checks share one set of servers, because servers take seconds to start.
 struct ModeContract {
     let fleet: ModeFleet
     let topology: ModeFleet.Topology
@@ -88,7 +88,7 @@ struct ModeContract {
         }
     }
 
-    /// Readers do not pass a plain writer, and those between two writers hold together.
+    /// Readers do not overtake a plain writer, and the readers between two writers hold the lock together.
     func arrivalOrder() async throws {
         var holders = [try await fleet.hold("doc", as: .shared)]
         var waiting: [Task<Lease, any Error>] = []

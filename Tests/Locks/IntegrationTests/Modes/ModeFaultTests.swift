@@ -6,7 +6,7 @@ import Testing
 struct ModeFaultTests {
     private static let renewing = ModeFleet.configuration.lasting(.seconds(15))
 
-    @Test("A release wakes one waiter, and costs two scripts however many wait")
+    @Test("Each release wakes one waiter, and each turn costs two script calls, however many tasks wait")
     func noHerd() async throws {
         try await ModeFleet.with(.node) { fleet in
             let (lease, server) = (try await fleet.hold("x", as: .fair), fleet.servers[0])
@@ -22,7 +22,7 @@ struct ModeFaultTests {
         }
     }
 
-    @Test("An observer has the server announce changes of the name")
+    @Test("An observer of leaders has the server track the name, and sees a new leader")
     func observerIsTold() async throws {
         try await ModeFleet.with(.node) { fleet in
             async let seen = fleet.second.leaders(of: "x").first { @Sendable in $0 != nil }
@@ -33,7 +33,7 @@ struct ModeFaultTests {
         }
     }
 
-    @Test("Waiters whose subscribers reconnect after a flush return to their places")
+    @Test("Waiters regain their places in the queue when their subscriber connections reconnect after FLUSHALL")
     func flushAndReconnect() async throws {
         try await ModeFleet.with(.node) { fleet in
             let (lease, server) = (try await fleet.hold("x", as: .shared), fleet.servers[0])
@@ -45,7 +45,7 @@ struct ModeFaultTests {
             try server.command("FLUSHALL")
             try server.command("SET", "x", "another library's")
             try server.command("CLIENT", "KILL", "TYPE", "pubsub")
-            try await waitUntil("both are back") {
+            try await waitUntil("both waiters are queued again") {
                 try server.command("ZRANGEBYSCORE", order, "0", "+inf", "WITHSCORES") == places
             }
             #expect(await #expect(throws: LockError.self) { try await lease.release() }?.code == .leaseLost(.taken))
@@ -56,7 +56,7 @@ struct ModeFaultTests {
         }
     }
 
-    @Test("A server out of memory refuses new tickets, and serves those that it has")
+    @Test("A server that is out of memory refuses new tickets, but still serves the existing ones")
     func outOfMemory() async throws {
         try await ModeFleet.with(.node, Self.renewing) { fleet in
             let lease = try await fleet.hold("x", as: .shared)
@@ -74,7 +74,7 @@ struct ModeFaultTests {
     }
 
     @Test(
-        "The manual's user has all modes; without the channel or PUBLISH it polls",
+        "The manual's ACL user can use all modes, and its waiters poll if the channel or PUBLISH is forbidden",
         arguments: ["", "-publish", "resetchannels"])
     func user(_ restriction: String) async throws {
         try await RedisTestServer.with { server in
@@ -93,7 +93,7 @@ struct ModeFaultTests {
     }
 
     @Test(
-        "A user of plain locks is refused a mode, and waits for a queue without harming it",
+        "An ACL user for plain locks is refused the queued modes, and waits behind a queue without damaging it",
         arguments: ["", "resetkeys ~seat:1 ~{seat:1}:fence ~{redis-locks:*}:fence ~redis-locks:boot"])
     func plainUser(_ restriction: String) async throws {
         try await ModeFleet.with(.node) { fleet in
@@ -123,7 +123,7 @@ struct ModeFaultTests {
         return server.url(user: "locks", password: "secret")
     }
 
-    @Test("Holders and waiters follow their slot, also through a move that splits the queue's keys")
+    @Test("Holders and waiters follow a migrating slot, even while the queue's keys are split between two shards")
     func slotMove() async throws {
         try await RedisTestCluster.with(.init()) { cluster in
             let configuration = Self.renewing.with { $0.failoverGuard = .unsafeOff }
@@ -134,7 +134,7 @@ struct ModeFaultTests {
                 let move = try cluster.beginMove(cluster.slot(of: name), to: cluster.master(ofShard: 1))
                 try await last.release()
                 try cluster.moveKeys(move, only: [name])
-                try await waitUntil("a script meets the split") {
+                try await waitUntil("a script gets TRYAGAIN") {
                     try move.source.command("INFO", "errorstats").contains("TRYAGAIN")
                 }
                 try cluster.moveKeys(move)
@@ -169,7 +169,9 @@ struct ModeFaultTests {
         }
     }
 
-    @Test("Under either guard, a server that may have forgotten holders gives no ticket", arguments: [false, true])
+    @Test(
+        "Under either guard, a server that may have lost its holders grants no shared lock, and creates no keys for it",
+        arguments: [false, true])
     func guards(_ isFailoverGuard: Bool) async throws {
         let configuration = ModeFleet.configuration.with {
             if isFailoverGuard { $0.failoverGuard = .on(replicas: 0) } else { $0.restartGuard = .on }

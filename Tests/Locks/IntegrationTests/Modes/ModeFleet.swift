@@ -11,7 +11,7 @@ struct ModeFleet: Sendable {
     let first: RedisLocks
     let second: RedisLocks
 
-    /// No ticket is refreshed within a test's time limit, so one that is not woken fails it.
+    /// No ticket is refreshed within a test's time limit, so a missed wake-up fails the test.
     static var configuration: RedisLocks.Configuration {
         RedisLocks.Configuration.guarded(.automatic).with {
             ($0.ttl, $0.maximumTTL, $0.wait, $0.nodeTimeout) = (
@@ -58,7 +58,7 @@ struct ModeFleet: Sendable {
         }
     }
 
-    /// A majority decides. This waits for the other nodes, too.
+    /// Waits for the replies of all nodes, because a call returns as soon as a majority has replied.
     func settle() async throws {
         try await first.readAllAnswers()
         try await second.readAllAnswers()
@@ -70,17 +70,17 @@ struct ModeFleet: Sendable {
         return lease
     }
 
-    /// Returns when the request stands at that place in the queue.
+    /// Starts an acquire, and returns when it is at `place` in the queue.
     func enqueue(_ name: String, as mode: LockMode, at place: Int) async throws -> Task<Lease, any Error> {
         let client = place.isMultiple(of: 2) ? first : second
         let task = Task<Lease, any Error> { try await client.acquire(name, as: mode) }
-        try await waitUntil("\(place) wait for \(name)") {
+        try await waitUntil("\(place) tickets wait for \(name)") {
             try await client.status(of: name).nodes.allSatisfy { $0.queue?.waiting == place }
         }
         return task
     }
 
-    /// Returns when no ticket of the name polls any more.
+    /// Waits until every waiting ticket of the name has a wake-up channel, and so has stopped polling.
     func waitUntilListening(for name: String, on server: RedisTestServer) async throws {
         let key = Keyspace.queueKeys(of: try LockName(name))[1]
         try await waitUntil("the tickets name their channels") {

@@ -6,7 +6,7 @@ struct QueueCaller {
 
     init(_ request: AcquireRequest) { self.request = request }
 
-    /// For the name "x".
+    /// Creates a caller for the name "x".
     init(_ ticket: LockTicket = LockTicket(), channel: String = "", ttl: Int64 = 1000) throws {
         var generator = SystemRandomNumberGenerator()
         request = AcquireRequest(
@@ -20,7 +20,7 @@ struct QueueCaller {
     var leave: NodeRequest { .release(names: request.names, owner: request.owner, kind: request.kind) }
     var giveWay: NodeRequest { with { $0.yields = true }.leave }
     var read: NodeRequest { .readQueue(request.names[0], isTracked: false) }
-    /// What the server publishes when it admits it.
+    /// The message that the server publishes when it admits this caller.
     var wakeUp: String { "\(request.kind.ticket?.channel ?? "") \(request.owner.bytes.text)" }
 
     func with(_ change: (inout LockTicket) -> Void) -> QueueCaller {

@@ -3,7 +3,7 @@
     import RedisLocksTesting
     import TestSupport
 
-    /// Takes every step on a real server and on the one in memory, and throws at the first difference.
+    /// Runs every step on a real server and on the in-memory model, and throws at the first difference.
     final class QueueComparison {
         /// The kinds of outcome that were compared.
         private(set) var seen: Set<String> = []
@@ -27,7 +27,7 @@
                 let step = number < opening.count ? opening[number] : generator.next(now: server.now)
                 do {
                     try take(step)
-                    // To dump a crowd at each arrival would take most of the time.
+                    // Dumping the keys after each arrival in a crowd would take most of the test's time.
                     if number + 1 >= opening.count { try compareKeys() }
                 } catch {
                     throw TestSupportError("seed \(seed), \(mode), step \(number), \(step): \(error)")
@@ -35,7 +35,7 @@
             }
         }
 
-        /// So that a seed does the same whichever ran before it.
+        /// Makes the run of a seed independent of the seeds that ran before it.
         private func reset() throws {
             for channel in model.channels { try take(.listen(channel: channel, false)) }
             try take(.flush)
@@ -65,7 +65,7 @@
 
         private func compare(_ request: NodeRequest) throws {
             let (real, ours) = (try server.execute(request), model.execute(request, at: server.now))
-            // Redis appends to an error where in the script it happened.
+            // Errors are compared by kind only, because Redis appends the position in the script.
             if case .failure = real {
                 try demand(Self.kind(of: real), Self.kind(of: ours))
             } else {

@@ -3,10 +3,10 @@
     import TestSupport
     import Testing
 
-    /// Tens of thousands of script calls, one after the other.
+    /// The time limit is long because these tests make tens of thousands of sequential script calls.
     @Suite("The ticket queue: conformance of the in-memory server, and the longest queue", .timeLimit(.minutes(10)))
     struct QueueConformanceTests {
-        /// One that is never drawn is never compared.
+        /// The random steps must produce each of these outcomes, or that outcome is never compared.
         private static let outcomes: Set<String> = [
             "take granted", "take queued", "take shut out", "take held", "take quarantined", "take WRONGTYPE",
             "take wakes",
@@ -19,14 +19,14 @@
         ]
 
         @Test(
-            "Random steps get the same replies, wake the same owners and leave the same keys",
+            "Random steps give the same replies, wake-ups and keys on the in-memory server as on a real one",
             arguments: ConformanceGenerator.Mode.allCases)
         func randomSteps(mode: ConformanceGenerator.Mode) async throws {
             let seen = try await QueueServer.with { server in
                 let comparison = try QueueComparison(server, mode: mode)
                 for seed: UInt64 in 1...3 { try comparison.run(seed: seed, steps: 1000) }
                 let seen = comparison.seen
-                // One that nobody has tried; a difference names it. What it happens to draw does not count as seen.
+                // Also tries a new seed, which a failure reports. Its outcomes do not count towards the coverage check.
                 try comparison.run(seed: .random(in: 4...UInt64(UInt32.max)), steps: 500)
                 return seen
             }
@@ -35,7 +35,7 @@
         }
 
         @Test(
-            "Both leave the same work undone when more than a batch is admitted, dead, expired or broken",
+            "The in-memory and real servers defer the same work if more than a batch of tickets is admitted, dead, expired or broken",
             arguments: ConformanceGenerator.Mode.allCases)
         func crowds(mode: ConformanceGenerator.Mode) async throws {
             let seen = try await QueueServer.with { server in
@@ -49,7 +49,7 @@
         }
 
         @Test(
-            "10,000 may wait and the next is overloaded; when they expire at once, no call runs more than a batch of commands"
+            "A queue takes 10,000 waiters and refuses the next, and if all expire at once, each call cleans up at most one batch"
         )
         func longestQueue() async throws {
             let last = try QueueCaller(ttl: 60_000)
@@ -57,7 +57,7 @@
                 for _ in 0..<LockTicket.mostWaiting { try server.execute(QueueCaller().take) }
                 return server
             }
-            // Who has a place keeps it when the queue is full.
+            // A waiter that is already queued keeps its place when the queue is full.
             for _ in 0..<2 {
                 let (response, commands) = try count(last.take, on: server)
                 #expect(response.queuePlace?.position == 10_000)

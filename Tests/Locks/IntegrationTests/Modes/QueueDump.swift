@@ -3,8 +3,8 @@ import TestSupport
 
 @testable import RedisLocksTesting
 
-/// What a server has stored, as lines that are the same for a real one and the one in memory: all keys with their expiries, all
-/// strings, and the tickets of one name in their order. What the keys of tokens hold shows in the replies.
+/// Describes a server's data as lines that are equal for a real server and the in-memory one: all keys with their
+/// expiries, all strings, and the tickets of one name in order. It omits the tokens' values, which show in the replies.
 enum QueueDump {
     private static let script = """
         local lines = {}

@@ -2,7 +2,7 @@ import RedisLocks
 import TestSupport
 import Testing
 
-/// Each test ends by checking that nothing of the name is left on any node.
+/// Each test ends by checking that no node has any key of the name left.
 @Suite("Tickets of processes that are killed or frozen", .timeLimit(.minutes(5)))
 struct QueueProcessTests {
     @Test(
@@ -26,7 +26,7 @@ struct QueueProcessTests {
     }
 
     @Test(
-        "A frozen holder is succeeded with a greater token; it wakes to its loss, and frees nothing",
+        "A frozen holder's successor gets a greater token, and on resuming, the holder sees its loss and releases nothing",
         arguments: [(1, "leader"), (3, "fair")])
     func frozenHolderInRealTime(nodes: Int, mode: String) async throws {
         try await Stage.with(nodes: nodes) { stage in
@@ -44,14 +44,14 @@ struct QueueProcessTests {
         }
     }
 
-    @Test("The release itself drops killed waiters, and admits the one behind them", arguments: [1, 3])
+    @Test("A release drops killed waiters from the queue, and admits the waiter behind them", arguments: [1, 3])
     func killedWaitersInRealTime(nodes: Int) async throws {
         try await Stage.with(nodes: nodes) { stage in
             let lease = try await stage.hold()
             // Nothing expires or is refreshed within the test, so only a wake-up ends the wait.
             let waiters = try await stage.waiters(["fair", "shared", "leader"], ttl: .seconds(600))
             for victim in waiters.prefix(2) { try victim.process.kill() }
-            try await stage.waitForAllNodes("only one listens") {
+            try await stage.waitForAllNodes("only one waiter is subscribed") {
                 try $0.command("PUBSUB", "CHANNELS", "redis-locks:wake:*").split(separator: "\n").count == 1
             }
             try await lease.release()
@@ -60,7 +60,8 @@ struct QueueProcessTests {
         }
     }
 
-    @Test("Frozen waiters are passed when their tickets expire, and are served when they go on", arguments: [1, 3])
+    @Test(
+        "Frozen waiters are skipped when their tickets expire, and get the lock after they resume", arguments: [1, 3])
     func frozenWaitersInRealTime(nodes: Int) async throws {
         try await Stage.with(nodes: nodes) { stage in
             let (lease, modes) = (try await stage.hold(), ["fair", "shared"])
@@ -68,9 +69,11 @@ struct QueueProcessTests {
             for victim in waiters { try await victim.process.pause() }
             try await lease.release()
             let next = try await stage.locks.acquire("x", as: .fair, wait: .patient)
-            // The first finds the news of an admission that has expired.
+            // The first waiter now reads the notification of an admission that has already expired.
             for victim in waiters { try victim.process.resume() }
-            try await waitUntil("both wait again") { try await stage.locks.status(of: "x").queueLength == 2 }
+            try await waitUntil("both waiters are queued again") {
+                try await stage.locks.status(of: "x").queueLength == 2
+            }
             #expect(waiters.map(\.told) == modes.map { ["begin acquire:\($0)"] })
             try await next.release()
             for (victim, mode) in zip(waiters, modes) {
@@ -96,7 +99,7 @@ private struct Stage {
     let folder: String
 
     static func with(nodes: Int, _ body: (Stage) async throws -> Void) async throws {
-        // A ticket that this client left behind would outlast the wait below.
+        // With this ttl, a ticket that this client leaked would outlast the wait below, and so fail the test.
         let configuration = RedisLocks.Configuration.patient.with {
             ($0.ttl, $0.maximumTTL) = (.seconds(180), .seconds(180))
         }
@@ -120,7 +123,7 @@ private struct Stage {
         return lease
     }
 
-    /// It holds until the gate "on" is opened.
+    /// Starts a worker that holds the lock until its gate "on" is opened.
     func holder(_ mode: String) async throws -> (StepWorker, token: Int64) {
         let worker = try start(mode, then: "gate:on,valid,release", ttl: .seconds(6))
         let token = try await worker.token(of: mode)
@@ -128,7 +131,7 @@ private struct Stage {
         return (worker, token)
     }
 
-    /// They wait in this order, and every node knows where to wake them.
+    /// Starts workers that queue in this order, and waits until every node knows their wake-up channels.
     func waiters(_ modes: [String], ttl: Duration = .seconds(6)) async throws -> [StepWorker] {
         let tickets = Keyspace.queueKeys(of: try LockName("x"))[1]
         var workers: [StepWorker] = []
@@ -146,7 +149,7 @@ private struct Stage {
     }
 
     private func start(_ mode: String, then steps: String, ttl: Duration) throws -> StepWorker {
-        // No step uses the store.
+        // The store is a placeholder, because no step uses it.
         try StepWorker(
             mode, "acquire:\(mode),\(steps)", urls: quorum.urls, store: quorum.servers[0], folder: folder, firstID: 0,
             wait: .seconds(300), ttl: ttl)

@@ -4,13 +4,13 @@
 
     @testable import RedisLocks
 
-    @Suite("The queue's script: requests that come twice or late, and owners that die", .timeLimit(.minutes(5)))
+    @Suite("The queue script: duplicate requests, late requests, and owners that die", .timeLimit(.minutes(5)))
     struct QueueScriptTests {
         private let server: QueueServer
 
         init() async throws { server = try await QueueServer.started() }
 
-        @Test("A repeated take uses no second permit and keeps its place; a repeated leave frees no second permit")
+        @Test("A repeated take keeps its place and uses no second permit, and a repeated leave frees no second permit")
         func repeated() throws {
             let permit = LockTicket(limit: 2)
             let (first, second) = (try QueueCaller(permit), try QueueCaller(permit))
@@ -35,7 +35,7 @@
             for remaining in stride(from: Int64(3000), to: 0, by: -750) {
                 for caller in callers.reversed() {
                     #expect(try server.execute(caller.take) == .reply(.quarantined(remaining: remaining)))
-                    // A leave knows nothing of the pause, and admits the first ticket that has come back.
+                    // A leave does not check the pause, so it admits the first ticket that has asked again.
                     guard remaining == 3000, caller.request.kind.ticket?.number == 2 else { continue }
                     try server.execute(callers[2].take)
                     try server.execute(caller.leave)
@@ -47,7 +47,7 @@
             try grant(callers[0])
         }
 
-        @Test("A take that comes after its leave disturbs no holder, and is gone after its ttl")
+        @Test("A take that arrives after its own leave does not affect the holder, and expires after its ttl")
         func takeAfterLeave() throws {
             let (late, next) = (try QueueCaller(), try QueueCaller())
             try grant(late)
@@ -55,13 +55,13 @@
             try grant(next)
             #expect(try position(late) == 1)
             #expect(try server.execute(next.leave) == .reply(.released(1)))
-            // It is admitted now, but that is no lease.
+            // The late ticket is admitted now, but an admission is not a lease.
             #expect(try server.execute(late.renew) == .reply(.notOurs))
             try server.advance(microseconds: 1_002_000)
             #expect(try server.redis.command("KEYS", "*") == Keyspace.unprefixed.sequenceKey)
         }
 
-        @Test("A yield lets an older ticket in, and keeps the place before a younger one")
+        @Test("A ticket that yields lets an older ticket in, and stays ahead of a younger one")
         func yielding() throws {
             let callers = try (1...3).map { (number: Int64) in try QueueCaller().with { $0.number = number } }
             try grant(callers[1])
@@ -72,7 +72,7 @@
             #expect(try position(callers[2]) == 2)
         }
 
-        @Test("A yield, leave or take of an earlier attempt does not take back what a later one has won")
+        @Test("A late yield, leave or take from an earlier attempt does not undo the grant of a later attempt")
         func lateRequests() throws {
             let early = try QueueCaller()
             let (later, rival) = (early.with { $0.attempt += 1 }, try QueueCaller().with { $0.number = 1 })
@@ -86,7 +86,7 @@
             }
         }
 
-        @Test("A renewal of another attempt extends nothing", arguments: [1, 3] as [Int64])
+        @Test("A renewal with another attempt number does not extend the lease", arguments: [1, 3] as [Int64])
         func otherAttempt(attempt: Int64) throws {
             let holder = try QueueCaller().with { $0.attempt = 2 }
             try grant(holder)
@@ -96,7 +96,7 @@
         }
 
         @Test(
-            "One that dies between its admission and its take is never a holder, and delays the next by the rest of its ttl"
+            "A waiter that dies between its admission and its take never holds the lock, and delays the next by its remaining ttl"
         )
         func deathAfterAdmission() throws {
             let (holder, dying, next) = (try QueueCaller(), try QueueCaller(channel: "dying"), try QueueCaller())
@@ -116,7 +116,7 @@
         }
 
         @Test(
-            "Dead waiters cost no time, and one ttl in all if a pattern subscriber makes them look alive",
+            "Dead waiters cause no delay, or one ttl in total if a pattern subscriber makes them look alive",
             arguments: [false, true])
         func deadWaiters(lookAlive: Bool) throws {
             let (holder, next) = (try QueueCaller(), try QueueCaller(ttl: 5000))
@@ -135,7 +135,9 @@
             #expect(try server.redis.command("KEYS", "*") == Keyspace.unprefixed.sequenceKey)
         }
 
-        @Test("A release before more dead waiters than a batch wakes the last waiter, which clears the rest")
+        @Test(
+            "If more than a batch of waiters is dead, a release wakes the last waiter, which removes the remaining dead ones"
+        )
         func manyDeadWaiters() throws {
             let (holder, last) = (try QueueCaller(), try QueueCaller(channel: "last"))
             try server.tellSubscriber("SUBSCRIBE", "last")
@@ -147,7 +149,7 @@
             try grant(last)
         }
 
-        @Test("A ticket that has yielded keeps its place only while its owner lives")
+        @Test("A ticket that has yielded keeps its place only while its owner is alive")
         func deadAfterYield() throws {
             let (first, next) = (try QueueCaller(channel: "first"), try QueueCaller())
             try server.tellSubscriber("SUBSCRIBE", "first")
@@ -159,7 +161,7 @@
             try grant(next)
         }
 
-        @Test("Observers see a token that the node has refused only when its lease is renewed")
+        @Test("If a node refused a leader's token, it shows that token to observers only after the lease is renewed")
         func refusedToken() throws {
             var candidate = try QueueCaller(LockTicket(role: .candidate))
             candidate.request.top = 7

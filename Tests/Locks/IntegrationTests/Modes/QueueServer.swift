@@ -6,21 +6,21 @@
     @testable import RedisLocks
     @testable import TestSupport
 
-    /// A real server that gets the library's own script calls, one by one. Its clock stands still unless it is moved, so that every
-    /// reply is exact, and nothing expires because the machine is slow.
+    /// A real server that runs the library's script calls one by one. Its clock stands still unless the test advances
+    /// it, so that every reply is exact, and nothing expires because the machine is slow.
     ///
-    /// Valkey counts on by itself for up to a millisecond. So the clock stands at the start of one, and scripts are told the
-    /// microseconds in place of their `TIME`.
+    /// Valkey advances its time by itself for up to a millisecond. The clock therefore stops at the start of a
+    /// millisecond, and scripts get the microseconds as an argument instead of calling `TIME`.
     ///
     /// Guard of `@unchecked Sendable`: it belongs to one test, which waits while another thread uses it.
     final class QueueServer: @unchecked Sendable {
         let redis: RedisTestServer
         private(set) var now: WallTime
-        /// What the client takes the server's process for.
+        /// The run id that the client believes the server to have.
         var runID = ConformanceGenerator.runIDs[0]
         private let clock: ClockShim
         private let subscriber: RESPClient
-        /// By the digest of the original.
+        /// The rewritten scripts, keyed by the digest of the original.
         private var scripts: [String: RedisScript] = [:]
 
         private init() throws {
@@ -30,7 +30,7 @@
             clock.preload(into: &options)
             redis = try RedisTestServer(options)
             subscriber = try RESPClient(port: redis.port)
-            // Redis 8 may sweep a key away during its last millisecond.
+            // Redis 8's active expiry may delete a key during its last millisecond.
             try redis.command("DEBUG", "SET-ACTIVE-EXPIRE", "0")
             try clock.setRate(-1)
             let stopped = try Self.originOfRate(options)
@@ -39,7 +39,7 @@
             try advance(microseconds: 1_000_000)
         }
 
-        /// In ns, from the file that clock-shim.c describes.
+        /// Reads the time at which the clock's rate was set, in ns, from the file that clock-shim.c describes.
         private static func originOfRate(_ options: RedisTestServer.Options) throws -> Int64 {
             let file = open(
                 String(options.preload?.environment.first?.dropFirst("CLOCK_SHIM=".count) ?? ""), O_RDONLY | O_CLOEXEC)
@@ -53,7 +53,7 @@
 
         static func started() async throws -> QueueServer { try await with { $0 } }
 
-        /// For many calls, which block: not on the threads that all other tests share.
+        /// Runs `body` off the thread pool that all tests share, because it makes many blocking calls.
         static func with<Result: Sendable>(_ body: @escaping @Sendable (QueueServer) throws -> Result) async throws
             -> Result
         {
@@ -68,19 +68,19 @@
             throw TestSupportError("The server does not follow its clock.")
         }
 
-        /// SUBSCRIBE and its kin.
+        /// Sends SUBSCRIBE or a related command on the subscriber's connection.
         func tellSubscriber(_ command: String...) throws { _ = try subscriber.send(command) }
 
-        /// "CHANNEL OWNER" for all that the subscriber has got since the last call.
+        /// Returns "CHANNEL OWNER" for each message that the subscriber has received since the last call.
         func publications() throws -> [String] {
             var messages: [String] = []
             var reply = try subscriber.send(["PING"])
             while case .array(let parts) = reply, parts.first != .text("pong") {
                 messages.append(parts.suffix(2).map(\.description).joined(separator: " "))
-                // Redis ignores an empty command, so this only reads on.
+                // Redis ignores an empty command, so this only reads the next reply.
                 reply = try subscriber.send([])
             }
-            // An empty one only counts the listeners.
+            // The script publishes empty messages only to count the subscribers.
             return messages.filter { !$0.hasSuffix(" ") }
         }
 

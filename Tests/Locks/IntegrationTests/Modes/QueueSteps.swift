@@ -2,20 +2,21 @@ import RedisLocks
 import RedisLocksTesting
 import TestSupport
 
-/// One thing that happens to a node with tickets.
+/// One event on a node that keeps tickets.
 enum QueueStep {
     case request(NodeRequest)
     case advance(microseconds: Int64)
     case listen(channel: String, Bool)
     case delete(key: String)
-    /// A string without expiry: a foreign lock, or something else where tokens or a record should be.
+    /// Writes a string without expiry: a foreign lock, or a foreign value in the key of the tokens or of a job's
+    /// record.
     case overwrite(key: String)
     /// The server has restarted with its data.
     case process(runID: String)
     case flush
 }
 
-/// Draws steps that get into each other's way: one name, few owners, and times that often end in the same millisecond.
+/// Generates random steps that conflict often: one name, few owners, and ttls that often end in the same millisecond.
 struct QueueStepGenerator {
     private static let reader = LockTicket(limit: LockTicket.sharedLimit)
     /// `nil` is a plain lock.
@@ -42,7 +43,7 @@ struct QueueStepGenerator {
     mutating func next(now: WallTime) -> QueueStep {
         let index = pick(Array(callers.indices))
         if random.chance(4) { callers[index] = newCaller(pick(Self.tickets)) }
-        // Now and then a request of an earlier attempt, or of one whose take got lost.
+        // Sometimes the request belongs to an earlier attempt, or to an attempt whose take was lost.
         let caller = callers[index].with { if random.chance(15) { $0.attempt += pick([-1, 1]) } }
         let tokens = mode == .lanes ? Keyspace.unprefixed.lanesKey : Keyspace.unprefixed.sequenceKey
         let record = Keyspace.occurrenceKey(of: name)
@@ -67,12 +68,13 @@ struct QueueStepGenerator {
         }
     }
 
-    /// What leaves one call more to do than a batch.
+    /// The ways in which a single call can face more than one batch of work.
     enum Crowd: CaseIterable {
         case admitted, dead, expired, broken
     }
 
-    /// Readers behind a writer, and then what befalls them all. The steps that follow meet the unfinished work.
+    /// Queues readers behind a writer, and then applies `crowd` to all of them. Later steps run into the unfinished
+    /// work.
     mutating func steps(for crowd: Crowd, now: WallTime) -> [QueueStep] {
         var line =
             [newCaller(LockTicket())] + (0..<LockTicket.batch + pick([10, 110])).map { _ in newCaller(Self.reader) }
@@ -107,7 +109,7 @@ struct QueueStepGenerator {
         return dressed(callers[index], now: now)
     }
 
-    /// With all that may differ from one take to the next.
+    /// Randomizes the fields that may differ from one take to the next.
     private mutating func dressed(_ caller: QueueCaller, now: WallTime) -> QueueCaller {
         var caller = caller.with {
             $0.channel = pick(Self.channels + [""])

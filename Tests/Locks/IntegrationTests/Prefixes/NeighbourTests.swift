@@ -37,7 +37,7 @@ struct NeighbourTests {
         }
     }
 
-    @Test("A client that locks the full name is excluded in every mode, and so excludes the prefixed one")
+    @Test("A client that locks the full key name and a client with the prefix exclude each other in every mode")
     func fullName() async throws {
         try await withClients(.under("shop:"), .patient) { _, prefixed, plain in
             for (holder, name, rival, rivalName) in [
@@ -59,7 +59,7 @@ struct NeighbourTests {
     }
 
     @Test(
-        "A waiter stops asking behind the gate of another queue, until it opens",
+        "A waiter does not poll while another prefix's queue holds the key, and gets the lock when that queue releases it",
         arguments: [LockMode.exclusive, .fair])
     func foreignGate(mode: LockMode) async throws {
         try await withClients(.under("shop:"), .patient) { server, prefixed, plain in
@@ -86,7 +86,9 @@ struct NeighbourTests {
         }
     }
 
-    @Test("A refusal of keys names the remedy", arguments: [("blog:", "~blog:* &blog:*"), ("", "set `keyPrefix`")])
+    @Test(
+        "If the ACL forbids the client's keys, the error names the remedy",
+        arguments: [("blog:", "~blog:* &blog:*"), ("", "set `keyPrefix`")])
     func deniedKeys(prefix: String, remedy: String) async throws {
         try await withLocks(configuration: .under(prefix)) { server, locks in
             try server.command("ACL", "SETUSER", "default", "resetkeys", "~shop:*")

@@ -2,7 +2,7 @@ import RedisLocks
 import TestSupport
 import Testing
 
-@Suite("Everything works under a key prefix, for a user who is limited to it", .timeLimit(.minutes(5)))
+@Suite("All features under a key prefix, for an ACL user who is limited to that prefix", .timeLimit(.minutes(5)))
 struct PrefixContractTests {
     static let prefixes = ["shop:", "shop:{locks}:"]
 
@@ -69,7 +69,9 @@ struct PrefixContractTests {
         }
     }
 
-    @Test("One server with the restart guard works, and notifies a waiter that has left a claim", arguments: prefixes)
+    @Test(
+        "One server with the restart guard works under a prefix, and notifies a waiter that has left a claim",
+        arguments: prefixes)
     func oneServer(prefix: String) async throws {
         try await RedisTestServer.with { server in
             try await expectContract(.restartGuard, [server.url], [server], prefix) { fleet in
@@ -87,7 +89,7 @@ struct PrefixContractTests {
         }
     }
 
-    @Test("Requests for several locks travel in one batch", arguments: prefixes)
+    @Test("Under a prefix, requests for several locks are sent in one batch", arguments: prefixes)
     func batches(prefix: String) async throws {
         try await RedisTestServer.with { server in
             try await ShopUser.with([server.url], on: [server]) { urls in

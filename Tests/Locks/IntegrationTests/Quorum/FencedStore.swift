@@ -2,7 +2,7 @@ import HistoryChecking
 import RedisLocks
 import Synchronization
 
-/// A store in this process that checks fencing tokens, and tells a history what it was asked and did.
+/// An in-process store that checks fencing tokens, and records each request and its outcome in a history.
 final class FencedStore: Sendable {
     private let fence = Mutex<Int64>(0)
     private let recorder: HistoryRecorder
@@ -11,7 +11,7 @@ final class FencedStore: Sendable {
         self.recorder = recorder
     }
 
-    /// Raises the fence, before anything is read.
+    /// Raises the fence, which a holder does before it reads.
     @discardableResult
     func claim(_ client: String, _ operation: Int, _ lease: Lease) -> Bool {
         perform(client, operation, lease, .claim)

@@ -6,25 +6,25 @@ import HistoryChecking
     import TestSupport
     import Testing
 
-    /// Rows 14 to 17 of the fault matrix: wall clocks, by which nodes expire keys, that jump or run.
-    @Suite("A quorum under attack: the nodes' clocks", .timeLimit(.minutes(5)))
+    /// Rows 14 to 17 of the fault matrix: the wall clocks by which nodes expire keys jump or run fast.
+    @Suite("Quorum faults: the nodes' clocks", .timeLimit(.minutes(5)))
     struct QuorumClockTests {
         static let nodes = RedisTestQuorum.Options(hasClocks: true)
 
         @Test(
-            "Row 14: one clock of three jumps a minute ahead: the node lets the lock expire, but its vote does not count"
+            "Row 14: if one clock of three jumps a minute ahead, that node expires the lock, but its vote does not count"
         )
         func oneJumps() async throws {
             try await withNodes(Self.nodes) { quorum, locks in
                 let lease = try await locks.acquire("x")
                 try await quorum.waitUntilHeld("x", by: [0, 1, 2])
                 try await quorum.withClient { others in
-                    // What it compares later answers with.
+                    // Gives the client a baseline with which to compare the nodes' clocks later.
                     try await others.acquire("y").release()
                     try await others.readAllAnswers()
                     try quorum.clocks[0].jump(by: .seconds(60) + .seconds(5))
                     let error = try await refusal(others)
-                    #expect(error.code == .waitTimedOut, "the others hold it: \(error)")
+                    #expect(error.code == .waitTimedOut, "the other nodes still hold the lock: \(error)")
                     #expect(error.skews.allSatisfy { $0 > .seconds(60) && $0 < .seconds(70) })
                     #expect(lease.isValid)
                 }
@@ -34,15 +34,15 @@ import HistoryChecking
         }
 
         @Test(
-            "Row 14: a node whose clock is a minute ahead does not help to a majority; the error says whose clock it is"
+            "Row 14: a node whose clock is a minute ahead does not count towards a majority, and the error reports its skew"
         )
         func skewedVote() async throws {
-            // Both for a grant, which a slow machine must have time for, and for a node that does not answer.
+            // Long enough for a grant on a slow machine, and short enough to wait out a node that does not reply.
             let configuration = RedisLocks.Configuration.patient.with { $0.nodeTimeout = .seconds(5) }
             try await withNodes(.init(isProxied: true, hasClocks: true), configuration: configuration) {
                 quorum, locks in
                 try quorum.clocks[0].jump(by: .seconds(60))
-                // All are heard once, so that there is something to compare.
+                // The client hears from every node once, so that it can compare their clocks.
                 try await locks.acquire("y", wait: .patient).release()
                 try await locks.readAllAnswers()
                 try quorum.servers[2].pause()
@@ -55,7 +55,8 @@ import HistoryChecking
         }
 
         @Test(
-            "Row 14: the only node's clock jumps past the ttl: exclusion ends, as documented, and tokens go on growing")
+            "Row 14: if the only node's clock jumps past the ttl, two clients hold the lock, but tokens keep increasing"
+        )
         func onlyNodeJumps() async throws {
             let configuration = RedisLocks.Configuration.patient
             try await withNodes(.init(count: 1, hasClocks: true), configuration: configuration) { quorum, locks in
@@ -72,11 +73,11 @@ import HistoryChecking
         }
 
         @Test(
-            "Row 15: a clock goes back two minutes: keys live longer, and a node that had just begun to vote abstains again"
+            "Row 15: if a node's clock goes back two minutes, its keys live longer, and a recently ended quarantine resumes"
         )
         func backwards() async throws {
             try await withNodes(Self.nodes) { quorum, locks in
-                // As after a boot ten minutes ago.
+                // Makes the node appear to have booted 100 s ago.
                 let server = quorum.servers[0]
                 let now = try #require(Int(server.command("TIME").split(separator: "\n").first ?? ""))
                 try server.command("HSET", "redis-locks:boot", "since", "\((now - 100) * 1000)")
@@ -97,7 +98,7 @@ import HistoryChecking
         }
 
         @Test(
-            "Row 16: a majority of clocks jumps ahead: a double grant, whose tokens are ordered; the store refuses the first"
+            "Row 16: if most clocks jump past the ttl, the lock is granted twice, but the store refuses the first holder's token"
         )
         func majorityJumps() async throws {
             try await withNodes(Self.nodes) { quorum, locks in
@@ -107,7 +108,7 @@ import HistoryChecking
                 let lease = try await locks.acquire("x")
                 recorder.granted(first, lease)
                 store.claim("a", first, lease)
-                // Or a node that was slow to grant would do so by the new time.
+                // Otherwise a slow node might grant the lock only after its clock has jumped.
                 try await quorum.waitUntilHeld("x", by: [0, 1, 2])
                 for clock in quorum.clocks.prefix(2) { try clock.jump(by: .seconds(61)) }
                 try await quorum.withClient { others in
@@ -117,18 +118,18 @@ import HistoryChecking
                     #expect(lease.isValid && late.isValid)
                     #expect(late.fencingToken > lease.fencingToken)
                     #expect(store.claim("b", second, late))
-                    #expect(!store.write("a", first, lease), "the store refuses whoever is late")
+                    #expect(!store.write("a", first, lease), "the store must refuse the stale token")
                     #expect(store.write("b", second, late))
                     recorder.releaseInvoked(second)
                     try await late.release()
                 }
                 #expect(recorder.history.check(inside: false) == [])
-                #expect(!recorder.history.check(inside: true).isEmpty, "this is outside of what exclusion assumes")
+                #expect(!recorder.history.check(inside: true).isEmpty, "this fault must break mutual exclusion")
             }
         }
 
         @Test(
-            "Row 16: the clocks of a majority jump during a hold, by less than the ttl: the holder finds out with its renewal"
+            "Row 16: if most clocks jump by less than the ttl during a hold, the next renewal ends the lease with `clockStepped`"
         )
         func stepDuringHoldInRealTime() async throws {
             try await withNodes(Self.nodes, configuration: .short(.seconds(6))) { quorum, locks in
@@ -140,11 +141,11 @@ import HistoryChecking
         }
 
         @Test(
-            "Row 17: a clock that runs 8 % fast: safe with a drift factor of 0.09, and not with 0.01",
+            "Row 17: a clock that runs 8 % fast is safe with a drift factor of 0.09, but not with 0.01",
             arguments: [0.09, 0.01])
         func fastClockInRealTime(driftFactor: Double) async throws {
             let isSafe = driftFactor > 0.08
-            // The longer, the farther apart are a deadline and an expiry that must not be confused by a slow machine.
+            // A longer ttl puts the deadline and the expiry further apart, so that a slow machine cannot confuse them.
             let configuration = RedisLocks.Configuration.short(.seconds(isSafe ? 4 : 60)).with {
                 $0.driftFactor = driftFactor
             }
@@ -153,8 +154,8 @@ import HistoryChecking
                 try quorum.clocks[0].setRate(0.08)
                 quorum.proxies[0].set(.requests, .extend, .drop)
                 let lease = try await locks.acquire("x")
-                // When the key will be gone, at the earliest and at the latest. An answer that takes long leaves that open, so the next
-                // one is needed.
+                // Finds bounds for the time at which the key expires. A slow reply gives wide bounds, so the loop asks
+                // again.
                 var (earliest, latest) = (lease.deadline - .seconds(60), lease.deadline + .seconds(60))
                 while latest - earliest > .milliseconds(20) {
                     let before = ContinuousClock.now
@@ -164,7 +165,7 @@ import HistoryChecking
                     latest = min(latest, .now + .milliseconds(left + 1) / 1.08)
                 }
                 guard isSafe else {
-                    #expect(lease.deadline > latest, "others may take it while it is believed in")
+                    #expect(lease.deadline > latest, "the key should expire while the lease is still valid")
                     return
                 }
                 #expect(lease.deadline <= earliest)

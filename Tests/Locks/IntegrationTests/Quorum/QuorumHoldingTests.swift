@@ -8,8 +8,8 @@ import Testing
     import Glibc
 #endif
 
-/// Rows 18, 42, 43 and 47 of the fault matrix: leases that are held, given back, and waited for.
-@Suite("A quorum under attack: holding and waiting", .timeLimit(.minutes(5)))
+/// Rows 18, 42, 43 and 47 of the fault matrix: holding, releasing and waiting for leases.
+@Suite("Quorum faults: holding and waiting", .timeLimit(.minutes(5)))
 struct QuorumHoldingTests {
     @Test("Tokens are raised at all nodes, with the restart guard and without it", arguments: [true, false])
     func raisedTokens(isGuarded: Bool) async throws {
@@ -27,7 +27,8 @@ struct QuorumHoldingTests {
     }
 
     @Test(
-        "Row 18: the machine sleeps: the lease is lost when it wakes, before anything else is done", arguments: [1, 3])
+        "Row 18: if the client's machine sleeps past the ttl, the lease is invalid as soon as the machine wakes",
+        arguments: [1, 3])
     func suspended(nodes: Int) async throws {
         try await LockTestBed.with(nodes: nodes) { bed in
             let lease = try await bed.locks.acquire("x", ttl: .seconds(10))
@@ -39,9 +40,11 @@ struct QuorumHoldingTests {
         }
     }
 
-    @Test("Row 42: an extension whose answers come after the old deadline: lost, although the nodes said yes")
+    @Test(
+        "Row 42: a lease is lost if the replies to its renewal arrive after the deadline, although the nodes extended it"
+    )
     func lateExtensionInRealTime() async throws {
-        // Renewed after a third of it: the rest is for a machine that stands still.
+        // Renewal starts after a third of the ttl. The rest is a margin for a machine that stalls.
         try await withNodes(.init(isProxied: true), configuration: .short(.seconds(5))) { quorum, locks in
             for proxy in quorum.proxies { proxy.set(.replies, .extend, .hold) }
             let lease = try await locks.acquire("x")
@@ -56,7 +59,7 @@ struct QuorumHoldingTests {
         }
     }
 
-    @Test("Row 43: a release by whoever is not the owner any more, and a second one, do nothing to the next holder")
+    @Test("Row 43: neither a release by a former owner nor a second release affects the next holder")
     func foreignRelease() async throws {
         try await withNodes { quorum, locks in
             let lease = try await locks.acquire("x")
@@ -74,7 +77,7 @@ struct QuorumHoldingTests {
         }
     }
 
-    @Test("Row 47: cancelled while the nodes are asked: no key is left")
+    @Test("Row 47: cancelling an acquire while its requests are in flight leaves no key")
     func cancelledInAcquire() async throws {
         try await withNodes(.init(isProxied: true)) { quorum, locks in
             for proxy in quorum.proxies { proxy.set(.requests, .acquire, .hold) }
@@ -88,7 +91,7 @@ struct QuorumHoldingTests {
         }
     }
 
-    @Test("Row 47: cancelled while nodes are asked for a later token: no key is left")
+    @Test("Row 47: cancelling an acquire during its second round, which proposes a greater token, leaves no key")
     func cancelledInSecondRound() async throws {
         try await withNodes(.init(isProxied: true)) { quorum, locks in
             try quorum.setTokens(of: "x", to: [farAhead + 9, farAhead, farAhead])
@@ -108,7 +111,7 @@ struct QuorumHoldingTests {
         }
     }
 
-    @Test("Row 47: cancelled while somebody else holds the lock, between two attempts or in one")
+    @Test("Row 47: cancelling a waiter, during or between its attempts, does not affect the holder and leaves no key")
     func cancelledInBackOff() async throws {
         try await withNodes(.init(isProxied: true)) { quorum, locks in
             try await quorum.withClient(isDirect: true) { others in
@@ -126,7 +129,7 @@ struct QuorumHoldingTests {
         }
     }
 
-    @Test("Row 47: cancelled in the line of this process: the others go on")
+    @Test("Row 47: cancelling a task in the process's own queue does not block the waiters behind it")
     func cancelledInLine() async throws {
         try await withNodes { quorum, locks in
             let lease = try await locks.acquire("x")
@@ -140,7 +143,7 @@ struct QuorumHoldingTests {
         }
     }
 
-    @Test("Row 47: cancelled in the body: the body ends, and the lock is given back")
+    @Test("Row 47: cancelling a task during the body ends the body, and releases the lock")
     func cancelledInBody() async throws {
         try await withNodes { quorum, locks in
             let (started, start) = AsyncStream.makeStream(of: Void.self)
@@ -158,7 +161,7 @@ struct QuorumHoldingTests {
         }
     }
 
-    @Test("Row 47: cancelled while the release is under way: it goes through")
+    @Test("Row 47: a release completes even if its task is cancelled while the requests are in flight")
     func cancelledInRelease() async throws {
         try await withNodes(.init(isProxied: true)) { quorum, locks in
             let lease = try await locks.acquire("x")
@@ -178,7 +181,9 @@ struct QuorumHoldingTests {
     }
 
     #if os(Linux)
-        @Test("Row 48: no descriptor is left: unreachable, and recovers by itself when there are some again")
+        @Test(
+            "Row 48: without free file descriptors the nodes are unreachable, and the client recovers once there are some"
+        )
         func noDescriptorsInRealTime() async {
             await #expect(processExitsWith: .success) {
                 try await RedisTestQuorum.with { quorum in
@@ -186,13 +191,15 @@ struct QuorumHoldingTests {
                     try await quorum.withClient(configuration) { locks in
                         _ = try await locks.initializeNodes()
                         try await locks.acquire("x").release()
-                        // Open connections stay, but for those that the servers close now; there can be no new ones.
+                        // From here on no socket can be created. Open connections survive, except those that the
+                        // servers close below.
                         for server in quorum.servers { try server.command("PING") }
                         areSocketsGone.store(true, ordering: .relaxed)
                         for server in quorum.servers {
                             try server.command("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes")
                         }
-                        // The first requests may fail with the connections that they were sent over.
+                        // The first requests may fail because their connections were closed, before any socket is
+                        // requested.
                         try await waitUntil("a socket is refused") {
                             let error = try await refusal(locks)
                             #expect(error.code == .quorumUnreachable, "\(error)")
@@ -212,13 +219,13 @@ struct QuorumHoldingTests {
     private let refusedSockets = Atomic(0)
 
     private typealias MakeSocket = @convention(c) (CInt, CInt, CInt) -> CInt
-    /// The C library's own: the next one behind ours (`RTLD_NEXT`).
+    /// The C library's `socket`, which is the next definition after ours (`RTLD_NEXT`).
     private let makeSocket = unsafeBitCast(
         dlsym(UnsafeMutableRawPointer(bitPattern: -1), "socket"), to: MakeSocket.self)
 
-    /// Stands before the C library's function for the whole process, as the package's manifest tells the linker. A limit on
-    /// descriptors would do the same to the runtime's thread pool, which opens a file now and then while it is busy, and traps
-    /// when it cannot.
+    /// Overrides the C library's `socket` for the whole process, through a linker flag in the package manifest. A real
+    /// limit on descriptors would also hit the runtime's thread pool, which sometimes opens a file, and traps if it
+    /// cannot.
     @_cdecl("socket")
     func socketUnlessNoneIsLeft(_ domain: CInt, _ type: CInt, _ protocol: CInt) -> CInt {
         guard areSocketsGone.load(ordering: .relaxed) else { return makeSocket(domain, type, `protocol`) }

@@ -2,9 +2,9 @@ import RedisLocks
 import TestSupport
 import Testing
 
-@Suite("Lanes of tokens over a restart", .timeLimit(.minutes(5)))
+@Suite("Token lanes across a restart", .timeLimit(.minutes(5)))
 struct QuorumLaneTests {
-    @Test("A raised lane stays raised, and raises no other")
+    @Test("A raised lane stays raised after durable nodes restart, and does not raise other lanes")
     func carriedOver() async throws {
         var server = RedisTestServer.Options()
         server.isPersistent = true
@@ -13,7 +13,7 @@ struct QuorumLaneTests {
             try await RedisLocks.with(nodes, configuration: .patient) { locks in
                 _ = try await locks.initializeNodes()
                 try await locks.acquire("raised").release()
-                // Behind the release, so that every node has its lanes.
+                // This request queues behind the release, so afterwards every node has created its lanes.
                 _ = try await locks.status(of: "raised")
             }
             try quorum.setTokens(of: "raised", to: [farAhead, farAhead, farAhead])

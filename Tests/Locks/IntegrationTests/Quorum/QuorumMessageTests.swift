@@ -2,10 +2,10 @@ import RedisLocks
 import TestSupport
 import Testing
 
-/// Rows 5 to 10, 37 and 45 of the fault matrix: messages that are late, lost, doubled or torn.
-@Suite("A quorum under attack: messages", .timeLimit(.minutes(5)))
+/// Rows 5 to 10, 37 and 45 of the fault matrix: messages that are late, lost, duplicated or fragmented.
+@Suite("Quorum faults: messages", .timeLimit(.minutes(5)))
 struct QuorumMessageTests {
-    @Test("Row 5: replies that come after too much of the ttl are no grant, whatever they say")
+    @Test("Row 5: an acquire fails if its replies use up too much of the ttl, even though the nodes granted the lock")
     func lateReplies() async throws {
         let configuration = RedisLocks.Configuration.patient.with {
             $0.ttl = .seconds(60)
@@ -17,12 +17,13 @@ struct QuorumMessageTests {
             for proxy in quorum.proxies { proxy.set(.replies, .acquire, .delay(.milliseconds(450))) }
             let error = try await refusal(locks)
             #expect(error.code == .quorumUnreachable)
-            #expect(error.outcomes.count { $0 == .won } >= 2, "they had granted it")
+            #expect(error.outcomes.count { $0 == .won } >= 2, "a majority had granted the lock")
             try await quorum.waitUntilFree("x")
         }
     }
 
-    @Test("Row 5: replies that are held until the keys have expired reach nobody who believes in them")
+    @Test(
+        "Row 5: replies that are delayed until the keys have expired grant no lease, and do not affect the next holder")
     func repliesPastTTLInRealTime() async throws {
         try await withNodes(.init(isProxied: true), configuration: .short(.seconds(5))) { quorum, locks in
             for proxy in quorum.proxies { proxy.set(.replies, .acquire, .hold) }
@@ -35,13 +36,15 @@ struct QuorumMessageTests {
                 try await quorum.waitUntilHeld("x", by: [0, 1, 2])
                 for proxy in quorum.proxies { proxy.heal() }
                 for proxy in quorum.proxies { try await proxy.waitForReplies(.release, count: 1) }
-                #expect(try quorum.holders(of: "x") == [0, 1, 2], "the late release is not for somebody else's lease")
+                #expect(try quorum.holders(of: "x") == [0, 1, 2], "a late release must not delete another lease")
                 try await lease.release()
             }
         }
     }
 
-    @Test("Row 6: one node, the request executed and its reply lost: asked again as the same owner")
+    @Test(
+        "Row 6: if the only node executes an acquire but its reply is lost, the client retries with the same owner value"
+    )
     func replyLostSingle() async throws {
         try await withNodes(.init(count: 1, isProxied: true)) { quorum, locks in
             let proxy = quorum.proxies[0]
@@ -51,7 +54,7 @@ struct QuorumMessageTests {
             let requests = proxy.seen.requests(.acquire).dropFirst()
             #expect(requests.map { $0.arguments[0] } == ["EVALSHA", "EVALSHA"])
             #expect(Set(requests.map(\.owner)).count == 1)
-            #expect(proxy.seen.replies(.acquire).dropFirst().count == 2, "both were executed")
+            #expect(proxy.seen.replies(.acquire).dropFirst().count == 2, "both requests were executed")
             #expect(try quorum.servers[0].lastToken() == lease.fencingToken)
             try await lease.release()
             #expect(try quorum.holders(of: "x") == [])
@@ -59,7 +62,8 @@ struct QuorumMessageTests {
     }
 
     @Test(
-        "Row 7: of several nodes, one whose reply is lost has not voted, is not asked again, and its key is given back")
+        "Row 7: a Redlock node whose reply is lost does not count as a vote, is not asked again, and has its key released"
+    )
     func replyLost() async throws {
         try await withNodes(.init(isProxied: true), configuration: .fourSecondsPerRequest) { quorum, locks in
             try await quorum.kill([2])
@@ -69,13 +73,15 @@ struct QuorumMessageTests {
             #expect(error.silentCount == 2)
             #expect(quorum.proxies[0].seen.requests(.acquire).count == 1)
             try await waitUntil("node 0 is free") { try quorum.servers[0].command("EXISTS", "x") == "0" }
-            #expect(quorum.proxies[0].seen.replies(.acquire).count == 1, "it had been taken")
+            #expect(quorum.proxies[0].seen.replies(.acquire).count == 1, "the node had executed the acquire")
         }
     }
 
-    @Test("Row 37: requests pass and replies do not: no vote, and the cleanup arrives", arguments: [1, 2])
+    @Test(
+        "Row 37: a node that receives requests but whose replies are dropped casts no vote, and still gets the release",
+        arguments: [1, 2])
     func asymmetricPartitionInRealTime(cut: Int) async throws {
-        // With more time, the silent connections would be given up before the cleanup goes out over them.
+        // With a longer timeout, the client would close the silent connections before it sends the cleanup over them.
         try await withNodes(.init(isProxied: true), configuration: cut == 1 ? .patient : .brisk) { quorum, locks in
             for proxy in quorum.proxies.prefix(cut) { proxy.set(.replies, .drop) }
             if cut == 1 {
@@ -90,7 +96,7 @@ struct QuorumMessageTests {
         }
     }
 
-    @Test("Row 8: a zombie grant, executed after its client has gone: nobody holds it, and it goes with its ttl")
+    @Test("Row 8: a grant that is executed after its client has gone has no holder, and expires with its ttl")
     func zombieInRealTime() async throws {
         try await RedisTestQuorum.with(.init(isProxied: true)) { quorum in
             try await quorum.withClient(.short(.seconds(4))) { locks in
@@ -106,7 +112,7 @@ struct QuorumMessageTests {
             try await quorum.resume([0, 1])
             let owner = try #require(quorum.proxies[0].seen.requests(.acquire).first?.owner)
             for server in quorum.servers.prefix(2) {
-                try await waitUntil("the zombie appears") { try server.command("GET", "x") == owner }
+                try await waitUntil("the late grant appears") { try server.command("GET", "x") == owner }
             }
             let zombie = try quorum.tokens(of: "x")[0]
             try await quorum.withClient(.short(.seconds(4)), isDirect: true) { others in
@@ -125,7 +131,8 @@ struct QuorumMessageTests {
             proxy.set(.requests, .acquire, .hold)
             #expect(try await refusal(locks).code == .quorumUnreachable)
             try await proxy.waitForRequests(.release, count: 1)
-            // On a busy machine, the silent connection may have been given up by now, and one more RELEASE have gone over a new one.
+            // On a busy machine, the client may have closed the silent connection by now, and sent another RELEASE on a
+            // new one.
             let connection = proxy.seen.requests(.acquire)[0].connection
             #expect(!proxy.seen.replies(.release).contains { $0.connection == connection })
             proxy.heal()
@@ -136,7 +143,9 @@ struct QuorumMessageTests {
         }
     }
 
-    @Test("Row 9: when the connection is lost the RELEASE may overtake; the name is then taken for the ttl at most")
+    @Test(
+        "Row 9: after a lost connection, a RELEASE may overtake its ACQUIRE, which then blocks the name for at most the ttl"
+    )
     func releaseOvertakes() async throws {
         try await withNodes(.init(isProxied: true)) { quorum, locks in
             for server in quorum.servers.suffix(2) { try server.command("SET", "x", "another", "PX", "60000") }
@@ -154,7 +163,7 @@ struct QuorumMessageTests {
             }
             #expect(try await error.code == .waitTimedOut)
             try await proxy.waitForReplies(.release, count: 1)
-            #expect(proxy.seen.replies(.acquire).isEmpty, "it has overtaken")
+            #expect(proxy.seen.replies(.acquire).isEmpty, "the RELEASE has overtaken the ACQUIRE")
             proxy.heal()
             let owner = try #require(proxy.seen.requests(.acquire).first?.owner)
             try await waitUntil("the ACQUIRE arrives late") { try quorum.servers[0].command("GET", "x") == owner }
@@ -166,11 +175,11 @@ struct QuorumMessageTests {
     @Test("Row 10: a duplicate ACQUIRE after expiry takes the name once more, but its token is not accepted again")
     func duplicateAfterExpiry() async throws {
         try await withNodes(.init(isProxied: true)) { quorum, locks in
-            // So that the last request is a script.
+            // Forces a second round, so that the last request is a script call.
             try quorum.setTokens(of: "x", to: [farAhead, farAhead, farAhead])
             let lease = try await locks.acquire("x")
             let server = quorum.servers[1]
-            // The others may have decided before the last request has come to this one.
+            // The other nodes may have formed a majority before the last request reached this one.
             try await waitUntil("the node has accepted the token") {
                 try quorum.tokens(of: "x")[1] == lease.fencingToken
             }
@@ -185,7 +194,7 @@ struct QuorumMessageTests {
         }
     }
 
-    @Test("Row 10: every request arrives twice: tokens are unique and grow, and nobody overlaps")
+    @Test("Row 10: if every request arrives twice, tokens are still unique and increasing, and no holders overlap")
     func everythingTwice() async throws {
         try await withNodes(.init(isProxied: true)) { quorum, locks in
             for proxy in quorum.proxies { proxy.set(.requests) { $0.script == nil ? .pass : .duplicate } }
@@ -211,7 +220,7 @@ struct QuorumMessageTests {
         }
     }
 
-    @Test("Row 45: requests and replies in slices of one byte mean the same")
+    @Test("Row 45: locks work if requests and replies arrive one byte at a time")
     func slices() async throws {
         try await withNodes(.init(isProxied: true)) { quorum, locks in
             for proxy in quorum.proxies {
@@ -241,7 +250,8 @@ struct QuorumMessageTests {
         }
     }
 
-    @Test("A node that has lost the script, and is sent it again behind the release, gives the name back")
+    @Test(
+        "If a node has lost the acquire script and gets it again after the release, the client releases the name again")
     func askedAgain() async throws {
         try await withNodes(.init(isProxied: true)) { quorum, locks in
             try await locks.acquire(["a", "b"]).release()
@@ -249,12 +259,12 @@ struct QuorumMessageTests {
             try await quorum.waitUntilFree("a")
             let server = quorum.servers[2]
             #expect(try server.command("SCRIPT", "FLUSH") == "OK")
-            // Another client has released something since.
+            // Simulates another client that has loaded the release script since the flush.
             _ = try server.command("SCRIPT", "LOAD", LockScripts.release)
             quorum.proxies[2].set(.replies, .delay(.milliseconds(100)))
             try await locks.acquire(["a", "b"], ttl: .seconds(60)).release()
             try await quorum.proxies[2].waitForReplies(.acquire, count: 3)
-            // Long before the ttl ends.
+            // This limit is well below the ttl, so the key cannot simply have expired.
             try await waitUntil("the name is free", within: .seconds(30)) { try quorum.holders(of: "a").isEmpty }
         }
     }
@@ -264,13 +274,13 @@ struct QuorumMessageTests {
     }
 
     @Test(
-        "An operator's question gets its answer over a new connection where the old one has gone silent",
+        "`connect`, `status` and `breakLock` succeed over a new connection if the old one has gone silent",
         arguments: Question.allCases)
     func silenceInRealTime(_ question: Question) async throws {
         let configuration = RedisLocks.Configuration.patient.with { $0.connectTimeout = .seconds(3) }
         try await withNodes(.init(count: 1, isProxied: true), configuration: configuration) { quorum, locks in
             try quorum.servers[0].command("SET", "x", "another library", "PX", "600000")
-            // As when a firewall has forgotten the connection.
+            // Simulates a firewall that has forgotten the connection.
             let last = quorum.proxies[0].seen.connections
             quorum.proxies[0].set(.requests) { $0.connection <= last ? .drop : .pass }
             switch question {
@@ -281,7 +291,9 @@ struct QuorumMessageTests {
         }
     }
 
-    @Test("Row 45: a node that answers poison costs the others nothing", arguments: Poison.allCases)
+    @Test(
+        "Row 45: a node that sends malformed replies does not keep the other nodes from granting the lock",
+        arguments: Poison.allCases)
     func poison(_ poison: Poison) async throws {
         try await RedisTestQuorum.with(.init(count: 2)) { quorum in
             let peer = try FakeLockNode { _, _ in .bytes(poison.reply) }

@@ -4,11 +4,11 @@ import RedisLocksTesting
 import TestSupport
 import Testing
 
-/// Rows 11 to 13 of the fault matrix: clients that stand still at the wrong moment, as processes that get SIGSTOP.
-@Suite("A quorum under attack: stopped clients", .timeLimit(.minutes(5)))
+/// Rows 11 to 13 of the fault matrix: client processes that are stopped with SIGSTOP at a critical moment.
+@Suite("Quorum faults: stopped clients", .timeLimit(.minutes(5)))
 struct QuorumPauseTests {
     @Test(
-        "Row 11: a holder that is stopped past its ttl: another is granted a greater token; the first has lost, and the store refuses it"
+        "Row 11: a holder that is stopped past its ttl loses its lease to a greater token, and the store refuses its write"
     )
     func stoppedAfterGrantInRealTime() async throws {
         try await withWorkers(
@@ -32,7 +32,7 @@ struct QuorumPauseTests {
     }
 
     @Test(
-        "Row 12: a client that is stopped while it asks, and whose replies wait in its socket, rejects itself when it goes on"
+        "Row 12: a client that is stopped before it reads its grants rejects them as too old when it resumes"
     )
     func stoppedBeforeCheckInRealTime() async throws {
         try await withWorkers("gate:on,acquire,gate:end", "gate:on,acquire,gate:off,release", firstWait: .zero) {
@@ -41,7 +41,8 @@ struct QuorumPauseTests {
                 proxy.set(.replies) { $0.script == .acquire && $0.client == "first" ? .hold : .pass }
             }
             try first.open("on")
-            // Not whether they are held now: where this process is slow to see it, the other one has given up by then.
+            // Checks that the replies were seen, not that they are still held: if this process is slow, the worker may
+            // have given up by now.
             for proxy in quorum.proxies {
                 try await proxy.wait(for: "an answer") { $0.replies(.acquire).contains { $0.client == "first" } }
             }
@@ -52,7 +53,7 @@ struct QuorumPauseTests {
             try first.process.resume()
             let code = try await first.wait(for: "failed acquire")
             #expect(code == "quorumUnreachable")
-            // Its cleanup has gone to nodes where somebody else holds the name now.
+            // The first worker's cleanup goes to nodes on which the second worker now holds the name.
             for proxy in quorum.proxies {
                 try await proxy.wait(for: "the cleanup") { $0.replies(.release).contains { $0.client == "first" } }
             }
@@ -63,7 +64,7 @@ struct QuorumPauseTests {
     }
 
     @Test(
-        "Row 13: a holder that is stopped between its claim and its write: the next one's claim makes the store refuse it"
+        "Row 13: if a holder is stopped between its claim and its write, the store refuses the write after the next claim"
     )
     func stoppedBeforeWriteInRealTime() async throws {
         try await withWorkers(
@@ -82,7 +83,7 @@ struct QuorumPauseTests {
         }
     }
 
-    /// Two processes on three nodes, and a store that checks tokens. Their history is checked in the end.
+    /// Runs two worker processes with three nodes and a store that checks tokens, and then checks their history.
     private func withWorkers(
         _ firstSteps: String, _ secondSteps: String, firstWait: Duration = .seconds(60),
         _ body: (StepWorker, StepWorker, RedisTestQuorum) async throws -> Void

@@ -2,11 +2,11 @@ import RedisLocks
 import TestSupport
 import Testing
 
-/// An attempt is over as soon as a majority is out of reach. What is said when the budget is spent must be right all the same:
-/// later answers count for it.
-@Suite("A quorum under attack: reasons", .timeLimit(.minutes(5)))
+/// An attempt ends as soon as a majority is out of reach. The error at the end of the wait must still give the right
+/// reason, so it also takes later replies into account.
+@Suite("Quorum faults: the reason that an error gives", .timeLimit(.minutes(5)))
 struct QuorumReasonTests {
-    @Test("Row 3: a majority is dead and somebody holds the rest: it is the dead nodes that matter")
+    @Test("Row 3: if a majority is dead and another client holds the other nodes, the error is `quorumUnreachable`")
     func deadMajority() async throws {
         try await withNodes(.init(count: 5), configuration: .fourSecondsPerRequest) { quorum, locks in
             for server in quorum.servers.prefix(2) { try server.command("SET", "x", "other", "PX", "60000") }
@@ -16,7 +16,9 @@ struct QuorumReasonTests {
         }
     }
 
-    @Test("Row 19: a majority abstains and somebody holds the rest: the refusal says so, in whatever order they answer")
+    @Test(
+        "Row 19: if a majority is in quarantine and the other nodes are held, the error names the quarantine, even if it replies last"
+    )
     func abstainingMajority() async throws {
         try await withNodes(.init(count: 5, isProxied: true)) { quorum, locks in
             for server in quorum.servers.prefix(2) { try server.command("SET", "x", "other", "PX", "60000") }

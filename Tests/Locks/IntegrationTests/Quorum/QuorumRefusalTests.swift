@@ -5,10 +5,10 @@ import TestSupport
 import Testing
 
 /// Rows 31 to 36 and 44 of the fault matrix: nodes that answer with an error.
-@Suite("A quorum under attack: nodes that refuse", .timeLimit(.minutes(5)))
+@Suite("Quorum faults: nodes that refuse requests", .timeLimit(.minutes(5)))
 struct QuorumRefusalTests {
     @Test(
-        "Row 31: nodes that may evict keys are refused when they are connected to; a minority is tolerated",
+        "Row 31: nodes that may evict keys are refused on connecting, but a minority of them is tolerated",
         arguments: [1, 2])
     func eviction(count: Int) async throws {
         try await RedisTestQuorum.with { quorum in
@@ -30,7 +30,7 @@ struct QuorumRefusalTests {
         }
     }
 
-    @Test("Row 31: with that check switched off, memory pressure evicts lock and counter, and two hold the lock")
+    @Test("Row 31: with `unsafeAllowEviction`, memory pressure evicts a lock, and two clients hold it")
     func evicted() async throws {
         var server = RedisTestServer.Options()
         server.maxMemory = "3mb"
@@ -48,12 +48,12 @@ struct QuorumRefusalTests {
             try await RedisLocks.with(.node(quorum.urls[0]), configuration: configuration) { others in
                 let second = try await others.acquire("x", wait: .once)
                 #expect(lease.isValid && second.isValid)
-                #expect(second.fencingToken > lease.fencingToken, "by the time anchor alone")
+                #expect(second.fencingToken > lease.fencingToken, "the clock alone keeps tokens increasing")
             }
         }
     }
 
-    @Test("Row 32: nodes out of memory grant nothing new; what is held is renewed and released")
+    @Test("Row 32: nodes that are out of memory grant no new locks, but still renew and release held ones")
     func outOfMemory() async throws {
         let configuration = RedisLocks.Configuration.renewing
         try await withNodes(configuration: configuration) { quorum, locks in
@@ -69,7 +69,7 @@ struct QuorumRefusalTests {
         }
     }
 
-    @Test("Row 33: nodes that cannot write their snapshot (MISCONF) do not vote, and do when they can again")
+    @Test("Row 33: nodes that cannot write their snapshot (MISCONF) do not vote until they accept writes again")
     func diskTrouble() async throws {
         try await withTemporaryDirectory { folder in
             var server = RedisTestServer.Options()
@@ -96,7 +96,7 @@ struct QuorumRefusalTests {
         }
     }
 
-    @Test("Row 34: nodes busy with an endless script do not vote, and do once an operator has killed it")
+    @Test("Row 34: nodes that are busy with an endless script do not vote until an operator kills the script")
     func busy() async throws {
         var server = RedisTestServer.Options()
         server.configuration = ["busy-reply-threshold 1"]
@@ -126,7 +126,7 @@ struct QuorumRefusalTests {
         }
     }
 
-    @Test("Row 35: nodes that load their data do not vote, and do when they have")
+    @Test("Row 35: nodes that are loading their data do not vote until they have finished")
     func loading() async throws {
         var server = RedisTestServer.Options()
         server.configuration = ["key-load-delay 0", "loading-process-events-interval-bytes 1024"]
@@ -137,7 +137,7 @@ struct QuorumRefusalTests {
                 try server.command("CONFIG", "SET", "rdbcompression", "no")
                 try server.command("SAVE")
                 let conf = try readText("\(server.folder)/redis.conf")
-                // 300 keys of 40 ms each: 12 s, in which the question must be over.
+                // Loading 300 keys at 40 ms each takes 12 s, and the attempt below must finish within that time.
                 try writeText(
                     conf.replacing("key-load-delay 0", with: "key-load-delay 40000"), to: "\(server.folder)/redis.conf")
             }
@@ -155,7 +155,8 @@ struct QuorumRefusalTests {
         }
     }
 
-    @Test("Row 36: a wrong password at a majority is misconfigured at once, and the text has no secret in it")
+    @Test(
+        "Row 36: a wrong password at a majority fails at once with `misconfigured`, and the error contains no password")
     func wrongPassword() async throws {
         var server = RedisTestServer.Options()
         server.password = "the-right-one"
@@ -171,7 +172,9 @@ struct QuorumRefusalTests {
         }
     }
 
-    @Test("Row 36: a missing permission at a majority is misconfigured at once and named")
+    @Test(
+        "Row 36: a missing permission at a majority fails at once with `misconfigured`, and the error names the command"
+    )
     func missingPermission() async throws {
         var server = RedisTestServer.Options()
         server.users = ["worker on >hush-hush ~* &* +@all -evalsha -eval"]
@@ -188,7 +191,7 @@ struct QuorumRefusalTests {
         }
     }
 
-    /// As the manual has them.
+    /// Returns the manual's ACL rule without the permission `missing`.
     private static func permissions(without missing: String) throws -> String {
         let file = URL(filePath: #filePath).deletingLastPathComponent()
             .appending(path: "../../../../docs/redis.md")
@@ -200,7 +203,7 @@ struct QuorumRefusalTests {
     }
 
     @Test(
-        "The documented permissions suffice; without one of them, the error says what is missing",
+        "The documented permissions are enough for Redlock, and without one of them, the error says to grant permissions",
         arguments: ["", "+zadd"])
     func documentedPermissions(missing: String) async throws {
         var server = RedisTestServer.Options()
@@ -216,7 +219,7 @@ struct QuorumRefusalTests {
                 }
                 for _ in 0..<100 { try await locks.acquire("seat:1").release() }
                 _ = try await locks.status(of: "seat:1")
-                // Only the first lock, which makes the lanes, needs more than the short path.
+                // Only the first lock, which creates the lanes, needs more than the script's short path.
                 let counts = try quorum.servers[0].commandCounts()
                 #expect(counts["zadd", default: 0] >= 100 && counts["zscore", default: 0] <= 10, "\(counts)")
             }
@@ -244,7 +247,7 @@ struct QuorumRefusalTests {
     }
 
     @Test(
-        "Row 44: something else where the tokens should be: no vote; at a majority it is misconfigured, and nothing stays",
+        "Row 44: a node with corrupt tokens does not vote, a majority of them gives `misconfigured`, and no lock key remains",
         arguments: Corruption.allCases, [1, 2])
     func corruptTokens(_ corruption: Corruption, count: Int) async throws {
         try await withNodes { quorum, locks in

@@ -2,25 +2,25 @@ import RedisLocks
 import TestSupport
 import Testing
 
-/// Rows 19 to 23 and 41 of the fault matrix: nodes that come back, with or without what they knew.
-@Suite("A quorum under attack: restarts", .timeLimit(.minutes(5)))
+/// Rows 19 to 23 and 41 of the fault matrix: nodes that restart with or without their data.
+@Suite("Quorum faults: restarts", .timeLimit(.minutes(5)))
 struct QuorumRestartTests {
     @Test(
-        "Row 19: three of five nodes killed, wiped and restarted within a lease: nobody is granted until the quarantine ends"
+        "Row 19: if three of five nodes restart empty during a lease, no lock is granted until their quarantine ends"
     )
     func amnesiaInRealTime() async throws {
-        // 5 s of lease, and nodes that abstain for 7.05 s.
+        // The lease lasts 5 s, and the quarantine 7.05 s.
         let configuration = RedisLocks.Configuration.short(.seconds(5))
         try await withNodes(.init(count: 5), configuration: configuration) { quorum, locks in
             let lease = try await locks.acquire("x")
             let emptied = ContinuousClock.now
             try await quorum.restartEmpty([0, 2, 4])
             try await quorum.withClient(configuration) { others in
-                // Two nodes may say first that it is held, which is as good a reason.
+                // The two intact nodes may reply "held" first, which is an equally valid reason to fail.
                 let held = try await refusal(others)
                 #expect([.quorumUnreachable, .waitTimedOut].contains(held.code))
                 #expect(held.description.contains("does not vote for another"))
-                // Nobody holds this one, and it may not be granted either: it might have been forgotten.
+                // Even a free name must be refused, because the restarted nodes might have forgotten its holder.
                 let error = try await refusal(others, "y")
                 #expect(error.code == .quorumUnreachable)
                 #expect(error.quarantines.count == 3)
@@ -30,30 +30,33 @@ struct QuorumRestartTests {
 
                 let next = try await others.acquire("x", wait: .patient)
                 #expect(emptied.duration(to: .now) > .milliseconds(7_000))
-                #expect(lease.deadline < .now, "whatever had been granted is over")
+                #expect(lease.deadline < .now, "the earlier lease must have ended")
                 #expect(next.fencingToken > lease.fencingToken)
                 try await next.release()
             }
         }
     }
 
-    @Test("Row 19: the same without the guard, plain Redlock: granted at once, and two hold the lock")
+    @Test("Row 19: without the restart guard, two clients hold the lock after three of five nodes restart empty")
     func plainRedlock() async throws {
         let configuration = RedisLocks.Configuration.patient.with { $0.restartGuard = .unsafeOff }
         try await withNodes(.init(count: 5), configuration: configuration) { quorum, locks in
             let lease = try await locks.acquire("x")
-            // A lease that some nodes have not granted is renewed soon, and finds out.
+            // Waits for all grants, because a lease that some nodes have not granted is renewed early, and would notice
+            // the loss.
             try await locks.readAllAnswers()
             try await quorum.restartEmpty([0, 2, 4])
             try await quorum.withClient(configuration) { others in
                 let second = try await others.acquire("x", wait: .patient)
-                #expect(lease.isValid && second.isValid, "a double grant")
+                #expect(lease.isValid && second.isValid, "both clients should hold the lock")
                 try await second.release()
             }
         }
     }
 
-    @Test("Row 19: nodes that restart while nobody wants a lock: to look at them is enough for the quarantine to end")
+    @Test(
+        "Row 19: calling `status` is enough to start the quarantine of restarted nodes, so that it ends while no lock is wanted"
+    )
     func idleInRealTime() async throws {
         try await withNodes(configuration: .short(.seconds(4))) { quorum, locks in
             try await quorum.restartEmpty([0, 1])
@@ -84,7 +87,8 @@ struct QuorumRestartTests {
                     #expect(try await others.acquireIfAvailable("x") == nil)
                     // No quarantine: another name is granted at once.
                     try await others.acquire("y", wait: .once).release()
-                    // Nor does somebody begin one who looks, and does not know that the nodes are durable.
+                    // A status request from a client that does not know that the nodes are durable must not start a
+                    // quarantine.
                     try await RedisLocks.with(.redlock(quorum.urls), configuration: .patient) { operators in
                         let status = try await operators.status(of: "y")
                         #expect(status.nodes.map(\.quarantine) == [nil, nil, nil])
@@ -97,7 +101,7 @@ struct QuorumRestartTests {
         }
     }
 
-    @Test("Row 21: an append-only file that lost its last second: the nodes abstain, and the next token is greater")
+    @Test("Row 21: nodes whose append-only file lost its last second enter quarantine, and the next token is greater")
     func lostSecondInRealTime() async throws {
         var server = RedisTestServer.Options()
         server.isPersistent = true
@@ -123,7 +127,7 @@ struct QuorumRestartTests {
         }
     }
 
-    @Test("Row 22: FLUSHALL on a majority: the nodes abstain; SCRIPT FLUSH costs nothing")
+    @Test("Row 22: FLUSHALL puts nodes in quarantine, but SCRIPT FLUSH does not affect locks")
     func flushedInRealTime() async throws {
         let configuration = RedisLocks.Configuration.short(.seconds(4))
         try await withNodes(configuration: configuration) { quorum, locks in
@@ -141,7 +145,7 @@ struct QuorumRestartTests {
         }
     }
 
-    @Test("Row 23: an old RDB file restored: counters rolled back, the nodes abstain, and the next token is greater")
+    @Test("Row 23: nodes that restore old tokens from an RDB file enter quarantine, and the next token is greater")
     func oldBackupInRealTime() async throws {
         let configuration = RedisLocks.Configuration.short(.seconds(4))
         try await withNodes(configuration: configuration) { quorum, locks in
@@ -158,17 +162,18 @@ struct QuorumRestartTests {
         }
     }
 
-    @Test("Row 41: nodes lost one after the other: held while a majority knows it, planted anew; both at once: lost")
+    @Test(
+        "Row 41: a lease is restored on a node that restarted empty, and is lost only when a majority lacks it at once")
     func oneByOneInRealTime() async throws {
         try await withNodes(configuration: .short(.seconds(5))) { quorum, locks in
             let lease = try await locks.acquire("x")
             try await quorum.restartEmpty([0])
-            try await waitUntil("the lease is planted at node 0 anew, after its quarantine") {
+            try await waitUntil("the lease is restored on node 0, after its quarantine") {
                 try quorum.servers[0].command("EXISTS", "x") == "1"
             }
             #expect(lease.isValid)
             try await quorum.restartEmpty([1])
-            #expect(await isRenewed(lease.events), "by the nodes 0 and 2")
+            #expect(await isRenewed(lease.events), "nodes 0 and 2 should renew the lease")
             #expect(lease.isValid)
             try await quorum.restartEmpty([0])
             #expect(await lease.lost() == .taken)
@@ -177,12 +182,13 @@ struct QuorumRestartTests {
     }
 }
 
-/// Two of three nodes have forgotten `lease`: nobody is granted before it is over, and the next token is greater.
+/// Expects that, after two of three nodes have lost `lease`, no lock is granted before its deadline, and that the next
+/// token is greater.
 private func expectAbstention(
     _ quorum: RedisTestQuorum, _ configuration: RedisLocks.Configuration, after lease: Lease
 ) async throws {
     try await quorum.withClient(configuration) { others in
-        // A name that nobody holds: of the other, one of two may say first that it is held, which is as good a reason.
+        // Uses a free name, because for the held name a node may reply "held" first, which changes the error code.
         let error = try await refusal(others, "y")
         #expect(error.code == .quorumUnreachable)
         #expect(!error.quarantines.isEmpty)

@@ -2,12 +2,12 @@ import RedisLocks
 import TestSupport
 import Testing
 
-/// Clients of their own that want the same at the same time: other processes, as far as the nodes can tell.
-@Suite("A quorum of real servers that several want at once", .timeLimit(.minutes(5)))
+/// Separate clients compete for one name. To the nodes, they look like separate processes.
+@Suite("Competing clients on a quorum of real servers", .timeLimit(.minutes(5)))
 struct QuorumRivalTests {
     private func withRivals(_ body: (RedisTestQuorum, [RedisLocks]) async throws -> Void) async throws {
         var configuration = RedisLocks.Configuration.patient
-        // What each of them waits once for a node that is down.
+        // Each client waits this long, once, for a node that is down.
         configuration.nodeTimeout = .seconds(4)
         try await withNodes(configuration: configuration) { quorum, first in
             try await quorum.withClient(configuration) { second in

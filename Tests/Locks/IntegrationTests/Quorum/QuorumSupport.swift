@@ -3,7 +3,7 @@ import RedisLocksTesting
 import TestSupport
 import Testing
 
-/// Private servers that vote, and a client of them.
+/// Runs `body` with private, initialized servers and a client for them.
 func withNodes(
     _ options: RedisTestQuorum.Options = .init(),
     configuration: RedisLocks.Configuration = .patient,
@@ -14,7 +14,7 @@ func withNodes(
             if options.count > 1 {
                 for node in try await locks.initializeNodes() { #expect(node.outcome == .initialized) }
             }
-            // The first request of a client may wait for connections as long as those may take; here it is done.
+            // A client's first request may wait up to the connect timeout. Connecting here keeps that out of the tests.
             try await locks.connect()
             try await body(quorum, locks)
         }
@@ -22,7 +22,7 @@ func withNodes(
 }
 
 extension RedisTestQuorum {
-    /// One more client: another process, as far as the nodes can tell.
+    /// Runs `body` with another client, which looks like another process to the nodes.
     func withClient(
         _ configuration: RedisLocks.Configuration = .patient, isDirect: Bool = false,
         _ body: (RedisLocks) async throws -> Void
@@ -32,7 +32,7 @@ extension RedisTestQuorum {
         try await RedisLocks.with(nodes, configuration: configuration) { locks in try await body(locks) }
     }
 
-    /// As if each node had accepted such a token for the name.
+    /// Sets the last token that each node has accepted for the name.
     func setTokens(of name: String, to values: [Int64]) throws {
         for (index, value) in values.enumerated() { try setToken(of: name, to: value, at: index) }
     }
@@ -41,8 +41,8 @@ extension RedisTestQuorum {
         try servers[index].command("ZADD", Keyspace.unprefixed.lanesKey, "\(value)", servers[index].lane(of: name))
     }
 
-    /// The last token that each node has accepted for the name, or another one of its lane, before its last restart, too; 0 where there
-    /// is none.
+    /// Returns the last token that each node has accepted in the name's lane, including before its last restart, or 0
+    /// if there is none.
     func tokens(of name: String) throws -> [Int64] {
         let lane = ":\(try LockName(name).lane)"
         return try servers.map { server in
@@ -58,20 +58,22 @@ extension RedisTestQuorum {
         }
     }
 
-    /// Waits until nobody holds the name anywhere: requests that clean up are on their way when the client has its answer.
+    /// Waits until no node has the name, because cleanup requests may still be in flight when a call returns.
     func waitUntilFree(_ name: String) async throws {
         try await waitUntil("\(name) is free on every node") { try holders(of: name).isEmpty }
     }
 
-    /// A grant needs a majority only; the others follow. What has expired by a node's clock is there until somebody looks.
+    /// Waits until exactly these nodes have the name. A grant returns once a majority has voted, and the other nodes
+    /// follow later. A key that has expired by a node's clock remains until it is accessed.
     func waitUntilHeld(_ name: String, by nodes: [Int]) async throws {
         try await waitUntil("\(name) is held by the nodes \(nodes)") { try holders(of: name) == nodes }
     }
 }
 
 extension RedisLocks {
-    /// Returns when this client has read what all nodes have answered so far. A majority decides, and a proxy sees an answer before the
-    /// client does; but the answers to a question come behind all others.
+    /// Waits until this client has read the replies to all its earlier requests. A call returns once a majority has
+    /// replied, and a proxy sees a reply before the client does, but the reply to `status` comes after all earlier
+    /// replies.
     func readAllAnswers() async throws {
         for node in try await status(of: "x").nodes {
             if case .unknown(let reason) = node.state {
@@ -82,8 +84,8 @@ extension RedisLocks {
 }
 
 extension FaultProxy {
-    /// Waits until the server has executed the first ACQUIRE and the RELEASE behind it. Where the client has given that connection up
-    /// meanwhile, another RELEASE may have been answered before.
+    /// Waits until the server has executed the first ACQUIRE and the RELEASE on the same connection. If the client has
+    /// closed that connection meanwhile, a RELEASE on another connection may have been answered earlier.
     func waitForReleaseBehindAcquire() async throws {
         try await wait(for: "a RELEASE behind the ACQUIRE") { seen in
             guard let acquire = seen.requests(.acquire).first else { return false }
@@ -93,7 +95,7 @@ extension FaultProxy {
 }
 
 extension RedisTestServer {
-    /// As this server process names it.
+    /// Returns the sorted set's member for the name's lane, which includes this server's current run id.
     fileprivate func lane(of name: String) throws -> String {
         let lines = try command("INFO", "server").split(whereSeparator: \.isNewline)
         guard let runID = lines.first(where: { $0.hasPrefix("run_id:") })?.dropFirst(7) else {
@@ -104,35 +106,35 @@ extension RedisTestServer {
 }
 
 extension RedisLocks.Configuration {
-    /// Nodes that do not answer are given up soon.
+    /// Has a short timeout for nodes that do not reply.
     static var brisk: RedisLocks.Configuration {
         RealTime.expectMarked()
         return patient.with { $0.nodeTimeout = .seconds(1) }
     }
 
-    /// Leases that end soon if they are not renewed, on nodes that abstain for a little longer after a restart.
+    /// Has a short ttl, and a quarantine after a restart that is only a little longer.
     static func short(_ ttl: Duration, maximumTTL: Duration? = nil) -> RedisLocks.Configuration {
         patient.lasting(ttl, maximumTTL: maximumTTL)
     }
 
-    /// What a lease is valid for, from the start of the attempt.
+    /// How long a lease is valid, counted from the start of the attempt.
     var validity: Duration { ttl - ttl * driftFactor - .milliseconds(2) }
 }
 
 extension Wait {
-    /// One try.
+    /// A single attempt.
     static var once: Wait { .upTo(.zero) }
-    /// Longer than anything here lasts.
+    /// Longer than anything that these tests wait for.
     static var patient: Wait { .upTo(.seconds(60)) }
 }
 
-/// Above every clock, so that a test says itself what the nodes' tokens are.
+/// A token that is ahead of every clock, so that the test determines the nodes' tokens.
 let farAhead: Int64 = 8_000_000_000_000_000
 
 extension LockError {
     var outcomes: [NodeReport.Outcome] { nodes.map(\.outcome) }
 
-    /// The nodes that did not vote because of the restart guard, and for how long they will not.
+    /// The remaining quarantine of each node that did not vote because of the restart guard.
     var quarantines: [Duration] {
         outcomes.compactMap { if case .quarantined(let remaining) = $0 { remaining } else { nil } }
     }
@@ -141,12 +143,12 @@ extension LockError {
         outcomes.compactMap { if case .clockSkewed(let skew) = $0 { skew } else { nil } }
     }
 
-    /// The words of the nodes that answered with an error.
+    /// The error texts of the nodes that refused the request.
     var refusals: [String] {
         outcomes.compactMap { if case .refused(let words) = $0 { words } else { nil } }
     }
 
-    /// The number of nodes that could not be heard.
+    /// The number of nodes that timed out or were unreachable.
     var silentCount: Int {
         outcomes.count {
             switch $0 {
@@ -157,7 +159,7 @@ extension LockError {
     }
 }
 
-/// The error of one try to take `name`.
+/// Expects an acquire of `name` to fail, and returns its error.
 func refusal(
     _ locks: RedisLocks, _ name: String = "x", wait: Wait = .once, sourceLocation: SourceLocation = #_sourceLocation
 ) async throws -> LockError {

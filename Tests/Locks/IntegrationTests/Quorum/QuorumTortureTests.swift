@@ -1,10 +1,10 @@
 import TestSupport
 import Testing
 
-/// `scripts/torture` in short.
-@Suite("A quorum under attack: torture", .timeLimit(.minutes(5)))
+/// A short version of `scripts/torture`.
+@Suite("Quorum faults: torture test", .timeLimit(.minutes(5)))
 struct QuorumTortureTests {
-    @Test("Processes increment a counter under the lock while nodes are killed, wiped and stopped: nothing is lost")
+    @Test("No increment of a counter under the lock is lost while nodes are killed, wiped and stopped")
     func torture() async throws {
         let worker = try SupervisedProcess(
             SupervisedProcess.sibling("lock-worker"), ["torture", "--seconds", "4", "--processes", "4"])

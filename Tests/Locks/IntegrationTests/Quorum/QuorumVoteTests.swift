@@ -3,19 +3,19 @@ import TestSupport
 import Testing
 
 /// Rows 1 to 4 and 38 to 40 of the fault matrix: votes, and agreement on the token.
-@Suite("A quorum under attack: votes", .timeLimit(.minutes(5)))
+@Suite("Quorum faults: votes", .timeLimit(.minutes(5)))
 struct QuorumVoteTests {
     @Test(
-        "Row 1: uncontended, acquire and release are one round trip each, and one script for each node",
+        "Row 1: an uncontended acquire and its release each take one round trip, with one script call per node",
         arguments: [3, 5])
     func oneRoundTrip(count: Int) async throws {
         // A majority decides, so requests pile up at a node that lags. The client would then probe that node for batching.
         let configuration = RedisLocks.Configuration.patient.with { $0.batchesRequests = false }
         try await withNodes(.init(count: count, isProxied: true), configuration: configuration) { quorum, locks in
-            // New nodes begin their lanes in a script.
+            // On new nodes, the first acquire runs a script that creates the lanes.
             let first = try await locks.acquire("x")
             try await first.release()
-            // Until the client has read that a node voted, it asks it by the script again.
+            // Until the client has read a node's vote, it keeps sending that script to the node.
             try await locks.readAllAnswers()
             var last = first.fencingToken
             let before = quorum.proxies.map(\.seen.requests.count)
@@ -36,39 +36,40 @@ struct QuorumVoteTests {
     }
 
     @Test(
-        "Row 2: with a minority dead the lock is acquired, and its deadline counts from the start",
+        "Row 2: with a minority of the nodes dead, the lock is acquired, and its deadline counts from the start of the attempt",
         arguments: [[2], [1, 4]])
     func minorityDead(dead: [Int]) async throws {
         try await withNodes(.init(count: dead.count * 2 + 1, isProxied: true)) { quorum, locks in
             try await quorum.kill(dead)
             let before = ContinuousClock.now
             let lease = try await locks.acquire("x")
-            // Of the last round: on a slow machine the first token may be more than a second old when it arrives.
-            // The proxy of a dead server may have seen the first round only.
+            // Uses the last round's requests, because on a slow machine the first token may be over a second old when
+            // it arrives. The proxy of a dead server may have seen only the first round.
             let living = quorum.proxies.indices.filter { !dead.contains($0) }
             let arrivals = living.compactMap { quorum.proxies[$0].seen.requests(.acquire).last?.at }
             let first = try #require(arrivals.min())
             let validity = RedisLocks.Configuration.patient.validity
             #expect(lease.deadline >= before + validity)
-            #expect(lease.deadline <= first + validity, "from before the first request was sent")
+            #expect(lease.deadline <= first + validity, "validity must start before the first request")
             try await lease.release()
         }
     }
 
     @Test(
-        "Row 2: with one of five nodes stopped the lock is acquired and released while that one has not answered",
+        "Row 2: with one of five nodes stopped, the lock is acquired and released without waiting for that node",
         arguments: [false, true])
     func minorityStopped(isTokenBehind: Bool) async throws {
-        // Longer than the test may take. After a timeout the connection is replaced, and a stopped server gets no request over the new
-        // one, whose handshake it does not answer.
+        // The node timeout must outlast the test. After a timeout the connection is replaced, and the stopped server
+        // would get no requests on the new one, because it does not answer the handshake.
         let configuration = RedisLocks.Configuration.patient.lasting(.seconds(3600))
         try await withNodes(.init(count: 5, isProxied: true), configuration: configuration) { quorum, locks in
-            // If it is behind, the same owner asks again for a later one. All nodes must agree on that: each would begin its lanes by its
-            // clock, a slow machine could split them two to two, and then the stopped one is waited for.
+            // If the proposed token is too small, the same owner proposes a greater one. All nodes must agree on that.
+            // If each started its lanes from its own clock, a slow machine could split them two to two, and the client
+            // would wait for the stopped node.
             try quorum.setTokens(of: "x", to: Array(repeating: isTokenBehind ? farAhead : 1, count: 5))
             try quorum.servers[1].pause()
             for _ in 0..<3 { try await locks.acquire("x").release() }
-            // The others may have decided before the requests to this one are on their way.
+            // The other nodes may have formed a majority before the requests to this one were sent.
             try await quorum.proxies[1].waitForRequests(.release, count: 3)
             let stopped = quorum.proxies[1].seen
             #expect(Set(stopped.requests(.acquire).map(\.owner)).count == 3 && stopped.replies(.acquire).isEmpty)
@@ -79,7 +80,9 @@ struct QuorumVoteTests {
         }
     }
 
-    @Test("Row 3: with a majority dead nobody is granted, the error names the nodes, and what was taken is given back")
+    @Test(
+        "Row 3: with a majority dead, no lock is granted, the error names the dead nodes, and the live node's grant is released"
+    )
     func majorityDead() async throws {
         try await withNodes(.init(isProxied: true), configuration: .fourSecondsPerRequest) { quorum, locks in
             try await quorum.kill([0, 2])
@@ -92,7 +95,7 @@ struct QuorumVoteTests {
         }
     }
 
-    @Test("Row 4: all nodes slow, but within the node timeout: acquired")
+    @Test("Row 4: the lock is acquired if all nodes are slow, but reply within the node timeout")
     func slow() async throws {
         try await withNodes(.init(isProxied: true)) { quorum, locks in
             for proxy in quorum.proxies { proxy.set(.requests, .acquire, .hold) }
@@ -109,26 +112,28 @@ struct QuorumVoteTests {
             #expect(before.duration(to: .now) >= .milliseconds(100))
             // Validity counts from the last request, whose answers were delayed, too.
             let left = ContinuousClock.now.duration(to: lease.deadline)
-            #expect(left <= RedisLocks.Configuration.patient.validity - .milliseconds(100), "the wait is paid for")
+            #expect(
+                left <= RedisLocks.Configuration.patient.validity - .milliseconds(100),
+                "the delay must reduce the validity")
             try await lease.release()
         }
     }
 
-    @Test("Row 4: all nodes slower than the node timeout: no votes, and their late grants are released")
+    @Test("Row 4: if all nodes are slower than the node timeout, the acquire fails, and their late grants are released")
     func tooSlowInRealTime() async throws {
         try await withNodes(.init(isProxied: true), configuration: .brisk) { quorum, locks in
             for proxy in quorum.proxies { proxy.set(.requests, .acquire, .hold) }
             let error = try await refusal(locks)
             #expect(error.code == .quorumUnreachable)
-            #expect(error.outcomes.count { $0 == .timedOut } >= 2, "two decide, the third need not be waited for")
+            #expect(error.outcomes.count { $0 == .timedOut } >= 2, "two timeouts are enough to fail the attempt")
             for proxy in quorum.proxies { proxy.heal() }
             for proxy in quorum.proxies { try await proxy.waitForReleaseBehindAcquire() }
             #expect(try quorum.holders(of: "x") == [])
-            for proxy in quorum.proxies { #expect(proxy.seen.replies(.acquire).count == 1, "it was executed") }
+            for proxy in quorum.proxies { #expect(proxy.seen.replies(.acquire).count == 1, "the acquire was executed") }
         }
     }
 
-    @Test("Row 38: three clients split the vote of three nodes: nobody wins, and jittered retries converge")
+    @Test("Row 38: if three clients split the votes of three nodes, none wins, and each gets the lock in a later retry")
     func splitVote() async throws {
         try await RedisTestQuorum.with(.init(isProxied: true)) { quorum in
             let visits = VisitLog()
@@ -147,7 +152,7 @@ struct QuorumVoteTests {
                     }
                 }
                 for proxy in quorum.proxies { try await proxy.waitForHeld(.requests, count: 3) }
-                // Each node hears another client first.
+                // Each node receives a different client's request first.
                 for (index, proxy) in quorum.proxies.enumerated() {
                     proxy.release(.requests) { $0.client == "client-\(index)" }
                     try await proxy.waitForReplies(.acquire, count: 1)
@@ -160,16 +165,18 @@ struct QuorumVoteTests {
             #expect(visits.tokens == visits.tokens.sorted() && Set(visits.tokens).count == 3)
             for (index, proxy) in quorum.proxies.enumerated() {
                 #expect(proxy.seen.replies(.acquire).first?.client == "client-\(index)")
-                #expect(proxy.seen.requests(.acquire).count > 3, "the first round was nobody's")
+                #expect(proxy.seen.requests(.acquire).count > 3, "no client won the first round")
             }
         }
     }
 
-    @Test("Row 39: nodes that have given later tokens are asked again, and know of no later ones then")
+    @Test(
+        "Row 39: if the nodes' tokens have diverged, a second round proposes a greater token, and the next acquire needs one round"
+    )
     func divergedTokens() async throws {
         try await withNodes(.init(isProxied: true)) { quorum, locks in
             try quorum.setTokens(of: "x", to: [farAhead + 9, farAhead, farAhead])
-            // The third's vote would make a majority without the first.
+            // The third node's vote would form a majority without the first node.
             quorum.proxies[2].set(.replies, .acquire, .hold)
             let lease = try await locks.acquire("x")
             #expect(lease.fencingToken == farAhead + 10)
@@ -185,7 +192,9 @@ struct QuorumVoteTests {
         }
     }
 
-    @Test("Row 40: the second request gets lost: refused, given back, and the token that nobody saw is not used again")
+    @Test(
+        "Row 40: if a second-round request is lost, the acquire fails, its grants are released, and tokens do not go back"
+    )
     func lostSecondRequest() async throws {
         try await withNodes(.init(isProxied: true), configuration: .fourSecondsPerRequest) { quorum, locks in
             try quorum.setTokens(of: "x", to: [farAhead + 9, farAhead, farAhead])
@@ -206,7 +215,7 @@ struct QuorumVoteTests {
     }
 
     @Test(
-        "A distant client gets a free name, although a nearer one uses tokens of the same lane all the time",
+        "A distant client gets a free name, although a nearer client constantly uses tokens of the same lane",
         arguments: [Duration.zero, .seconds(45), .seconds(86_400)])
     func distantClientInRealTime(laneIsAhead: Duration) async throws {
         let lane = try LockName("busy").lane
@@ -223,7 +232,8 @@ struct QuorumVoteTests {
             try await quorum.withClient(isDirect: true) { near in
                 try await withThrowingTaskGroup(of: Void.self) { group in
                     group.addTask { while !Task.isCancelled { try? await near.withLock("busy") { _ in } } }
-                    // A try leads by what its last request took, so one whose requests get ever slower may lose. Most must not.
+                    // An attempt proposes a token that leads by the duration of its last request, so it may lose if
+                    // requests keep getting slower. Most attempts must succeed.
                     var granted = 0
                     for _ in 0..<9 {
                         do throws(LockError) {

@@ -2,15 +2,15 @@ import RedisLocksTesting
 import TestSupport
 import Testing
 
-/// A client in a process of its own, which does one step after the other, waits at gates, and can be stopped meanwhile.
+/// A client in its own process, which runs a list of steps, waits at gates, and can be stopped in between.
 final class StepWorker: Sendable {
     let process: SupervisedProcess
     private let folder: String
 
     /// - Parameters:
-    ///   - steps: what `lock-worker steps` understands.
-    ///   - folder: an existing one, for this worker alone.
-    ///   - firstID: of its operations in the history.
+    ///   - steps: The steps, in the syntax of `lock-worker steps`.
+    ///   - folder: An existing folder, in which the worker gets its own subfolder.
+    ///   - firstID: The id of the worker's first operation in the history.
     init(
         _ name: String, _ steps: String, urls: [String], store: RedisTestServer, folder: String, firstID: Int,
         wait: Duration = .seconds(60), ttl: Duration = .seconds(6)
@@ -27,23 +27,23 @@ final class StepWorker: Sendable {
         process = try SupervisedProcess(SupervisedProcess.sibling("lock-worker"), arguments)
     }
 
-    /// What it has told so far: `begin STEP`, `done STEP RESULT`, `failed STEP CODE`, and `end`.
+    /// The lines that the worker has reported so far: `begin STEP`, `done STEP RESULT`, `failed STEP CODE`, and `end`.
     var told: [String] {
         ((try? readText("\(folder)/told")) ?? "").split(separator: "\n").map { $0.trimmingSuffix(" ") }
     }
 
-    /// Waits until it tells this, and returns what follows in the line.
+    /// Waits until the worker reports a line that starts with `beginning`, and returns the rest of that line.
     @discardableResult
     func wait(for beginning: String) async throws -> String {
         var found = ""
         do {
-            try await waitUntil("\(beginning) is told") {
+            try await waitUntil("the worker reports \(beginning)") {
                 guard let line = told.first(where: { $0.hasPrefix(beginning) }) else { return false }
                 found = String(line.dropFirst(beginning.count)).trimmingPrefix(" ")
                 return true
             }
         } catch {
-            throw TestSupportError("\(error) It told \(told), and said: \(process.output)")
+            throw TestSupportError("\(error) The worker reported \(told), and printed: \(process.output)")
         }
         return found
     }

@@ -6,7 +6,7 @@ import ServiceLifecycle
 import Synchronization
 import Testing
 
-/// A copy of an example in the manual, and what a reader may expect of it.
+/// A copy of an example in the manual, with the behaviour that a reader may expect of it.
 struct Recipe: Sendable, CustomTestStringConvertible {
     enum Patience { case never, briefly, throughRestart }
     /// What the recipe does when the store's fence is ahead of the tokens.
@@ -93,7 +93,7 @@ struct RecipeProcess: Sendable {
     }
 }
 
-/// The names that the recipes take for granted.
+/// Supplies the names that the recipes use without defining them.
 protocol RecipeContext {}
 
 extension RecipeContext {
@@ -123,7 +123,7 @@ enum VirtualTask {
     }
 }
 
-/// A real group whose limit on a graceful shutdown passes at once, and which leaves the test's signals alone.
+/// A real service group that allows no time for a graceful shutdown, and does not handle the test process's signals.
 struct HurriedServiceGroup {
     let configuration: ServiceGroupConfiguration
 

@@ -8,7 +8,7 @@ import ServiceLifecycle
 import TestSupport
 import Testing
 
-@Suite("The manual's recipes in ordinary trouble", .timeLimit(.minutes(5)))
+@Suite("The manual's recipes under common faults", .timeLimit(.minutes(5)))
 struct RecipeTests {
     private static let writers = Recipe.all.filter { $0.writes > 0 }
     private static let hourInMicroseconds: Int64 = 3_600_000_000
@@ -105,7 +105,9 @@ struct RecipeTests {
         }
     }
 
-    @Test("A recipe whose token is refused gets past the fence or reports it", arguments: writers, [1, 3])
+    @Test(
+        "A recipe whose token is refused either raises the tokens and writes, or throws `StaleFence`",
+        arguments: writers, [1, 3])
     func refusedToken(_ recipe: Recipe, nodes: Int) async throws {
         try await withProcess(nodes: nodes) { bed, process in
             try await moveFence(of: process, aheadBy: Self.hourInMicroseconds)
@@ -122,7 +124,7 @@ struct RecipeTests {
     }
 
     @Test(
-        "A leader behind a damaged fence tries at most once a second, and logs each refusal",
+        "A leader whose store has a damaged fence retries at most once a second, and logs each refusal",
         arguments: writers.filter { $0.isEndless && $0.fence == .writes })
     func damagedFence(_ recipe: Recipe) async throws {
         try await withProcess { bed, process in
@@ -138,7 +140,7 @@ struct RecipeTests {
     }
 
     @Test(
-        "A leader and its standby go on writing after the server has lost its data behind a fence",
+        "A leader and its standby keep writing after the server has lost its data and its tokens are behind the fence",
         arguments: writers.filter { $0.isEndless && $0.fence == .writes })
     func leaderLosesLease(_ recipe: Recipe) async throws {
         try await withProcess { bed, process in
@@ -171,7 +173,7 @@ struct RecipeTests {
     }
 
     @Test(
-        "The nightly job runs once if its timers meet a real server that is demoted, restarts, and pauses beyond their wait"
+        "The nightly job runs once on three clients while a real server is demoted, restarts, and pauses beyond their wait"
     )
     func nightlyInRealTime() async throws {
         let recipe = try #require(Recipe.all.first { $0.testDescription == "nightly job" })
@@ -197,7 +199,7 @@ struct RecipeTests {
         }
     }
 
-    @Test("The recipe for a failed run does not repeat the success before it")
+    @Test("The recipe that repeats a failed run does not repeat the successful run before it")
     func failedUntilDone() async throws {
         let recipe = try #require(Recipe.all.first { $0.testDescription == "repeated job" })
         try await withProcess { bed, process in

@@ -4,9 +4,9 @@ import Testing
 
 @testable import Hiredis
 
-@Suite("The life of a connection", .timeLimit(.minutes(5)))
+@Suite("Connection lifecycle", .timeLimit(.minutes(5)))
 struct ConnectionLifeTests {
-    @Test("a server that is killed and comes back is found again, without anybody asking")
+    @Test("The client reconnects, without waiting for a command, when a killed server restarts")
     func serverKilled() async throws {
         try await RedisTestServer.with { server in
             try await withClient(server.url) { client in
@@ -24,7 +24,9 @@ struct ConnectionLifeTests {
         }
     }
 
-    @Test("commands under way when the server dies are lost, and may have been executed; later ones wait for the next")
+    @Test(
+        "When the server dies, a command in flight fails as possibly executed, and a later command waits for the reconnection"
+    )
     func lossWithCommandsUnderWay() async throws {
         try await RedisTestServer.with { server in
             try await withClient(server.url) { client in
@@ -44,7 +46,7 @@ struct ConnectionLifeTests {
         }
     }
 
-    @Test("a connection killed by the server's operator is replaced")
+    @Test("A connection closed by CLIENT KILL is replaced")
     func clientKill() async throws {
         try await RedisTestServer.with { server in
             try await withClient(server.url) { client in
@@ -61,7 +63,7 @@ struct ConnectionLifeTests {
         }
     }
 
-    @Test("an idle connection that nobody wants is not replaced when it is lost")
+    @Test("An idle connection that is lost is not replaced until the next command")
     func noDemand() async throws {
         let end = Gate()
         try await FakePeer.with { peer in
@@ -82,7 +84,7 @@ struct ConnectionLifeTests {
         }
     }
 
-    @Test("nobody listening: commands wait, and are told the reason at their deadline")
+    @Test("If no server is listening, a command waits until its deadline and then times out as not applied")
     func nobodyListensInRealTime() async throws {
         try await withClient("redis://127.0.0.1:\(try LoopbackPort.findFree())") { client in
             let error = await client.failure(of: "GET", "x", timeout: .milliseconds(100))
@@ -109,18 +111,18 @@ struct ConnectionLifeTests {
         }
     }
 
-    @Test("closing does not wait for what waits for a server that is away")
+    @Test("`close` does not wait for commands that are queued for an unreachable server")
     func closingWithoutServer() async throws {
         try await withClient("redis://127.0.0.1:\(try LoopbackPort.findFree())") { client in
             async let error = client.failure(of: "GET", "x", timeout: .seconds(3600))
             try await client.waitForPending(1)
-            // An hour, which the time limit of the suite would cut short.
+            // If `close` waited for this hour, the suite's time limit would fail the test.
             await client.close(timeout: .seconds(3600))
             #expect(await error?.code == .closed)
         }
     }
 
-    @Test("hundreds of connections come and go, and every one is closed")
+    @Test("A client that replaces its connection 300 times leaves none open")
     func manyConnections() async throws {
         try await FakePeer.with {
             try $0.shakeHands()
@@ -141,7 +143,7 @@ struct ConnectionLifeTests {
         }
     }
 
-    @Test("a hundred clients with Reactors of their own leave nothing open")
+    @Test("A hundred clients, each with its own reactor, leave no connection open")
     func manyClients() async throws {
         try await FakePeer.with {
             try $0.answerOnce("+fine\r\n")
@@ -157,7 +159,7 @@ struct ConnectionLifeTests {
         }
     }
 
-    @Test("an idle connection costs no wake-up")
+    @Test("An idle connection does not wake the reactor")
     func idle() async throws {
         try await RedisTestServer.with { server in
             try await withClient(server.url) { client in
@@ -174,7 +176,7 @@ struct ConnectionLifeTests {
         }
     }
 
-    @Test("a graceful close waits for the replies under way, and takes no more commands")
+    @Test("A graceful close waits for outstanding replies and accepts no more commands")
     func gracefulClose() async throws {
         let (received, release) = (Gate(), Gate())
         try await FakePeer.with { peer in
@@ -201,7 +203,7 @@ struct ConnectionLifeTests {
         }
     }
 
-    @Test("a close that cannot wait tells each command whether it may have been executed")
+    @Test("When `close` times out, each command's error says whether the command may have been executed")
     func hardClose() async throws {
         let received = Gate()
         try await FakePeer.with { peer in
@@ -226,7 +228,7 @@ struct ConnectionLifeTests {
         #expect(await unsent?.mayHaveBeenExecuted == false)
     }
 
-    @Test("a connection that was never asked for anything need not be closed")
+    @Test("A connection that was never used is deallocated without being closed")
     func unused() async throws {
         let reactor = try Reactor()
         let url = try RedisURL("redis://127.0.0.1:1")

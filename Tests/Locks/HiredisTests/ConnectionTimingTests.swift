@@ -2,9 +2,9 @@ import Hiredis
 import Reactor
 import Testing
 
-@Suite("What a connection makes of time")
+@Suite("Round-trip times and probe intervals of a connection")
 struct ConnectionTimingTests {
-    @Test("One slow reply does not lengthen the round trip; two do, and a fast one shortens it at once")
+    @Test("The round-trip estimate ignores one slow reply, rises after two, and falls at once after a fast reply")
     func roundTrip() {
         var trip = RoundTrip(handshake: .milliseconds(1))
         let seen = [90, 70, 2].map { time in
@@ -14,7 +14,7 @@ struct ConnectionTimingTests {
         #expect(seen == [.milliseconds(1), .milliseconds(70), .milliseconds(2)])
     }
 
-    @Test("A server is distant only if several replies were slow, and none fast", arguments: [1, 70])
+    @Test("A server counts as distant only after several slow replies and no fast one", arguments: [1, 70])
     func distance(handshake: Int) {
         var trip = RoundTrip(handshake: .milliseconds(handshake))
         let seen = (0..<3).map { _ in
@@ -24,7 +24,7 @@ struct ConnectionTimingTests {
         #expect(seen == [false, false, handshake == 70])
     }
 
-    @Test("Probes come as often as the most urgent need says, while it lasts")
+    @Test("The probe interval is the shortest of the requested intervals that have not expired")
     func probes() {
         let now = Instant.now
         var schedule = ProbeSchedule(usual: .seconds(10))

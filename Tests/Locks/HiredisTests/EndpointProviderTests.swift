@@ -4,7 +4,7 @@ import Testing
 
 @testable import Hiredis
 
-@Suite("Where a server is", .timeLimit(.minutes(5)))
+@Suite("Endpoint providers", .timeLimit(.minutes(5)))
 struct EndpointProviderTests {
     private final class MovingEndpoint: EndpointProvider {
         let current: Mutex<RedisURL.Endpoint>
@@ -32,7 +32,7 @@ struct EndpointProviderTests {
         }
     }
 
-    @Test("an attempt that has no connection yet begins anew when the server moves")
+    @Test("`reconnect` restarts a connection attempt that is still waiting for its endpoint")
     func movesMeanwhile() async throws {
         let provider = SilentEndpoint()
         let configuration = testConfiguration { ($0.endpoints, $0.connectTimeout) = (provider, .seconds(60)) }
@@ -44,7 +44,7 @@ struct EndpointProviderTests {
         }
     }
 
-    @Test("each new connection goes where the provider says then")
+    @Test("Each new connection goes to the provider's current endpoint")
     func moves() async throws {
         try await FakePeer.with {
             try Self.answer("first", on: $0)

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("A fuzzed peer", .timeLimit(.minutes(5)))
 struct FuzzTests {
-    /// Replies of every kind, as bytes and as what they mean.
+    /// Replies of every type, each with its parsed value.
     static let replies: [(String, RedisValue)] = [
         ("+OK\r\n", .status("OK")),
         ("-NOSCRIPT No matching script.\r\n", .error(RedisServerError("NOSCRIPT No matching script."))),
@@ -26,7 +26,7 @@ struct FuzzTests {
         (":9223372036854775807\r\n", .integer(.max)),
     ]
 
-    @Test("valid replies are understood wherever the stream is split")
+    @Test("Valid replies are parsed correctly wherever the stream is split")
     func splits() async throws {
         let stream = Array(Self.replies.map(\.0).joined().utf8)
         let expected = Self.replies.map(\.1)
@@ -50,7 +50,7 @@ struct FuzzTests {
         }
     }
 
-    @Test("valid replies are understood byte by byte")
+    @Test("Valid replies are parsed correctly when they arrive byte by byte")
     func singleBytes() async throws {
         let stream = Array(Self.replies.map(\.0).joined().utf8)
         try await FakePeer.with { peer in
@@ -68,13 +68,13 @@ struct FuzzTests {
         }
     }
 
-    @Test("the end of an array that comes by itself is no reply of its own")
+    @Test("The rest of an array that arrives in a later read is not taken for a separate reply")
     func restOfArray() async throws {
         try await FakePeer.with { peer in
             try peer.shakeHands()
             for _ in 1...2 { _ = try peer.readCommand() }
             try peer.send("+OK\r\n*2\r\n:1\r\n")
-            // Sent when the first reply has been read, and so all of the above.
+            // The client sends this command after it has read the first reply, and with it all the bytes above.
             _ = try peer.readCommand()
             try peer.send(":2\r\n:3\r\n")
             _ = try peer.readCommand()
@@ -95,7 +95,7 @@ struct FuzzTests {
         }
     }
 
-    @Test("mutated and truncated streams end in replies or errors, never worse", arguments: 0..<8)
+    @Test("With mutated and truncated streams, every command completes with a reply or an error", arguments: 0..<8)
     func mutations(_ part: UInt64) async throws {
         let rounds = 150
         try await FakePeer.with { peer in

@@ -13,7 +13,7 @@ struct HandshakeTests {
         return try RedisTestServer(options)
     }
 
-    @Test("the default user's password, a database and a name")
+    @Test("The handshake authenticates the default user, selects the database and sets the client name")
     func defaultUser() async throws {
         let server = try serverWithUsers()
         defer { server.cleanUp() }
@@ -27,7 +27,7 @@ struct HandshakeTests {
     }
 
     @Test(
-        "no error repeats the password, whatever the server says",
+        "No error contains the password, even if the server's reply does",
         arguments: [
             "ERR unknown command 'AUTH', with args beginning with: 'hunter2' ", "ERR what is hunter2",
             "ERR unknown command `AUTH`, with args beginning with: `hunter2`, ", "ERR invalid password hunter2",
@@ -39,7 +39,7 @@ struct HandshakeTests {
             try peer.send("-\(reply)\r\n")
         } _: { peer in
             try await withClient(peer.url.replacing("redis://", with: "redis://:hunter2@")) { client in
-                // What may pass is tried again, until then.
+                // Transient errors are retried until this timeout.
                 let error = await client.failure(of: "GET", "x", timeout: .seconds(2))
                 #expect(error != nil)
                 #expect(!"\(String(reflecting: error))".contains("hunter2"))
@@ -47,7 +47,7 @@ struct HandshakeTests {
         }
     }
 
-    @Test("an ACL user who may not set a name connects all the same")
+    @Test("An ACL user without permission to set a client name can still connect")
     func aclUser() async throws {
         let server = try serverWithUsers()
         defer { server.cleanUp() }
@@ -62,7 +62,7 @@ struct HandshakeTests {
     }
 
     @Test(
-        "wrong or missing credentials fail at once, are not tried again and again, and stay secret",
+        "With wrong or missing credentials, commands fail at once, without reconnecting and without revealing the password",
         arguments: [":geheim@", "worker:geheim@", "nobody:geheim@", ""])
     func wrongCredentials(_ credentials: String) async throws {
         let server = try serverWithUsers()
@@ -89,7 +89,9 @@ struct HandshakeTests {
         return try #require(line.flatMap { Int($0.dropFirst(name.count)) })
     }
 
-    @Test("after the cool-down, and a change of the password, the next command tries once more")
+    @Test(
+        "After an authentication failure and the cool-down, the next command tries again and succeeds if the password is now valid"
+    )
     func coolDown() async throws {
         let server = try serverWithUsers()
         defer { server.cleanUp() }
@@ -101,7 +103,7 @@ struct HandshakeTests {
         }
     }
 
-    @Test("a password without need is refused with a sentence")
+    @Test("A password for a server that needs none fails authentication, and the error does not contain the password")
     func unneededPassword() async throws {
         try await RedisTestServer.with { server in
             try await withClient(server.url(user: "", password: "geheim")) { client in
@@ -112,7 +114,7 @@ struct HandshakeTests {
         }
     }
 
-    @Test("a database that does not exist is refused")
+    @Test("Selecting a database that does not exist fails with a permanent error")
     func badDatabase() async throws {
         try await RedisTestServer.with { server in
             try await withClient(server.url(database: 9_999)) { client in
@@ -123,10 +125,10 @@ struct HandshakeTests {
         }
     }
 
-    @Test("a password for a host beyond this machine is refused at construction")
+    @Test("Creating a client fails if it would send a plaintext password to another machine")
     func plaintextPassword() throws {
         let error = #expect(throws: RedisError.self) {
-            // The guard takes this spelling of ::1 for another machine.
+            // The check treats this spelling of ::1 as another machine.
             try RedisClient(url: RedisURL("redis://:geheim@[0::1]:1"))
         }
         #expect(error?.code == .insecureCredentials)
@@ -134,7 +136,7 @@ struct HandshakeTests {
         #expect(error?.message.contains("geheim") == false)
     }
 
-    @Test("a Unix socket works like a port")
+    @Test("Commands and pipelines work over a Unix socket, and a missing socket is a connection failure")
     func unixSocket() async throws {
         var options = RedisTestServer.Options()
         options.unixSocket = true
@@ -155,14 +157,14 @@ struct HandshakeTests {
         }
     }
 
-    @Test("a Unix socket on which too many wait is a failed attempt, not one that goes on")
+    @Test("Connecting to a Unix socket with a full backlog fails instead of staying in progress")
     func fullUnixSocket() async throws {
         var options = RedisTestServer.Options()
         options.unixSocket = true
         options.configuration = ["tcp-backlog 1"]
         try await RedisTestServer.with(options) { server in
             try server.pause()
-            // Connections that were given up keep their places, for the server has not accepted them.
+            // Abandoned connections stay in the backlog, because the paused server does not accept them.
             var configuration = testConfiguration()
             configuration.connectTimeout = .milliseconds(20)
             try await withClient("unix://\(server.unixSocketPath)", configuration) { client in
@@ -176,12 +178,12 @@ struct HandshakeTests {
         }
     }
 
-    @Test("a server that is full is tried again until it has room")
+    @Test("The client retries a server that has reached maxclients until a connection is free")
     func maxClients() async throws {
         var options = RedisTestServer.Options()
         options.configuration = ["maxclients 2"]
         try await RedisTestServer.with(options) { server in
-            // The fixture's own connection takes one place.
+            // The fixture's own connection counts toward `maxclients`.
             try server.command("PING")
             let first = try RedisClient(url: RedisURL(server.url), configuration: testConfiguration())
             #expect(try await first.command("PING") == .status("PONG"))
@@ -198,7 +200,7 @@ struct HandshakeTests {
         }
     }
 
-    @Test("a server in protected mode refuses for good")
+    @Test("A server in protected mode fails commands with `refused`")
     func denied() async throws {
         try await FakePeer.with { peer in
             try peer.send("-DENIED Redis is running in protected mode\r\n")
@@ -212,7 +214,7 @@ struct HandshakeTests {
         }
     }
 
-    @Test("the preamble comes before every command, on each connection, and its verdict counts")
+    @Test("The preamble runs before any command on a connection, and commands fail if it rejects the server")
     func preamble() async throws {
         let preamble = RedisPreamble(commands: [RedisCommand("ROLE"), RedisCommand("INFO", "server")]) { replies in
             guard replies.count == 2, replies[0].array?.first?.string == "master" else {
@@ -241,7 +243,7 @@ struct HandshakeTests {
         }
     }
 
-    @Test("a preamble's verdict that is not for good is tried again")
+    @Test("The client reconnects after the preamble fails with a transient error")
     func transientPreamble() async throws {
         try await FakePeer.with { peer in
             try peer.shakeHands()

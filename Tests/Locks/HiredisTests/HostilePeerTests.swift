@@ -4,10 +4,10 @@ import Testing
 
 @testable import Hiredis
 
-/// Each of these would abort the process, kill it by a signal or make it eat memory if hiredis 0.14 were left alone.
+/// With unguarded hiredis 0.14, each of these cases would abort the process, raise a fatal signal or exhaust memory.
 @Suite("A hostile peer", .timeLimit(.minutes(5)))
 struct HostilePeerTests {
-    /// A reply to one command that must end the connection, and how the command must hear of it.
+    /// A reply that must close the connection, and the error code with which its command must fail.
     struct Poison: Sendable, CustomTestStringConvertible {
         let testDescription: String
         let bytes: String
@@ -42,7 +42,9 @@ struct HostilePeerTests {
 
     static func integers(_ count: Int) -> String { String(repeating: ":1\r\n", count: count) }
 
-    @Test("a poisonous reply ends the connection and nothing else", arguments: poisons)
+    @Test(
+        "A malformed or oversized reply closes the connection, and the next command succeeds on a new one",
+        arguments: poisons)
     func poison(_ poison: Poison) async throws {
         try await FakePeer.with { peer in
             try peer.index == 1 ? peer.answerOnce(poison.bytes) : peer.answerOnce("+fine\r\n")
@@ -61,7 +63,7 @@ struct HostilePeerTests {
         }
     }
 
-    @Test("null in both spellings, and empty arrays and strings, are replies like any other")
+    @Test("Both encodings of null, empty arrays and empty strings are parsed as ordinary replies")
     func nulls() async throws {
         try await FakePeer.with { peer in
             try peer.shakeHands()
@@ -82,7 +84,7 @@ struct HostilePeerTests {
     }
 
     @Test(
-        "a reply that nobody asked for ends the connection",
+        "An unsolicited reply closes the connection",
         arguments: ["+OK\r\n", ":1\r\n", "$1\r\nx\r\n", "*0\r\n", "$-1\r\n"])
     func unsolicited(_ reply: String) async throws {
         let sent = Gate()
@@ -111,7 +113,7 @@ struct HostilePeerTests {
         }
     }
 
-    @Test("a second reply in the same packet as the first does no harm to the first")
+    @Test("An extra reply in the same packet does not affect the reply before it")
     func oneReplyTooMany() async throws {
         try await FakePeer.with { peer in
             try peer.answerOnce("+first\r\n+second\r\n")
@@ -125,7 +127,7 @@ struct HostilePeerTests {
         }
     }
 
-    @Test("an error that nobody asked for is the server's last word, and is passed on")
+    @Test("An unsolicited error closes the connection and is reported as the reason")
     func unsolicitedError() async throws {
         let sent = Gate()
         try await FakePeer.with { peer in
@@ -153,7 +155,7 @@ struct HostilePeerTests {
     }
 
     @Test(
-        "an endless bulk or line is cut off at the limit, not buffered",
+        "An endless bulk string or line fails at the size limit instead of being buffered",
         arguments: ["$400000000\r\n", "+", "-", ":", "*", "$"])
     func endless(_ header: String) async throws {
         try await FakePeer.with { peer in
@@ -161,7 +163,7 @@ struct HostilePeerTests {
             _ = try peer.readCommand()
             try peer.send(header)
             let chunk = [UInt8](repeating: UInt8(ascii: "7"), count: 64 * 1024)
-            // 50 MB, or as much of it as the client listens to.
+            // Sends 50 MB, unless the client closes the connection first.
             for _ in 0..<800 { try peer.send(chunk) }
         } _: { peer in
             try await withClient(peer.url) { client in
@@ -175,7 +177,7 @@ struct HostilePeerTests {
         }
     }
 
-    @Test("limits are what the configuration says: one byte less passes")
+    @Test("A reply exactly at a configured limit is accepted, and a reply just above it is refused")
     func limitEdges() async throws {
         try await FakePeer.with { peer in
             try peer.shakeHands()
@@ -207,12 +209,12 @@ struct HostilePeerTests {
         }
     }
 
-    @Test("a connection reset while commands are written is an error, not a signal")
+    @Test("A connection reset during a write causes an error, not SIGPIPE")
     func reset() async throws {
         try await FakePeer.with { peer in
             try peer.shakeHands()
             if peer.index <= 20 {
-                // Closes with unread bytes: what the client still writes meets a reset.
+                // Closes with unread bytes, so that the client's further writes get a reset.
                 _ = try peer.readCommand()
                 peer.resetOnClose()
             } else {
@@ -235,7 +237,7 @@ struct HostilePeerTests {
         }
     }
 
-    @Test("a half-closed connection is a lost one")
+    @Test("A half-closed connection counts as lost")
     func halfClose() async throws {
         try await FakePeer.with { peer in
             try peer.shakeHands()
@@ -256,7 +258,9 @@ struct HostilePeerTests {
         }
     }
 
-    @Test("half a reply before the end is a lost connection", arguments: ["$10\r\nabc", "*2\r\n:1\r\n", "+O", ""])
+    @Test(
+        "A connection that closes in the middle of a reply counts as lost",
+        arguments: ["$10\r\nabc", "*2\r\n:1\r\n", "+O", ""])
     func endsInTheMiddle(_ part: String) async throws {
         try await FakePeer.with { peer in
             try peer.shakeHands()
@@ -271,7 +275,7 @@ struct HostilePeerTests {
         }
     }
 
-    @Test("an error's text cannot break a log line or go on for ever")
+    @Test("A server error's text is truncated and contains no control characters")
     func errorText() async throws {
         try await FakePeer.with { peer in
             try peer.answerOnce("-OOM \u{1B}[31m\u{7} \(String(repeating: "x", count: 5_000))\r\n")

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("The pipeline", .timeLimit(.minutes(5)))
 struct PipelineTests {
-    /// Answers `ECHO` with its argument, for ever.
+    /// Answers every `ECHO` with its argument.
     @Sendable static func echo(_ peer: FakePeerConnection) throws {
         try peer.shakeHands()
         while true {
@@ -15,7 +15,7 @@ struct PipelineTests {
         }
     }
 
-    @Test("a command does not wait until earlier ones are answered")
+    @Test("The socket has TCP_NODELAY set, so a command does not wait for earlier ones to be acknowledged")
     func noDelay() async throws {
         try await FakePeer.with { peer in
             try peer.shakeHands()
@@ -32,8 +32,10 @@ struct PipelineTests {
         }
     }
 
-    /// With 26 bytes each.
-    @Test("commands of one turn leave in one write, or piece by piece", arguments: [(40, 1), (140, 3)])
+    /// Each command is 26 bytes long.
+    @Test(
+        "The commands of one reactor turn are sent in one write, or in several if they exceed `earlyWriteSize`",
+        arguments: [(40, 1), (140, 3)])
     func oneWrite(count: Int, writes: Int) async throws {
         let chunks = Record<Int>()
         try await FakePeer.with { peer in
@@ -58,7 +60,7 @@ struct PipelineTests {
         }
     }
 
-    @Test("a command that is in a hurry leaves before its turn ends, and once")
+    @Test("`hurry` writes a submitted command before the reactor's turn ends, and only once")
     func hurry() async throws {
         let answers = Record<RedisValue?>()
         try await FakePeer.with(Self.echo) { peer in
@@ -83,7 +85,7 @@ struct PipelineTests {
         }
     }
 
-    @Test("commands given before there is a connection wait for it, in order")
+    @Test("Commands submitted before the connection is ready are sent in order once it is")
     func early() async throws {
         try await RedisTestServer.with { server in
             try await withClient(server.url) { client in
@@ -94,7 +96,7 @@ struct PipelineTests {
         }
     }
 
-    @Test("a socket that is full is waited for, and nothing is lost")
+    @Test("The client waits for a full socket to drain and loses no command")
     func backPressure() async throws {
         try await RedisTestServer.with { server in
             var configuration = testConfiguration()
@@ -109,7 +111,7 @@ struct PipelineTests {
         }
     }
 
-    @Test("a completion is never called inside submit, whatever goes wrong")
+    @Test("A completion handler is never called from within `submit`, even if the command is refused")
     func neverInside() async throws {
         try await FakePeer.with(Self.echo) { peer in
             try await withClient(peer.url, testConfiguration { $0.maximumPending = 1 }) { client in
@@ -134,7 +136,7 @@ struct PipelineTests {
         }
     }
 
-    @Test("a cancelled command frees its caller at once, and its late reply hits nobody")
+    @Test("A cancelled command returns at once, and its late reply is not delivered to another command")
     func cancellation() async throws {
         let (received, release) = (Gate(), Gate())
         try await FakePeer.with { peer in
@@ -156,7 +158,8 @@ struct PipelineTests {
                 let error = await cancelled.value
                 #expect(error?.code == .cancelled)
                 #expect(error?.mayHaveBeenExecuted == true)
-                #expect(await client.withConnection { $0.pendingCount } == 3, "the slot stays")
+                #expect(
+                    await client.withConnection { $0.pendingCount } == 3, "the cancelled command must keep its slot")
                 release.open()
                 let neighbours = try await [first.string, third.string]
                 #expect(neighbours == ["first", "third"])
@@ -166,7 +169,7 @@ struct PipelineTests {
         }
     }
 
-    @Test("a task cancelled before it calls sends nothing")
+    @Test("A command from a task that is already cancelled is not sent")
     func cancelledBefore() async throws {
         try await RedisTestServer.with { server in
             try await withClient(server.url) { client in
@@ -183,7 +186,7 @@ struct PipelineTests {
         }
     }
 
-    @Test("a storm of cancellations leaves every reply with its own caller")
+    @Test("Every reply reaches its own caller while many commands are cancelled")
     func cancelStorm() async throws {
         try await RedisTestServer.with { server in
             try await withClient(server.url) { client in
@@ -225,7 +228,7 @@ struct PipelineTests {
         await client.close(timeout: .zero)
     }
 
-    @Test("a pipeline's results keep their order, errors in their place")
+    @Test("A pipeline returns its results, including errors, in the order of its commands")
     func pipelineOrder() async throws {
         try await RedisTestServer.with { server in
             try await withClient(server.url) { client in

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Against a real server", .timeLimit(.minutes(5)))
 struct RealServerTests {
-    @Test("commands get their replies, of every kind")
+    @Test("Commands return status, bulk, null, integer, array and error replies")
     func replies() async throws {
         try await RedisTestServer.with { server in
             try await withClient(server.url) { client in
@@ -26,7 +26,7 @@ struct RealServerTests {
         }
     }
 
-    @Test("arguments and replies are bytes: zeros, line ends and no UTF-8 pass unharmed")
+    @Test("Arguments and replies are binary-safe: zero bytes, line breaks and invalid UTF-8 are preserved")
     func binary() async throws {
         try await RedisTestServer.with { server in
             try await withClient(server.url) { client in

@@ -5,7 +5,7 @@ import Testing
 @Suite("Redis URLs")
 struct RedisURLTests {
     @Test(
-        "every part is found",
+        "A valid URL is parsed into its endpoint, credentials and database",
         arguments: [
             ("redis://localhost", RedisURL(endpoint: .tcp(host: "localhost", port: 6379))),
             ("REDIS://h:1", RedisURL(endpoint: .tcp(host: "h", port: 1))),
@@ -38,7 +38,7 @@ struct RedisURLTests {
     }
 
     @Test(
-        "a bad part is named, and no secret with it",
+        "The error for an invalid URL names the bad part and does not contain the password",
         arguments: [
             ("localhost:6379", "scheme"), ("http://h", "scheme"), ("redis://", "host"), ("redis://:geheim@", "host"),
             ("redis://u:geheim@h:x", "port"), ("redis://u:geheim@h:0", "port"), ("redis://h:65536", "port"),
@@ -52,7 +52,7 @@ struct RedisURLTests {
             ("unix:///s?db=x", "database"), ("unix:///a%00b", "path"),
             ("unix:///" + String(repeating: "x", count: 200), "path"), ("", "scheme"),
             ("redis://:ge#geheim@h", "%23"), ("redis://:ge?geheim@h", "%3F"), ("redis://h?password=geheim", "@host"),
-            // Encryption that is asked for is never left out, nor is a check of the certificate.
+            // A request for encryption is never ignored, and certificate checks cannot be turned off.
             ("rediss://h?ssl=false", "ssl=false"), ("redis://h?ssl=geheim", "true or false"),
             ("redis://h?cacert=/ca.pem", "rediss://"), ("redis://h?ssl_cert_reqs=required", "rediss://"),
             ("rediss://h?ssl_cert_reqs=none", "cacert="), ("rediss://h?ssl_check_hostname=false", "cacert="),
@@ -80,7 +80,7 @@ struct RedisURLTests {
     }
 
     @Test(
-        "a password may leave the machine only when somebody said so",
+        "A plaintext password for another machine is refused unless `unsafeAllowPlaintextPasswords` is set",
         arguments: [
             ("redis://:p@localhost", true), ("redis://:p@127.8.9.1", true), ("redis://:p@[::1]", true),
             ("unix://:p@/s", true), ("redis://h", true), ("redis://:p@h", false), ("redis://:p@10.0.0.1", false),

@@ -5,9 +5,9 @@ import Testing
 
 @testable import Hiredis
 
-@Suite("Names and addresses", .timeLimit(.minutes(5)))
+@Suite("Host name resolution", .timeLimit(.minutes(5)))
 struct ResolverTests {
-    @Test("localhost is found, whichever of its addresses answers")
+    @Test("The client connects to localhost, whichever of its addresses the server listens on")
     func localhost() async throws {
         try await RedisTestServer.with { server in
             try await withClient("redis://localhost:\(server.port)") { client in
@@ -23,7 +23,7 @@ struct ResolverTests {
             try $0.answerOnce("+fine\r\n")
         } _: { peer in
             let url = "redis://several.test:\(peer.port)"
-            // Nobody listens at the first two.
+            // No server listens on the first two addresses.
             try await withClient(url, lookup: { _ in .success(["127.0.0.2", "::1", "127.0.0.1"]) }) { client in
                 let health = await client.recordHealth()
                 let reply = try await client.command("GET", "x")
@@ -49,7 +49,9 @@ struct ResolverTests {
         }
     }
 
-    @Test("a lookup that hangs ends with the connect timeout, is not doubled, and does no harm when it ends")
+    @Test(
+        "A hanging lookup fails at the connect timeout, is not started twice, and lets the client connect when it finishes"
+    )
     func hangingLookup() async throws {
         let release = Gate()
         let lookups = Atomic<Int>(0)
@@ -78,7 +80,7 @@ struct ResolverTests {
         }
     }
 
-    @Test("a command whose time ends while the name service hangs is told so")
+    @Test("A command that times out during a hanging lookup fails with `resolutionFailed`")
     func commandDuringLookupInRealTime() async throws {
         let release = Gate()
         defer { release.open() }
@@ -93,7 +95,9 @@ struct ResolverTests {
         }
     }
 
-    @Test("a name service that hangs is not blamed for a server that has refused the connection before")
+    @Test(
+        "A command that times out during a hanging lookup fails with `timedOut` if the server refused an earlier connection"
+    )
     func commandDuringLaterLookupInRealTime() async throws {
         let release = Gate()
         defer { release.open() }
@@ -110,7 +114,7 @@ struct ResolverTests {
         }
     }
 
-    @Test("a client closed while its lookup hangs is closed at once, and the answer goes nowhere")
+    @Test("`close` returns at once during a hanging lookup, and the late result is ignored")
     func closedDuringLookup() async throws {
         let release = Gate()
         let started = Gate()
@@ -128,7 +132,7 @@ struct ResolverTests {
         release.open()
     }
 
-    @Test("a name service that fails and recovers is asked again")
+    @Test("A failed lookup is retried until the name service recovers")
     func flap() async throws {
         let lookups = Atomic<Int>(0)
         try await FakePeer.with {
@@ -150,13 +154,13 @@ struct ResolverTests {
         }
     }
 
-    @Test("addresses are known for addresses")
+    @Test("`isNumeric` distinguishes IP addresses from host names")
     func numeric() {
         for text in ["127.0.0.1", "::1", "2001:db8::1"] { #expect(Resolver.isNumeric(text)) }
         for text in ["localhost", "example.com", "1.2.3.4.5", "", "::g"] { #expect(!Resolver.isNumeric(text)) }
     }
 
-    @Test("the system's lookup tells addresses, or why not")
+    @Test("The system lookup returns addresses, or an error with a reason")
     func systemLookup() throws {
         let found = try Resolver.systemLookup("localhost").get()
         #expect(found.contains("127.0.0.1") || found.contains("::1"))

@@ -24,7 +24,7 @@ struct ScriptTests {
         }
     }
 
-    @Test("a script loaded by the preamble costs one command a call, also on the next connection")
+    @Test("A script loaded by the preamble needs no EVAL, even after a flush and a reconnection")
     func preamble() async throws {
         try await RedisTestServer.with { server in
             let preamble = RedisPreamble(commands: [Self.increment.loadCommand]) { replies in
@@ -45,14 +45,14 @@ struct ScriptTests {
         }
     }
 
-    @Test("arguments are those of the connection by which the script goes, not of the one before")
+    @Test("A script's arguments are computed for the connection that sends it, not when the call is made")
     func argumentsOfTheConnection() async throws {
         try await RedisTestServer.with { server in
             try await withClient(server.url) { client in
                 let script = RedisScript(source: "return ARGV[1]")
                 let replies = Record<String?>()
                 _ = await client.withConnection { connection in
-                    // There is no connection yet: it waits for the first one, whose number is 1.
+                    // There is no connection yet, so the call waits for the first one, whose generation is 1.
                     let call = RedisScriptCall(script, keys: 0) {
                         $0.append(Int64(connection.generation))
                     }
@@ -65,7 +65,7 @@ struct ScriptTests {
         }
     }
 
-    @Test("scripts flushed under a running pipeline are sent again, each exactly once")
+    @Test("Each script call takes effect exactly once while SCRIPT FLUSH runs concurrently")
     func flush() async throws {
         try await RedisTestServer.with { server in
             try await withClient(server.url) { client in
@@ -87,7 +87,7 @@ struct ScriptTests {
         }
     }
 
-    @Test("scripts take effect in the order of their calls, also when the server has lost them")
+    @Test("Script calls take effect in order, even after SCRIPT FLUSH")
     func orderAfterFlush() async throws {
         let take = RedisScript(source: "return redis.call('SETNX', KEYS[1], '')")
         let giveBack = RedisScript(source: "return redis.call('DEL', KEYS[1])")
@@ -110,7 +110,7 @@ struct ScriptTests {
         }
     }
 
-    @Test("a script's own error is a reply, with its code word")
+    @Test("An error that a script returns arrives as a reply with its error code")
     func scriptError() async throws {
         try await RedisTestServer.with { server in
             try await withClient(server.url) { client in
@@ -122,7 +122,7 @@ struct ScriptTests {
         }
     }
 
-    @Test("a server that has no script even by its source is believed the second time")
+    @Test("NOSCRIPT in reply to a script's source is returned to the caller instead of being retried")
     func noScriptForEver() async throws {
         try await FakePeer.with { peer in
             try peer.shakeHands()
@@ -138,7 +138,7 @@ struct ScriptTests {
         }
     }
 
-    @Test("an ACL user without EVALSHA is told so")
+    @Test("A script call by an ACL user without EVALSHA permission returns NOPERM")
     func withoutPermission() async throws {
         var options = RedisTestServer.Options()
         options.users = ["worker on >secret ~* -@all +get"]
@@ -151,7 +151,7 @@ struct ScriptTests {
         }
     }
 
-    @Test("errors of a real server have their class: out of memory, read-only, wrong type, unknown command")
+    @Test("A real server's out-of-memory, read-only and unknown-command errors have the expected outcomes")
     func realErrors() async throws {
         var options = RedisTestServer.Options()
         options.maxMemory = "100kb"
@@ -174,7 +174,7 @@ struct ScriptTests {
         }
     }
 
-    @Test("error words keep their class on their way through a connection, which survives them all")
+    @Test("Every error in the error table arrives with its expected outcome and leaves the connection open")
     func errorTable() async throws {
         let table = ValueTests.errorTable.filter { !$0.0.isEmpty }
         try await FakePeer.with { peer in
@@ -196,7 +196,7 @@ struct ScriptTests {
         }
     }
 
-    @Test("a server busy with a script, short of replicas, or refusing a script's command says so")
+    @Test("A real server's BUSY, NOREPLICAS and in-script ACL errors have the expected outcomes")
     func moreRealErrors() async throws {
         var options = RedisTestServer.Options()
         options.configuration = ["min-replicas-to-write 1", "busy-reply-threshold 1"]

@@ -11,7 +11,7 @@ import Testing
 
 @Suite("Sockets", .timeLimit(.minutes(5)))
 struct SocketTests {
-    @Test("A child process never inherits one")
+    @Test("A new socket is close-on-exec, non-blocking and not a standard descriptor")
     func inheritance() throws {
         let socket = redis_locks_open_socket(AF_INET)
         defer { close(socket) }
@@ -21,7 +21,7 @@ struct SocketTests {
     }
 
     #if os(Linux)
-        @Test("What was given up never reaches the server, although a forked child has the socket, too")
+        @Test("Discarded unsent data never reaches the server, even if a forked child shares the socket")
         func forked() async throws {
             let sent = Mutex(0)
             let read = Mutex(0)

@@ -8,7 +8,7 @@ import Testing
 struct SubscriberTests {
     typealias Event = RedisSubscriptionEvent
 
-    /// Makes a subscriber on a Reactor of its own, and closes both.
+    /// Runs `body` with a subscriber that has its own reactor, and then closes both.
     func withSubscriber(
         _ url: String,
         _ configuration: RedisConfiguration = testConfiguration(),
@@ -45,7 +45,7 @@ struct SubscriberTests {
         }
     }
 
-    @Test("messages reach their channel's subscribers, and only them")
+    @Test("A message reaches all subscribers of its channel and no others")
     func messages() async throws {
         try await RedisTestServer.with { server in
             try await withSubscriber(server.url) { subscriber in
@@ -67,7 +67,7 @@ struct SubscriberTests {
         }
     }
 
-    @Test("after a lost connection everything is subscribed again, and the gap is told")
+    @Test("After a lost connection, the subscriber reports the interruption and resubscribes to all channels")
     func reconnect() async throws {
         try await RedisTestServer.with { server in
             try await withSubscriber(server.url) { subscriber in
@@ -87,7 +87,7 @@ struct SubscriberTests {
         }
     }
 
-    @Test("the last subscription to end takes the connection down; a new one brings it up")
+    @Test("Ending the last subscription closes the connection, and a new subscription reopens it")
     func unsubscribing() async throws {
         try await RedisTestServer.with { server in
             try await withSubscriber(server.url) { subscriber in
@@ -111,7 +111,7 @@ struct SubscriberTests {
         }
     }
 
-    @Test("invalidations of client tracking arrive: keys as an array, a flush as null")
+    @Test("Client-tracking invalidations arrive as an array of keys, or as null after a flush")
     func invalidations() async throws {
         try await RedisTestServer.with { server in
             try await withSubscriber(server.url) { subscriber in
@@ -152,7 +152,7 @@ struct SubscriberTests {
     static let confirmation = "*3\r\n$9\r\nsubscribe\r\n$1\r\na\r\n:1\r\n"
     static let message = "*3\r\n$7\r\nmessage\r\n$1\r\na\r\n$1\r\nx\r\n"
 
-    @Test("a message of an odd shape ends the connection, and only that", arguments: badShapes)
+    @Test("A malformed message closes the connection, and the subscription resumes on a new one", arguments: badShapes)
     func badShape(_ bytes: String) async throws {
         try await FakePeer.with { peer in
             try peer.shakeHands()
@@ -174,7 +174,7 @@ struct SubscriberTests {
         }
     }
 
-    @Test("confirmations and messages that nobody asked for do no harm")
+    @Test("Unsolicited confirmations and messages are ignored")
     func unsolicited() async throws {
         try await FakePeer.with { peer in
             try peer.shakeHands()
@@ -198,7 +198,7 @@ struct SubscriberTests {
         }
     }
 
-    @Test("mutated and truncated messages end in events or errors, never worse", arguments: 0..<4)
+    @Test("The subscriber survives mutated and truncated messages and keeps reconnecting", arguments: 0..<4)
     func fuzz(_ part: UInt64) async throws {
         try await FakePeer.with { peer in
             try peer.shakeHands()
@@ -246,13 +246,13 @@ struct SubscriberTests {
                 #expect(start.first == .subscribed && start.last == .subscribed)
                 guard case .interrupted(let error) = start[1] else { return #expect(Bool(false), "\(start)") }
                 #expect(error.code == .connectionLost)
-                // A connection that answers is kept: one and the same answers again and again.
+                // A connection that answers is kept, so the same connection answers several probes.
                 await answered.wait { probes in probes.contains { index in probes.count { $0 == index } >= 3 } }
             }
         }
     }
 
-    @Test("a user who may not subscribe is told so, and not tried again and again")
+    @Test("Subscribing without permission fails with a permanent NOPERM error")
     func withoutPermission() async throws {
         var options = RedisTestServer.Options()
         options.users = ["worker on >secret ~* resetchannels -@all +get"]

@@ -7,7 +7,7 @@ import Testing
 @testable import Hiredis
 
 extension RedisClient {
-    /// Looks at, or does something to, the connection beneath, on the Reactor.
+    /// Runs `body` on the reactor with the underlying connection.
     func withConnection<Value: Sendable>(_ body: @Sendable (RedisConnection) -> Value) -> Value {
         body(connection)
     }
@@ -20,7 +20,7 @@ extension RedisClient {
         try await self.command(command, timeout: .seconds(100))
     }
 
-    /// The error that a command ends with.
+    /// Runs a command and returns its error, or nil if it succeeds.
     func failure(of arguments: String..., timeout: Duration = .seconds(100)) async -> RedisError? {
         do throws(RedisError) {
             let command = RedisCommand(arguments: arguments.map { Array($0.utf8) })
@@ -31,7 +31,7 @@ extension RedisClient {
         }
     }
 
-    /// Waits, over the Reactor's turns, until so many commands are under way.
+    /// Yields to the reactor until at least `count` commands are pending.
     func waitForPending(_ count: Int) async throws {
         while withConnection({ $0.pendingCount }) < count {
             try Task.checkCancellation()
@@ -46,7 +46,7 @@ extension RedisClient {
         return record
     }
 
-    /// Waits for a health that `predicate` accepts.
+    /// Waits until the health satisfies `predicate`.
     @discardableResult
     func waitForHealth(_ predicate: (RedisHealth) -> Bool) async -> RedisHealth? {
         let (changes, continuation) = AsyncStream.makeStream(of: RedisHealth.self)
@@ -60,7 +60,7 @@ extension RedisClient {
         return nil
     }
 
-    /// Connects, and stays connected, without a command that asks for it.
+    /// Connects and stays connected, even if there are no commands.
     func keepConnected(_ keep: Bool = true) {
         connection.isWanted = { keep }
         if keep { _ = connection.connector.demand(by: connection) }
@@ -84,7 +84,7 @@ extension RedisHealth {
     var isBackingOff: Bool { if case .backingOff = self { true } else { false } }
 }
 
-/// A configuration without surprises: quick back-offs, and a handshake that is a lone `PING`.
+/// A predictable configuration, with short back-offs and a handshake that is a single `PING`.
 func testConfiguration(_ change: (inout RedisConfiguration) -> Void = { _ in }) -> RedisConfiguration {
     var configuration = RedisConfiguration()
     configuration.clientName = nil
@@ -96,7 +96,7 @@ func testConfiguration(_ change: (inout RedisConfiguration) -> Void = { _ in }) 
     return configuration
 }
 
-/// Makes a client with a Reactor of its own, and closes it.
+/// Runs `body` with a client that has its own reactor, and then closes the client.
 func withClient<Result>(
     _ url: String,
     _ configuration: RedisConfiguration = testConfiguration(),
@@ -118,13 +118,13 @@ func withClient<Result>(
 }
 
 extension FakePeerConnection {
-    /// Answers the lone `PING` of the handshake.
+    /// Answers the handshake's single `PING`.
     func shakeHands() throws {
         _ = try readCommand()
         try send("+PONG\r\n")
     }
 
-    /// Answers the handshake, waits for one command, and says `bytes`; then listens until the client goes.
+    /// Answers the handshake, replies to one command with `bytes`, and then reads until the client disconnects.
     func answerOnce(_ bytes: String) throws {
         try shakeHands()
         _ = try readCommand()
@@ -142,7 +142,7 @@ extension Reactor {
     }
 }
 
-/// What happened, in order, as told from any thread; and a way to wait for it.
+/// An ordered log of events, which any thread can append to and a task can wait on.
 final class Record<Element: Sendable>: Sendable {
     private let elementsSoFar = Mutex<[Element]>([])
     private let stream: AsyncStream<Void>
@@ -159,7 +159,7 @@ final class Record<Element: Sendable>: Sendable {
         signal.yield()
     }
 
-    /// Waits until `predicate` holds for all that was told. One task at a time.
+    /// Waits until the recorded elements satisfy `predicate`. Only one task may wait at a time.
     @discardableResult
     func wait(until predicate: ([Element]) -> Bool) async -> [Element] {
         if predicate(elements) { return elements }
@@ -168,7 +168,7 @@ final class Record<Element: Sendable>: Sendable {
     }
 }
 
-/// A gate that one side opens and the other waits at: a thread, blocking, or a task.
+/// A one-time signal that a task or a blocking thread can wait for.
 final class Gate: Sendable {
     private let stream: AsyncStream<Void>
     private let continuation: AsyncStream<Void>.Continuation
@@ -190,13 +190,13 @@ final class Gate: Sendable {
     /// For a fake peer's thread, which may block.
     func waitBlocking() {
         passage.wait()
-        passage.signal()  // for the next one
+        passage.signal()  // for the next waiter
     }
 }
 
-/// Carries what belongs to the reactor's thread from one piece of work there to the next.
+/// Shares a value between jobs on the reactor's thread.
 ///
-/// Guard: `value` is touched on the reactor's thread only; the reactor orders the pieces of work.
+/// Guard: `value` is only accessed on the reactor's thread, which runs its jobs one at a time.
 final class OnReactor<Value>: @unchecked Sendable {
     var value: Value
 

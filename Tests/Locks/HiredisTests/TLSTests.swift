@@ -20,7 +20,9 @@ import Testing
             try await withClient(url) { await $0.failure(of: "PING") }
         }
 
-        @Test("a certificate for a name and one for an address are accepted", arguments: ["localhost", "127.0.0.1"])
+        @Test(
+            "The server's certificate is accepted for both its host name and its IP address",
+            arguments: ["localhost", "127.0.0.1"])
         func hosts(_ host: String) async throws {
             try await withServer { server in
                 try await withClient(server.tlsURL(host: host)) { client in
@@ -30,7 +32,7 @@ import Testing
             }
         }
 
-        @Test("the spellings of other clients encrypt, too")
+        @Test("The TLS query parameters of other clients also enable encryption")
         func spellings() async throws {
             try await withServer { server in
                 let query = "ssl=True&ssl_cert_reqs=CERT_REQUIRED&ssl_ca_certs=\(server.authority)&db=1"
@@ -41,7 +43,7 @@ import Testing
             }
         }
 
-        @Test("a certificate of an authority that is not known is refused, with how to name it")
+        @Test("A certificate from an unknown authority is refused, and the error suggests `?cacert=`")
         func privateAuthority() async throws {
             try await withServer { server in
                 let error = try await refusal(of: "rediss://127.0.0.1:\(server.tlsPort)")
@@ -49,7 +51,7 @@ import Testing
             }
         }
 
-        @Test("the dot that ends a full name is no part of the name in the certificate")
+        @Test("A trailing dot in the host name is ignored when the certificate is checked")
         func fullName() async throws {
             try await withServer { server in
                 try await withClient(server.tlsURL(host: "localhost."), lookup: { _ in .success(["127.0.0.1"]) }) {
@@ -60,14 +62,14 @@ import Testing
             }
         }
 
-        @Test("much at once passes in both directions, and each task gets its own reply")
+        @Test("Large concurrent commands and replies pass over TLS, and each task gets its own reply")
         func much() async throws {
             try await withServer { server in
                 try await withClient(server.tlsURL()) { client in
                     try await withThrowingTaskGroup(of: Bool.self) { group in
                         for task in 0..<100 {
                             group.addTask {
-                                // More than a record of TLS holds, together more than a socket takes.
+                                // Each text exceeds a TLS record, and together they exceed the socket's buffer.
                                 let text = String(repeating: "\(task) ", count: 20_000)
                                 return try await client.command("ECHO", text).string == text
                             }
@@ -79,7 +81,7 @@ import Testing
             }
         }
 
-        @Test("a reply that is refused ends the connection and nothing else")
+        @Test("An oversized reply over TLS fails its command, and the next command succeeds")
         func refusedReply() async throws {
             try await withServer { server in
                 try await withClient(server.tlsURL()) { client in
@@ -93,7 +95,7 @@ import Testing
             }
         }
 
-        @Test("a connection that is lost is replaced")
+        @Test("A lost TLS connection is replaced")
         func restart() async throws {
             try await withServer { server in
                 try await withClient(server.tlsURL()) { client in
@@ -106,7 +108,7 @@ import Testing
             }
         }
 
-        @Test("a certificate that nobody vouches for is refused, and so is one for somebody else")
+        @Test("An untrusted certificate and a certificate for another host are both refused")
         func impostors() async throws {
             try await withServer { server in
                 let unknown = try await refusal(of: server.tlsURL(""))
@@ -125,12 +127,12 @@ import Testing
             }
         }
 
-        @Test("a server that asks for a certificate gets the one in the URL, and refuses whoever has none")
+        @Test("A server that requires a client certificate accepts the one in the URL and refuses a client without one")
         func clientCertificate() async throws {
             try await withServer {
                 $0.asksForCertificate = true
             } _: { server in
-                // The file may hold the server's certificate itself, too.
+                // The `cacert` file may also contain the server's own certificate.
                 let known = "cacert=\(server.certificate)&cert=\(server.certificate)&key=\(server.certificateKey)"
                 try await withClient(server.tlsURL(known)) { client in
                     let reply = try await client.command("PING")
@@ -142,7 +144,7 @@ import Testing
             }
         }
 
-        @Test("a server that speaks something else gets no command, encrypted or not")
+        @Test("A server that does not speak TLS is refused and is sent only the TLS handshake")
         func noTLS() async throws {
             let heard = Record<UInt8>()
             try await FakePeer.with { peer in
@@ -158,7 +160,7 @@ import Testing
             #expect(heard.elements.allSatisfy { $0 == 22 } && !heard.elements.isEmpty)
         }
 
-        @Test("a server that closes during the handshake")
+        @Test("The client backs off and reports the reason if the server closes during the TLS handshake")
         func earlyEnd() async throws {
             try await FakePeer.with { peer in
                 _ = try peer.readChunk()
@@ -174,7 +176,9 @@ import Testing
         }
 
         /// An alert has a level and a number (RFC 8446, section 6): 80 is an internal error, 70 a wrong version.
-        @Test("a server that fails during the handshake is tried again, one that refuses is not", arguments: [80, 70])
+        @Test(
+            "The client retries after a TLS internal-error alert, but not after a protocol-version alert",
+            arguments: [80, 70])
         func alert(_ number: UInt8) async throws {
             try await FakePeer.with { peer in
                 _ = try peer.readChunk()
@@ -190,7 +194,7 @@ import Testing
             }
         }
 
-        @Test("files that cannot be used are named at once")
+        @Test("Parsing a URL fails with the reason if a certificate or key file is unusable")
         func files() async throws {
             try await withServer { server in
                 let ours = "cert=\(server.certificate)"
@@ -208,7 +212,7 @@ import Testing
             }
         }
 
-        @Test("a password may cross a network when it is encrypted, and is not printed")
+        @Test("A password for another machine is allowed over TLS and is never printed")
         func passwords() throws {
             let url = try RedisURL("rediss://nutzer:geheim@redis.example/2")
             try url.checkCredentials(for: RedisConfiguration())
@@ -220,7 +224,7 @@ import Testing
 #else
     @Suite("Encrypted connections")
     struct TLSTests {
-        @Test("without TLS, rediss:// is refused with a sentence that says what to do")
+        @Test("In a build without TLS, rediss:// is refused with an error that names the TLS trait")
         func refusal() {
             let error = #expect(throws: RedisError.self) { try RedisURL("rediss://u:geheim@h:6380") }
             #expect(error?.code == .unsupportedTLS)

@@ -5,7 +5,7 @@ import Testing
 @testable import Hiredis
 
 #if TLS
-    @Suite("Encrypted connections to servers that were discovered", .timeLimit(.minutes(5)))
+    @Suite("TLS connections to servers discovered through Sentinel or Cluster", .timeLimit(.minutes(5)))
     struct TLSTopologyTests {
         private func options(names: String, _ configuration: [String] = []) -> RedisTestServer.Options {
             var options = RedisTestServer.Options()
@@ -15,7 +15,7 @@ import Testing
             return options
         }
 
-        /// What `SET` is answered, or why not.
+        /// Sends a `SET` and returns its reply or error.
         private func write(to url: String) async throws -> Result<RedisValue, RedisError> {
             let reactor = try Reactor(name: "test")
             let router = try RedisRouter(
@@ -26,7 +26,7 @@ import Testing
             return replies[0]
         }
 
-        @Test("the master that a Sentinel names needs a certificate for that address", arguments: [true, false])
+        @Test("A master's certificate must match the address that the Sentinel reports", arguments: [true, false])
         func sentinel(isValid: Bool) async throws {
             try await RedisTestServer.with(options(names: isValid ? "IP:127.0.0.1" : "DNS:localhost")) { master in
                 var options = options(names: "DNS:localhost", ["sentinel monitor locks 127.0.0.1 \(master.tlsPort) 9"])

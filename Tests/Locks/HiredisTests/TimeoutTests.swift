@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Timeouts", .timeLimit(.minutes(5)))
 struct TimeoutTests {
-    @Test("a command that times out keeps its slot: its late reply is dropped, its neighbours get theirs")
+    @Test("The late reply to a timed-out command is dropped, and the next command gets its own reply")
     func lateReplyInRealTime() async throws {
         let release = Gate()
         try await FakePeer.with { peer in
@@ -20,7 +20,7 @@ struct TimeoutTests {
             try await withClient(peer.url) { client in
                 await client.keepConnected()
                 await client.waitForHealth(\.isReady)
-                // Four times as much after it was sent, the connection would be replaced.
+                // The connection would be replaced if the command stayed unanswered for four times this timeout.
                 let error = await client.failure(of: "ECHO", "first", timeout: .seconds(2))
                 #expect(error?.code == .timedOut)
                 #expect(error?.mayHaveBeenExecuted == true)
@@ -34,7 +34,7 @@ struct TimeoutTests {
         }
     }
 
-    @Test("each command has its own deadline, whatever the order they were given in")
+    @Test("Commands time out in the order of their deadlines, not in the order of submission")
     func ownDeadlinesInRealTime() async throws {
         try await FakePeer.with {
             try $0.shakeHands()
@@ -57,7 +57,7 @@ struct TimeoutTests {
     }
 
     @Test(
-        "a connection that leaves an abandoned command unanswered is replaced, and its other commands are told",
+        "A connection that leaves a timed-out command unanswered is replaced, and its other commands fail with `connectionLost`",
         arguments: [.milliseconds(50), .seconds(100)] as [Duration])
     func stallInRealTime(bound: Duration) async throws {
         try await FakePeer.with { peer in
@@ -87,7 +87,7 @@ struct TimeoutTests {
         }
     }
 
-    @Test("what a connection that is given up has not delivered never reaches the server")
+    @Test("An abandoned connection is reset, so its undelivered data never reaches the server")
     func forgottenCommandsInRealTime() async throws {
         let isReplaced = Gate()
         let ending = Record<String>()
@@ -97,7 +97,7 @@ struct TimeoutTests {
                 isReplaced.open()
                 return try peer.hang()
             }
-            // As if the network were down: nothing is taken from the first connection until there is a second.
+            // Simulates a network outage: the first connection is not read until there is a second.
             isReplaced.waitBlocking()
             do {
                 try peer.hang()
@@ -108,7 +108,7 @@ struct TimeoutTests {
             try await withClient(peer.url, testConfiguration { $0.stallBound = .milliseconds(50) }) { client in
                 await client.keepConnected()
                 await client.waitForHealth(\.isReady)
-                // More than both kernels hold.
+                // More than the send and receive buffers hold together.
                 let value = String(repeating: "x", count: 32 << 20)
                 let error = await client.failure(of: "SET", "x", value, timeout: .milliseconds(10))
                 #expect(error?.mayHaveBeenExecuted == true)
@@ -118,7 +118,7 @@ struct TimeoutTests {
         }
     }
 
-    @Test("a cancelled command behind a long one that is still waited for is no stall")
+    @Test("A timed-out command does not count as a stall while an earlier command is still within its deadline")
     func noStallInRealTime() async throws {
         let release = Gate()
         try await FakePeer.with { peer in
@@ -136,7 +136,7 @@ struct TimeoutTests {
                 try await client.waitForPending(1)
                 let error = await client.failure(of: "GET", "x", timeout: .milliseconds(10))
                 #expect(error?.code == .timedOut)
-                try await Task.sleep(for: .milliseconds(50))  // sleep: longer than the bound is the subject
+                try await Task.sleep(for: .milliseconds(50))  // sleep: the test must outlast the stall bound
                 release.open()
                 let outcome = try await slow
                 #expect(outcome == .status("slow"))
@@ -145,30 +145,30 @@ struct TimeoutTests {
         }
     }
 
-    @Test("a paused server: the command times out, and after the pause replies find their owners")
+    @Test("A command times out while the server is paused, and the next command gets its own reply after the pause")
     func pausedServerInRealTime() async throws {
         try await RedisTestServer.with { server in
             try await withClient(server.url) { client in
                 #expect(try await client.command("SET", "x", "1") == .status("OK"))
                 try server.pause()
-                // Four times as much after it was sent, the connection would be replaced, and this be lost.
+                // After four times this timeout, the connection would be replaced and this command lost.
                 let error = await client.failure(of: "INCR", "x", timeout: .seconds(2))
                 try server.resume()
                 #expect(error?.outcome == .ambiguous)
                 let after = try await client.command("INCR", "x")
-                #expect(after == .integer(3), "the first one was executed after all")
+                #expect(after == .integer(3), "the timed-out INCR must have been executed too")
             }
         }
     }
 
-    @Test("answers that have arrived count, however late this process reads them")
+    @Test("Replies that arrived before the deadline succeed, even if the process reads them after it")
     func unreadAnswersInRealTime() async throws {
         let count = 1_000
         let areSent = Gate()
         try await FakePeer.with { peer in
             try peer.shakeHands()
             for _ in 0..<count { _ = try peer.readCommand() }
-            // Three times as much as a turn reads.
+            // Three times as much as the reactor reads in one turn.
             try peer.send(String(repeating: "+\(String(repeating: "x", count: 47))\r\n", count: count))
             areSent.open()
             try peer.hang()
@@ -185,7 +185,7 @@ struct TimeoutTests {
                     // After the commands were written.
                     connection.reactor.atEndOfIteration {
                         areSent.waitBlocking()
-                        while Instant.now < deadline { usleep(10_000) }  // sleep: a process that stands still
+                        while Instant.now < deadline { usleep(10_000) }  // sleep: simulates a paused process
                     }
                 }
                 let all = await errors.wait { $0.count == count }
@@ -194,7 +194,7 @@ struct TimeoutTests {
         }
     }
 
-    @Test("a deadline that has passed sends nothing")
+    @Test("A command whose deadline has already passed is not sent")
     func passedDeadline() async throws {
         try await RedisTestServer.with { server in
             try await withClient(server.url) { client in

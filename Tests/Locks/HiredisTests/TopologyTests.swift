@@ -6,7 +6,7 @@ import Testing
 struct TopologyTests {
     private static func tcp(_ host: String, _ port: Int) -> RedisURL.Endpoint { .tcp(host: host, port: port) }
 
-    @Test("A URL of Sentinels has their addresses and credentials apart from the master's")
+    @Test("A Sentinel URL keeps the Sentinels' addresses and credentials separate from the master's credentials")
     func sentinel() throws {
         let url = try RedisURL(
             "redis+sentinel://app:one@a, [::1]:5,a/my%2Fmaster/3?sentinel_username=watcher&sentinel_password=two")
@@ -25,7 +25,7 @@ struct TopologyTests {
         #expect((url.ofSentinels.user, url.ofSentinels.password, url.database) == ("one", "two", 1))
     }
 
-    @Test("The endpoint ? is no address, and not that of the server that was asked")
+    @Test("The endpoint `?` in a redirection or slot map means an unknown address, not the server that replied")
     func unknownEndpoint() throws {
         #expect(
             ["MOVED 5 ?:7000", "ASK 5 ?:7000"].allSatisfy { Redirection(RedisServerError($0)) == .unknownEndpoint })
@@ -34,7 +34,7 @@ struct TopologyTests {
         #expect(map.masters.isEmpty && map.whyUnserved(5).contains("cluster-announce-hostname"))
     }
 
-    @Test("A URL of a Cluster has any number of seeds, and a comma may be in its password")
+    @Test("A Cluster URL may have several seeds and a comma in its password")
     func cluster() throws {
         let url = try RedisURL("valkey+cluster://:a,b@one,two:7000/0")
         #expect(url.topology == .cluster && url.password == "a,b")
@@ -42,7 +42,7 @@ struct TopologyTests {
     }
 
     @Test(
-        "A URL that cannot work is refused with what to write, and without its secret",
+        "The error for an invalid Sentinel or Cluster URL says how to fix it and does not contain the password",
         arguments: [
             ("redis+sentinel://:secret@a", "names no service"), ("redis+sentinel://:secret@/m", "has no host"),
             ("redis+sentinel://a/m?sentinel_username=secret", "no sentinel_password"),
@@ -57,7 +57,7 @@ struct TopologyTests {
     }
 
     @Test(
-        "No password goes to a seed on another machine in the clear",
+        "A plaintext password is refused if any seed is on another machine",
         arguments: [
             "redis+cluster://:p@localhost,far.invalid", "redis+sentinel://localhost,far.invalid/m?sentinel_password=p",
         ])
@@ -71,7 +71,7 @@ struct TopologyTests {
         arguments: [("123456789", 12739), ("foo", 12182), ("a{foo}{b}", 12182), ("foo{}{bar}", 8363), ("", 0)])
     func slots(key: String, slot: Int) { #expect(HashSlot.of(Array(key.utf8)) == slot) }
 
-    @Test("Redirections name their target, and those that make no sense are none")
+    @Test("MOVED and ASK errors are parsed into a slot and a target, and malformed ones are rejected")
     func redirections() {
         let read = { Redirection(RedisServerError($0 as String)) }
         #expect(read("MOVED 5 ::1:7000") == .moved(slot: 5, to: Self.tcp("::1", 7000)))
@@ -80,7 +80,7 @@ struct TopologyTests {
         #expect(["MOVED 16384 a:1", "MOVED 1 a:0", "ASK a:1", "ERR no"].compactMap(read).isEmpty)
     }
 
-    @Test("A slot map has the master of each range, and refuses ranges beyond the slots")
+    @Test("A slot map gives the master of each range, and rejects slot numbers that are too large")
     func map() throws {
         func range(_ first: Int64, _ last: Int64, _ ports: Int64...) -> RedisValue {
             .array([.integer(first), .integer(last)] + ports.map { .array([.null, .integer($0)]) })

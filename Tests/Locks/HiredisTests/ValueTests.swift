@@ -28,7 +28,7 @@ struct ValueTests {
         #expect(digest != SHA1.digest(of: [UInt8](repeating: 0x61, count: length + 1)))
     }
 
-    @Test("a script goes by its digest, or by its source, with keys before arguments", arguments: [false, true])
+    @Test("A script call is encoded as EVALSHA or EVAL, with keys before arguments", arguments: [false, true])
     func scriptEncoding(bySource: Bool) {
         let script = RedisScript(source: "return 1")
         let call = RedisScriptCall(script, keys: ["a", "b"], arguments: ["c"])
@@ -37,7 +37,7 @@ struct ValueTests {
     }
 
     @Test(
-        "a number that comes as a string is read digit by digit, and refused when it is none",
+        "A bulk string converts to an integer only if it is a decimal number that fits in Int64",
         arguments: [
             ("0", 0), ("-7", -7), ("9223372036854775807", Int64.max), ("-9223372036854775808", Int64.min),
             ("9223372036854775808", nil), ("-9223372036854775809", nil), ("", nil), ("-", nil), ("1x", nil),
@@ -59,7 +59,7 @@ struct ValueTests {
         #expect(command.count == 3)
     }
 
-    @Test("arguments keep their borders, empty ones too")
+    @Test("A command preserves the boundaries of its arguments, including empty ones")
     func arguments() {
         var command = RedisCommand(verb: "SET")
         command.append("")
@@ -69,7 +69,7 @@ struct ValueTests {
     }
 
     @Test(
-        "commands that would change what replies mean are known in any case",
+        "`changesReplies` is true for commands such as SUBSCRIBE and MONITOR, regardless of letter case",
         arguments: [
             ["SUBSCRIBE", "x"], ["psubscribe", "x"], ["Monitor"], ["HELLO", "3"], ["quit"], ["RESET"], ["SYNC"],
             ["client", "REPLY", "off"],
@@ -79,7 +79,7 @@ struct ValueTests {
     }
 
     @Test(
-        "and others are not taken for them",
+        "`changesReplies` is false for ordinary commands",
         arguments: [
             ["SET", "x", "y"], ["PUBLISH", "x", "y"], ["CLIENT", "INFO"], ["CLIENT"], ["RESTORE"], ["HGET"], [""],
         ])
@@ -110,30 +110,30 @@ struct ValueTests {
         (wrapped("@user_script:55: ERR a value: -READONLY x"), .ambiguous),
     ]
 
-    /// How servers before 7.0 tell an error inside a script.
+    /// Wraps an error in the way that servers before 7.0 report an error inside a script.
     private static func wrapped(_ error: String) -> String {
         "ERR Error running script (call to f_\(String(repeating: "a", count: 40))): \(error)"
     }
 
-    @Test("each error word has the class of the error table", arguments: errorTable)
+    @Test("Each server error has the outcome that the error table lists", arguments: errorTable)
     func outcomes(_ line: String, _ outcome: RedisOutcome) {
         #expect(RedisServerError(line).outcome == outcome)
     }
 
-    @Test("of an error inside a script the command's words are told, whatever the server's age")
+    @Test("A script error in the format of Redis before 7.0 is unwrapped to the failed command's own error")
     func wrappedError() {
         let error = RedisServerError(Self.wrapped("@user_script:5: @user_script: 5: -READONLY You can't: -OOM "))
         #expect(error.code == "READONLY")
         #expect(error.message == "READONLY You can't: -OOM ")
     }
 
-    @Test("of a command that the server does not know, its arguments are not told")
+    @Test("An unknown-command error omits the command's arguments")
     func unknownCommand() {
         let error = RedisServerError("ERR unknown command 'ZMSCORE', with args beginning with: 'seen' 'a-secret' ")
         #expect(error.message == "ERR unknown command 'ZMSCORE'")
     }
 
-    @Test("an error that was sent is ambiguous whatever it is; one that was not is not")
+    @Test("A transport error is ambiguous if the command was sent, and not applied otherwise")
     func errorOutcomes() {
         for code in [RedisError.Code.connectionLost, .timedOut, .closed, .cancelled, .protocolViolation] {
             #expect(RedisError(code, "x").told(sent: true).outcome == .ambiguous)
@@ -142,7 +142,7 @@ struct ValueTests {
         #expect(RedisError(.authenticationFailed, "x").outcome == .misconfigured)
     }
 
-    @Test("values convert to what they spell, and to nothing else")
+    @Test("A value's accessors return nil unless the value represents the requested type")
     func conversions() {
         #expect(RedisValue.bulk(Array("17".utf8)).integer == 17)
         #expect(RedisValue.integer(-1).integer == -1)
@@ -165,12 +165,12 @@ struct ValueTests {
             longest = max(longest, wait)
             bound = min(bound * 2, .seconds(2))
         }
-        #expect(longest > .milliseconds(1_900), "full jitter reaches up to the ceiling")
+        #expect(longest > .milliseconds(1_900), "full jitter must produce waits close to the ceiling")
         backOff.reset()
         #expect(backOff.next(using: &random) <= .milliseconds(50))
     }
 
-    @Test("a configuration that makes no sense is refused with a sentence that names the setting")
+    @Test("An invalid configuration is refused with an error that names the setting")
     func configuration() throws {
         for (name, change) in [
             ("connectTimeout", { $0.connectTimeout = .zero }), ("backOffBase", { $0.backOffBase = .zero }),

@@ -3,7 +3,7 @@ import Testing
 
 @Suite("Instants")
 struct InstantTests {
-    @Test("An instant is the same on ContinuousClock, and never later there")
+    @Test("An instant converts to ContinuousClock and back unchanged, and is never ahead of that clock")
     func bothClocks() {
         let before = ContinuousClock.now
         let instant = Instant.now
@@ -13,7 +13,7 @@ struct InstantTests {
         #expect(Instant(instant.onContinuousClock) == instant)
     }
 
-    @Test("Nanoseconds of short, long and negative durations, rounded towards zero")
+    @Test("Short, long and negative durations convert to nanoseconds, rounded toward zero")
     func nanoseconds() {
         for seconds: Int64 in [0, 1, 9, 10, 3600, 4721, 4722, 4723, 86_400 * 366 * 200] {
             let duration = Duration.seconds(seconds) + .nanoseconds(7)
@@ -25,7 +25,7 @@ struct InstantTests {
         #expect(Duration.seconds(Int64.max).nanoseconds == .max && Duration.seconds(Int64.min).nanoseconds == .min)
     }
 
-    @Test("Instants are as far apart as the durations between them")
+    @Test("Adding a duration to an instant moves it by exactly that duration")
     func distances() {
         let instant = Instant.now
         var later = instant + .seconds(3)

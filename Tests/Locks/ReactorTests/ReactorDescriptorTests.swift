@@ -4,7 +4,7 @@ import Testing
 
 @Suite(.timeLimit(.minutes(5)))
 struct ReactorDescriptorTests {
-    @Test("a descriptor is reported for what it is watched for, until it is not")
+    @Test("A descriptor is reported as readable only while its watch is interested in reading")
     func readiness() async throws {
         try await withReactor { reactor in
             let pipe = try TestPipe()
@@ -30,14 +30,14 @@ struct ReactorDescriptorTests {
             pipe.write()
             #expect(try await reactor.wakeUps(during: .milliseconds(50)) <= 1)
             #expect(log.elements.count == 2)
-            // The byte was not lost, only not asked for.
+            // The byte is still in the pipe, and is reported once the interest is restored.
             await reactor.perform { if let watch = watch.value { reactor.setInterest(.readable, of: watch) } }
             #expect(await log.wait(for: 3).count == 3)
             await reactor.perform { if let watch = watch.value { reactor.unwatch(watch) } }
         }
     }
 
-    @Test("what has arrived is read before a timer that is due fires")
+    @Test("Data that has arrived is read before a due timer fires")
     func readsBeforeTimers() async throws {
         try await withReactor { reactor in
             let pipe = try TestPipe()
@@ -79,7 +79,7 @@ struct ReactorDescriptorTests {
         }
     }
 
-    @Test("the other end's closing is reported as readiness for what was asked")
+    @Test("A hang-up is reported as the readiness that the watch is interested in")
     func hangUp() async throws {
         try await withReactor { reactor in
             let pipe = try TestPipe()
@@ -101,7 +101,7 @@ struct ReactorDescriptorTests {
         }
     }
 
-    @Test("a dead descriptor that nobody reads is reported once, and does not spin")
+    @Test("A hang-up on a watch without interests is reported once and does not make the reactor spin")
     func hangUpWithoutInterest() async throws {
         try await withReactor { reactor in
             let pipe = try TestPipe()
@@ -114,7 +114,9 @@ struct ReactorDescriptorTests {
         }
     }
 
-    @Test("a descriptor closed under the reactor is reported as invalid, dropped, and does not spin")
+    @Test(
+        "A descriptor closed while it is watched is reported as invalid and dropped, and does not make the reactor spin"
+    )
     func closedUnderneath() async throws {
         try await withReactor { reactor in
             let log = Record<Readiness>()
@@ -142,7 +144,7 @@ struct ReactorDescriptorTests {
             #expect(log.elements.count == 10)
             survivor.write()
             #expect(await survivorLog.wait(for: 1) == [.readable])
-            // What was dropped may still be asked about, in vain.
+            // Calls on a dropped watch are allowed and have no effect.
             await reactor.perform {
                 for watch in watches.value {
                     reactor.setInterest(.writable, of: watch)
@@ -172,12 +174,13 @@ struct ReactorDescriptorTests {
                 }
                 for watch in watches.value { reactor.setInterest(.readable, of: watch) }
             }
-            // The end of the turn comes after every delivery of it.
+            // End-of-turn actions run after all handlers of that turn.
             #expect(await log.wait(for: 2) == [0, -1])
         }
     }
 
-    @Test("a handler may silence another watch that is ready in the same turn, which stays watched")
+    @Test(
+        "A handler may clear the interest of another watch that is ready in the same turn, without removing that watch")
     func silenceAnother() async throws {
         try await withReactor { reactor in
             let pipes = try [TestPipe(), TestPipe()]
@@ -199,7 +202,7 @@ struct ReactorDescriptorTests {
             #expect(await log.wait(for: 2) == [0, -1])
             await reactor.perform { for watch in watches.value { reactor.setInterest(.readable, of: watch) } }
             #expect(await log.wait(for: 4) == [0, -1, 1, -1])
-            // The handlers hold the reactor, which holds what is watched.
+            // Breaks the retain cycle between the reactor and the handlers.
             await reactor.perform { for watch in watches.value { reactor.unwatch(watch) } }
         }
     }
@@ -230,7 +233,7 @@ struct ReactorDescriptorTests {
         }
     }
 
-    @Test("a handler is released when its watch is removed, although it keeps the watch, and may unwatch as it goes")
+    @Test("`unwatch` releases a handler that retains its own watch, and the handler's deinit may remove another watch")
     func handlerIsReleased() async throws {
         try await withReactor { reactor in
             let pipes = try [TestPipe(), TestPipe()]

@@ -26,7 +26,7 @@ private actor Pinned {
 
 @Suite(.timeLimit(.minutes(5)))
 struct ReactorJobTests {
-    @Test("one thread's jobs run in the order in which it gave them")
+    @Test("Jobs from one thread run in the order of submission")
     func order() async throws {
         try await withReactor { reactor in
             let log = Record<Int>()
@@ -35,7 +35,7 @@ struct ReactorJobTests {
         }
     }
 
-    @Test("many threads' jobs all run, each thread's in its order")
+    @Test("Jobs from many threads all run, in each thread's order of submission")
     func manyThreads() async throws {
         try await withReactor { reactor in
             let log = Record<(thread: Int, number: Int)>()
@@ -51,7 +51,7 @@ struct ReactorJobTests {
         }
     }
 
-    @Test("jobs given on the reactor run after the one that gave them, in order")
+    @Test("Jobs submitted from within a job run after that job, in order")
     func nested() async throws {
         try await withReactor { reactor in
             let log = Record<String>()
@@ -80,7 +80,7 @@ struct ReactorJobTests {
         }
     }
 
-    @Test("plain work on the reactor may assume the isolation of an actor pinned to it")
+    @Test("A synchronous job on the reactor may assume the isolation of an actor pinned to the reactor")
     func assumeIsolated() async throws {
         try await withReactor { reactor in
             let pinned = Pinned(reactor)
@@ -94,7 +94,7 @@ struct ReactorJobTests {
         }
     }
 
-    @Test("off the reactor, assuming its isolation traps")
+    @Test("Assuming the reactor's isolation or scheduling a timer from another thread traps")
     func assumeIsolatedElsewhere() async {
         await #expect(processExitsWith: .failure) {
             let pinned = Pinned(try Reactor())
@@ -105,7 +105,7 @@ struct ReactorJobTests {
         }
     }
 
-    @Test("a reactor is not another reactor")
+    @Test("Two reactors are separate executors, and `isOnReactor` distinguishes them")
     func twoReactors() async throws {
         try await withReactor { one in
             try await withReactor { other in
@@ -117,7 +117,7 @@ struct ReactorJobTests {
         }
     }
 
-    @Test("a task that prefers the reactor runs its own code there, child tasks too")
+    @Test("A task with the reactor as its executor preference runs on the reactor, as do its child tasks")
     func taskExecutorPreference() async throws {
         @concurrent @Sendable func isHere(_ reactor: Reactor) async -> Bool {
             await Task.yield()
@@ -134,7 +134,7 @@ struct ReactorJobTests {
         }
     }
 
-    @Test("the end of a turn comes once, after the jobs of the turn")
+    @Test("An end-of-turn action runs once, after all jobs of the turn")
     func endOfIteration() async throws {
         try await withReactor { reactor in
             let log = Record<String>()
@@ -152,7 +152,7 @@ struct ReactorJobTests {
         }
     }
 
-    @Test("an action at the end of a turn may ask for another, and the reactor does not sleep over it")
+    @Test("An end-of-turn action may register another, which runs without a further wake-up")
     func endOfTurnAgain() async throws {
         try await withReactor { reactor in
             let log = Record<Int>()
@@ -169,7 +169,7 @@ struct ReactorJobTests {
         }
     }
 
-    @Test("what a job captured is released when it is done, although the reactor then sleeps")
+    @Test("A job's captures are released when the job finishes, even if the reactor then sleeps")
     func capturesAreReleased() async throws {
         try await withReactor { reactor in
             let gone = Record<Void>()

@@ -41,7 +41,7 @@ struct ReactorTimerTests {
         }
     }
 
-    @Test("a timer may schedule another, a late one too, without starving jobs")
+    @Test("A timer that keeps scheduling overdue timers does not starve jobs")
     func scheduleFromTimer() async throws {
         try await withReactor { reactor in
             let log = Record<Int>()
@@ -58,7 +58,7 @@ struct ReactorTimerTests {
         }
     }
 
-    @Test("jobs that always make another do not starve timers")
+    @Test("A job that keeps submitting jobs does not starve timers")
     func jobFlood() async throws {
         try await withReactor { reactor in
             let isDone = OnReactor(false)
@@ -75,7 +75,7 @@ struct ReactorTimerTests {
         }
     }
 
-    @Test("ten thousand timers scheduled and cancelled wake nobody and leave nothing")
+    @Test("Ten thousand cancelled timers never fire, and their captures are released")
     func manyCancelled() async throws {
         try await withReactor { reactor in
             let log = Record<String>()
@@ -95,7 +95,7 @@ struct ReactorTimerTests {
         }
     }
 
-    @Test("what a cancelled timer captured may cancel timers while it goes away")
+    @Test("The deinit of an object captured by a cancelled timer may cancel another timer")
     func reentrantCancel() async throws {
         try await withReactor { reactor in
             let gone = Record<Void>()
@@ -116,7 +116,7 @@ struct ReactorTimerTests {
         }
     }
 
-    @Test("deadlines beyond what poll can wait for are kept")
+    @Test("A deadline beyond the maximum timeout of `poll` neither fires early nor makes the reactor spin")
     func farFuture() async throws {
         try await withReactor { reactor in
             let log = Record<String>()

@@ -2,7 +2,7 @@ import Dispatch
 import Reactor
 import Testing
 
-@Suite("Addresses, off the Reactor", .timeLimit(.minutes(5)))
+@Suite("Host name lookups off the reactor's thread", .timeLimit(.minutes(5)))
 struct ResolverTests {
     /// Guard: used on the Reactor only.
     private final class Box: @unchecked Sendable {
@@ -13,7 +13,7 @@ struct ResolverTests {
         }
     }
 
-    @Test("requests share one lookup, and an abandoned one is neither answered nor kept")
+    @Test("Concurrent requests share one lookup, and an abandoned request is removed and gets no result")
     func shared() async throws {
         try await withReactor { reactor in
             let gate = DispatchSemaphore(value: 0)
@@ -43,7 +43,7 @@ struct ResolverTests {
         }
     }
 
-    @Test("what is found after everybody has given up is for the next who asks, once; a failure is for nobody")
+    @Test("The result of an abandoned lookup serves only the next request, and only if the lookup succeeded")
     func lateAnswer() async throws {
         try await withReactor { reactor in
             let lookups = Record<String>()

@@ -10,15 +10,15 @@ extension Reactor {
         }
     }
 
-    /// How often the thread comes out of `poll` while the test sleeps. Real time is the subject here.
+    /// Counts how often the reactor returns from `poll` during `interval` of real time.
     func wakeUps(during interval: Duration) async throws -> UInt64 {
         let before = wakeUpCount
-        try await Task.sleep(for: interval)  // sleep: what happens in an interval of real time is what is measured
+        try await Task.sleep(for: interval)  // sleep: the measurement needs an interval of real time
         return wakeUpCount - before
     }
 }
 
-/// Makes a reactor, stops it afterwards and waits until its thread is gone.
+/// Runs `body` with a new reactor, and then stops the reactor and waits for its thread to exit.
 func withReactor<Result>(
     isolation: isolated (any Actor)? = #isolation,
     _ body: (Reactor) async throws -> Result
@@ -34,7 +34,7 @@ func withReactor<Result>(
     }
 }
 
-/// What happened, in order, as told from any thread; and a way to wait for it.
+/// An ordered log of events, which any thread can append to and a task can wait on.
 final class Record<Element: Sendable>: Sendable {
     private struct State {
         var elements: [Element] = []
@@ -57,7 +57,8 @@ final class Record<Element: Sendable>: Sendable {
         continuation?.resume(returning: elements)
     }
 
-    /// Waits until so many were told, or the task is cancelled, as by the test's time limit. One task at a time.
+    /// Waits until there are `count` elements or the task is cancelled, for example by the test's time limit. Only one
+    /// task may wait at a time.
     func wait(for count: Int) async -> [Element] {
         await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
@@ -76,7 +77,7 @@ final class Record<Element: Sendable>: Sendable {
     }
 }
 
-/// Tells a record when it goes away.
+/// Calls `onDeinit` when it is deallocated.
 final class Probe: Sendable {
     private let onDeinit: @Sendable () -> Void
 
@@ -89,7 +90,7 @@ final class Probe: Sendable {
     }
 }
 
-/// A readiness handler made of a closure. Guard: lives on the reactor's thread, like the watch it belongs to.
+/// A readiness handler that calls a closure. Guard: it is only used on the reactor's thread, like its watch.
 final class Handler: ReadinessHandler {
     private let action: (Readiness) -> Void
 
@@ -102,9 +103,9 @@ final class Handler: ReadinessHandler {
     }
 }
 
-/// Carries what belongs to the reactor's thread from one piece of work there to the next.
+/// Shares a value between jobs on the reactor's thread.
 ///
-/// Guard: `value` is touched on the reactor's thread only; the reactor orders the pieces of work.
+/// Guard: `value` is only accessed on the reactor's thread, which runs its jobs one at a time.
 final class OnReactor<Value>: @unchecked Sendable {
     var value: Value
 
@@ -113,8 +114,8 @@ final class OnReactor<Value>: @unchecked Sendable {
     }
 }
 
-/// A pipe whose descriptors are so high that no other test's `open` gets their numbers when they are closed, nor another
-/// test's pipe of this kind: each asks for numbers that none has had before it.
+/// A pipe with high descriptor numbers, so that another test's `open` does not reuse them after they are closed. Each
+/// pipe asks for new numbers, so other test pipes do not reuse them either.
 final class TestPipe: Sendable {
     let readEnd: CInt
     let writeEnd: CInt

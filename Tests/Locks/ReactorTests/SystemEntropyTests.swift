@@ -3,7 +3,7 @@ import Testing
 
 @Suite
 struct SystemEntropyTests {
-    @Test("numbers differ within a page, across pages and between generators")
+    @Test("Random numbers do not repeat within a page, across pages or between generators")
     func distinct() {
         var one = SystemEntropy()
         var other = SystemEntropy()

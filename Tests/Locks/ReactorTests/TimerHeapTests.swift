@@ -2,7 +2,7 @@ import Reactor
 import TestSupport
 import Testing
 
-/// The pure part: no thread, no clock.
+/// Tests the heap alone, without a thread or a clock.
 struct TimerHeapTests {
     private let start = Instant.now
 
@@ -10,7 +10,7 @@ struct TimerHeapTests {
         while let action = heap.popDue(at: now) { action.run() }
     }
 
-    @Test("timers come out by deadline, equal deadlines in the order of scheduling")
+    @Test("Timers are popped in order of deadline, and equal deadlines in order of scheduling")
     func order() {
         var heap = TimerHeap()
         let log = Record<Int>()
@@ -22,7 +22,7 @@ struct TimerHeapTests {
         #expect(heap.count == 0)
     }
 
-    @Test("a thousand equal deadlines come out first in, first out")
+    @Test("A thousand timers with equal deadlines are popped first in, first out")
     func manyEqual() {
         var heap = TimerHeap()
         let log = Record<Int>()
@@ -31,7 +31,7 @@ struct TimerHeapTests {
         #expect(log.elements == Array(0..<1000))
     }
 
-    @Test("nothing is due before its deadline, and everything at it")
+    @Test("A timer is due at its deadline and not before")
     func due() {
         var heap = TimerHeap()
         _ = heap.schedule(at: start + .nanoseconds(10)) {}
@@ -53,7 +53,7 @@ struct TimerHeapTests {
         #expect(heap.popDue(at: start) == nil)
     }
 
-    @Test("a fired timer's name is not used again, and cancelling by it hits nobody")
+    @Test("A fired timer's id is not reused, and cancelling it affects no other timer")
     func namesAreUnique() {
         var heap = TimerHeap()
         let first = heap.schedule(at: start) {}
@@ -80,7 +80,7 @@ struct TimerHeapTests {
         #expect(heap.nextDeadline() == start + .seconds(1))
     }
 
-    @Test("waiting timers are listed in firing order, without the cancelled")
+    @Test("`waiting` lists timers in firing order and omits cancelled ones")
     func waiting() {
         var heap = TimerHeap()
         let late = heap.schedule(at: start + .seconds(2)) {}
@@ -91,7 +91,7 @@ struct TimerHeapTests {
         #expect(heap.waiting == [early, alsoEarly, late])
     }
 
-    @Test("random schedules and cancellations agree with a sorted list", arguments: 0..<20)
+    @Test("The heap agrees with a simple list under random scheduling and cancellation", arguments: 0..<20)
     func agreesWithModel(seed: UInt64) {
         var random = SeededGenerator(seed: seed)
         var heap = TimerHeap()

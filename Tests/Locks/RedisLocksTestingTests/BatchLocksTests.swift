@@ -2,7 +2,7 @@ import RedisLocks
 import RedisLocksTesting
 import Testing
 
-@Suite("The locks of batches", .timeLimit(.minutes(5)))
+@Suite("BatchLocks", .timeLimit(.minutes(5)))
 struct BatchLocksTests {
     private func client(_ bed: LockTestBed) throws -> BatchLocks { BatchLocks(try bed.makeClient(), ttl: .seconds(5)) }
 
@@ -12,7 +12,9 @@ struct BatchLocksTests {
         (try? await locks.withLock(names, wait: wait, waitsForBlocked: waitsForBlocked) { _ in }) != nil
     }
 
-    @Test("A waiting set keeps a free name from other batches, but not from a user's own call", arguments: [1, 3])
+    @Test(
+        "A waiting set of names keeps other batches from taking its free name, but not an ordinary lock call",
+        arguments: [1, 3])
     func keeps(nodes: Int) async throws {
         try await LockTestBed.with(nodes: nodes) { bed in
             let cart = try client(bed)
@@ -47,7 +49,7 @@ struct BatchLocksTests {
         }
     }
 
-    @Test("A set whose wait is over takes a free name, although it is kept for another set")
+    @Test("A set at the end of its wait takes a free name, even if the name is kept for another set")
     func shortWait() async throws {
         try await LockTestBed.with { bed in
             let carts = try [client(bed), client(bed)]
@@ -61,7 +63,7 @@ struct BatchLocksTests {
         }
     }
 
-    @Test("A key that never expires ends a set's wait in time")
+    @Test("A set that waits for a key without an expiry gives up exactly at the end of its wait")
     func foreignKey() async throws {
         try await LockTestBed.with { bed in
             let cart = try client(bed)
@@ -74,7 +76,7 @@ struct BatchLocksTests {
         }
     }
 
-    @Test("A process that gets the turn during our wait and then dies is not waited for again")
+    @Test("`takeTurn` does not wait a second time for a process that got the turn during the first wait and then died")
     func killedDuringWait() async throws {
         try await LockTestBed.with { bed in
             let locks = try client(bed)
@@ -90,7 +92,7 @@ struct BatchLocksTests {
         }
     }
 
-    @Test("The turn and the 128 names of a killed process are each waited for once")
+    @Test("BatchLocks waits only once for the turn and once for the 128 names that a killed process holds")
     func killed() async throws {
         try await LockTestBed.with { bed in
             let locks = try client(bed)

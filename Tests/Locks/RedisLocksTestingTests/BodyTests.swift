@@ -6,7 +6,7 @@ private final class Unshared {
     var count = 0
 }
 
-/// As a program may have written it, to replace the client in its tests.
+/// A protocol that an application might define in order to replace the client in its tests.
 private protocol Locking {
     func withLock<Result: Sendable>(
         _ name: String, ttl: Duration?, wait: Wait?, release: ReleaseMode,
@@ -16,7 +16,7 @@ private protocol Locking {
 
 extension RedisLocks: Locking {}
 
-@Suite("A body like any other closure", .timeLimit(.minutes(5)))
+@Suite("Lock bodies as ordinary closures", .timeLimit(.minutes(5)))
 struct BodyTests {
     private actor Account {
         private(set) var balance = 0
@@ -30,7 +30,7 @@ struct BodyTests {
             try await locks.withLockIfAvailable(["account", "other"]) { _ in balance += 10 }
         }
 
-        /// A closure that does not name the actor does not know it by itself.
+        /// A closure that does not capture the actor does not inherit its isolation by default.
         func isolation(under locks: RedisLocks) async throws -> Bool {
             try await locks.withLock("account") { _ in Self.current() } === self
         }
@@ -55,7 +55,7 @@ struct BodyTests {
         }
     }
 
-    @Test("changes a local variable, calls a closure that does not escape, and returns what is not Sendable")
+    @Test("A body can change a local variable, call a non-escaping closure and return a non-Sendable value")
     func local() async throws {
         @Sendable func count(under locks: RedisLocks, by step: () -> Int) async throws -> Int {
             var sum = 0
@@ -70,7 +70,7 @@ struct BodyTests {
         try await LockTestBed.with { bed async throws in #expect(try await count(under: bed.locks) { 1 } == 21) }
     }
 
-    @Test("runs on its caller's actor, and changes its state")
+    @Test("A body runs on its caller's actor and can change the actor's state")
     func actor() async throws {
         try await LockTestBed.with { bed in
             let account = Account()
@@ -81,7 +81,7 @@ struct BodyTests {
         }
     }
 
-    @Test("is cancelled by a lost lease, and its caller is not")
+    @Test("A lost lease cancels the body but not its caller")
     func loss() async throws {
         try await LockTestBed.with { bed in
             let account = Account()
@@ -91,7 +91,7 @@ struct BodyTests {
         }
     }
 
-    @Test("may return nil, which is not taken for a lock that was held")
+    @Test("A body's nil result is distinguishable from an unavailable lock")
     func optional() async throws {
         try await LockTestBed.with { bed async throws in
             #expect(try await bed.locks.withLock("job") { _ in Int?.none } == nil)
@@ -99,7 +99,7 @@ struct BodyTests {
         }
     }
 
-    @Test("is still taken as Sendable by a reference to the method, and through a protocol")
+    @Test("A Sendable body is still accepted through a method reference and through a protocol")
     func sendable() async throws {
         try await LockTestBed.with { bed async throws in
             let method: (String, Duration?, ReleaseMode, @escaping @Sendable (Lease) -> Int) async throws -> Int? =
@@ -110,7 +110,7 @@ struct BodyTests {
         }
     }
 
-    @Test("Names may be a set")
+    @Test("The names to lock can be passed as a Set")
     func set() async throws {
         try await LockTestBed.with { bed in
             let names: Set = ["a", "b"]
@@ -121,7 +121,7 @@ struct BodyTests {
         }
     }
 
-    @Test("A wait is written like a duration, and no number is too odd for it")
+    @Test("A Wait is written like a Duration, and accepts negative, NaN and infinite values")
     func wait() {
         let waits: [Wait] = [.seconds(2), .seconds(0.5), .milliseconds(30), .zero, .seconds(-1), .seconds(Double.nan)]
         #expect(waits == [2000, 500, 30, 0, 0, 0].map { .upTo(.milliseconds($0)) })

@@ -6,7 +6,7 @@ import Testing
 struct ClaimTests {
     private static let key = Array("{job}:job:{next}:fence".utf8)
 
-    /// Another process begins to wait, and records its number when it has the names.
+    /// Starts a waiter on `client`, which records `number` when it gets the lock.
     private func wait(
         for names: [String] = ["job"], as number: Int, by client: RedisLocks, upTo limit: Wait? = nil,
         _ order: Recorder<Int>, _ bed: LockTestBed
@@ -19,12 +19,13 @@ struct ClaimTests {
     }
 
     @Test(
-        "The oldest waiter goes next, whichever client is told first", arguments: [1, 3], [["job"], ["job", "other"]])
+        "The oldest waiter goes next, whichever client is notified first", arguments: [1, 3],
+        [["job"], ["job", "other"]])
     func oldestFirst(nodes: Int, names: [String]) async throws {
         try await LockTestBed.with(nodes: nodes) { bed in
             let order = Recorder<Int>()
             let clients = try (0..<2).map { _ in try bed.makeClient() }
-            // A server tells its clients in the order in which they have connected.
+            // A server notifies its clients in the order in which they connected.
             for client in clients { try await client.connect() }
             for round in 0..<5 {
                 bed.hold("job", for: .seconds(60))
@@ -37,7 +38,9 @@ struct ClaimTests {
         }
     }
 
-    @Test("A cancelled waiter delays the next by one grace, and nobody who does not wait")
+    @Test(
+        "A cancelled waiter's claim delays the next waiter by one grace period, and does not block a call that does not wait"
+    )
     func cancelled() async throws {
         try await LockTestBed.with { bed in
             let order = Recorder<Int>()
@@ -56,7 +59,7 @@ struct ClaimTests {
         }
     }
 
-    @Test("The last attempt of a wait takes a name that is kept for another waiter")
+    @Test("The last attempt of a wait takes the lock despite another waiter's claim")
     func lastAttempt() async throws {
         try await LockTestBed.with { bed in
             let order = Recorder<Int>()
@@ -72,7 +75,7 @@ struct ClaimTests {
         }
     }
 
-    @Test("A claim ends with its wait, and the setting turns claims off", arguments: [true, false])
+    @Test("A claim is removed when its wait ends, and none is made if `usesClaims` is false", arguments: [true, false])
     func setting(usesClaims: Bool) async throws {
         var configuration = RedisLocks.Configuration()
         configuration.usesClaims = usesClaims

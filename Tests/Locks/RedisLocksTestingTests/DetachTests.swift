@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Detached leases on the test bed", .timeLimit(.minutes(2)))
 struct DetachTests {
-    @Test("A handle works once, and gives a greater token", arguments: [1, 3])
+    @Test("A handle resumes its lock only once, and the resumed lease has a greater token", arguments: [1, 3])
     func once(_ nodes: Int) async throws {
         try await LockTestBed.with(nodes: nodes) { bed in
             let other = try bed.makeClient()
@@ -27,7 +27,7 @@ struct DetachTests {
         }
     }
 
-    @Test("Nobody renews it, and its handle does not affect the next holder", arguments: [1, 3])
+    @Test("A detached lease is not renewed, and its handle does not affect the next holder", arguments: [1, 3])
     func expiry(_ nodes: Int) async throws {
         try await LockTestBed.with(nodes: nodes) { bed in
             let handle = try await bed.locks.acquire("x", ttl: .seconds(5)).detach()
@@ -39,7 +39,7 @@ struct DetachTests {
         }
     }
 
-    @Test("A takeover passes the tasks that wait for the lock, and they get it afterwards with greater tokens")
+    @Test("Resuming a lock goes ahead of its waiters, which get the lock afterwards with greater tokens")
     func waiters() async throws {
         try await LockTestBed.with { bed in
             let lease = try await bed.locks.acquire("x")
@@ -55,7 +55,7 @@ struct DetachTests {
         }
     }
 
-    @Test("A takeover survives a lost response, and a refusal leaves the handle valid")
+    @Test("Resuming a lock survives a lost response, and a server's refusal leaves the handle valid")
     func faults() async throws {
         try await LockTestBed.with { bed in
             let handle = try await bed.locks.acquire("x").detach()
@@ -67,7 +67,9 @@ struct DetachTests {
         }
     }
 
-    @Test("Other leases are refused, and stay held")
+    @Test(
+        "`detach` refuses a body's lease, a multi-name lease and a fair lease, which stay held, and fails for a lost lease"
+    )
     func refusals() async throws {
         try await LockTestBed.with { bed in
             try await bed.locks.withLock("body") { lease in
@@ -85,7 +87,7 @@ struct DetachTests {
         }
     }
 
-    @Test("A handle is checked, travels in JSON, and is hidden in descriptions")
+    @Test("A handle validates its text, round-trips through JSON, and is hidden in descriptions")
     func form() async throws {
         let secret = String(repeating: "5a", count: 20)
         let handle = try LockHandle(" \(secret)\r\n")

@@ -7,7 +7,7 @@ import Testing
 struct DetachedTroubleTests {
     private static let ttl = Duration.seconds(60)
 
-    /// Returns the error of a release or of a resume that waits for 20 s.
+    /// Releases or resumes the lock with a wait of 20 s, and returns the error, if any.
     private func use(_ handle: LockHandle, releases: Bool, on bed: LockTestBed) async -> LockError? {
         do {
             if releases {
@@ -21,7 +21,9 @@ struct DetachedTroubleTests {
         }
     }
 
-    @Test("A handle works once, and the next holder keeps the lock", arguments: [1, 3], [true, false])
+    @Test(
+        "A second release or resume with the same handle fails, and the next holder keeps the lock", arguments: [1, 3],
+        [true, false])
     func once(nodes: Int, releases: Bool) async throws {
         try await LockTestBed.with(nodes: nodes) { bed in
             let handle = try await bed.locks.acquire("x", ttl: Self.ttl).detach(wait: .seconds(2))
@@ -35,7 +37,7 @@ struct DetachedTroubleTests {
     }
 
     @Test(
-        "A call outlasts six seconds of failures", arguments: [1, 3],
+        "A release or resume by handle succeeds after six seconds of failures", arguments: [1, 3],
         [Fault.hang, .unreachable, .loading, .loseReply, .applyThenLoseReply])
     func outage(nodes: Int, fault: Fault) async throws {
         for (releases, kind) in [(true, RequestKind.inspect), (true, .release), (false, .inspect), (false, .acquire)] {
@@ -54,7 +56,7 @@ struct DetachedTroubleTests {
     }
 
     @Test(
-        "A call that gives up says what has become of the lock",
+        "The error of a release or resume that gives up says what state the lock is in",
         arguments: [
             (true, RequestKind.inspect, Fault.hang, "is unchanged", true),
             (true, .release, .loading, "was not confirmed", true),
@@ -85,7 +87,7 @@ struct DetachedTroubleTests {
         }
     }
 
-    @Test("A node that cannot be repaired fails nothing, and a silent node is no sign of a spent handle")
+    @Test("`detach` succeeds if a node cannot be repaired, and an unreachable node does not make the handle look spent")
     func beyondRepair() async throws {
         for isDead in [true, false] {
             try await LockTestBed.with(nodes: 3) { bed in
@@ -102,7 +104,7 @@ struct DetachedTroubleTests {
         }
     }
 
-    @Test("A value that a lost repair may still write does not become the handle")
+    @Test("The handle does not reuse an owner value that an unanswered repair may still write")
     func lostRepair() async throws {
         try await LockTestBed.with(nodes: 3) { bed in
             bed.nodes[2].hold("x")

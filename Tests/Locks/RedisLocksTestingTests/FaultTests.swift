@@ -4,7 +4,7 @@ import Testing
 
 @Suite("Faults", .timeLimit(.minutes(5)))
 struct FaultTests {
-    @Test("An acquire whose reply is lost is asked again by the same owner, and gets the lock that it has")
+    @Test("An acquire whose reply is lost is retried with the same owner value and gets the lock")
     func lostAcquireReply() async throws {
         try await LockTestBed.with { bed in
             bed.nodes[0].inject(.applyThenLoseReply, into: [.acquire], times: 1)
@@ -19,7 +19,7 @@ struct FaultTests {
         }
     }
 
-    @Test("An acquire that was not executed is asked again, too")
+    @Test("An acquire that is lost before the server executes it is retried")
     func lostAcquire() async throws {
         try await LockTestBed.with { bed in
             bed.nodes[0].inject(.loseReply, into: [.acquire], times: 1)
@@ -29,7 +29,7 @@ struct FaultTests {
         }
     }
 
-    @Test("Validity counts from the request that was answered")
+    @Test("After a retry, a lease's validity counts from the request that was answered")
     func validityAfterRetry() async throws {
         try await LockTestBed.with { bed in
             bed.nodes[0].inject(.hang, into: [.acquire], times: 1)
@@ -41,7 +41,7 @@ struct FaultTests {
         }
     }
 
-    @Test("A server that stands still and goes on again keeps nothing of an attempt that was given up")
+    @Test("An abandoned attempt leaves no lock on a paused server after the server resumes")
     func pausedServer() async throws {
         try await LockTestBed.with { bed in
             bed.nodes[0].pause()
@@ -52,12 +52,12 @@ struct FaultTests {
             #expect(bed.nodes[0].fence(of: "job") == nil)
             bed.nodes[0].resume()
             await bed.settle()
-            #expect(bed.nodes[0].fence(of: "job") != nil, "the requests that had piled up were executed")
+            #expect(bed.nodes[0].fence(of: "job") != nil, "the server must have executed the queued requests")
             #expect(!bed.nodes[0].isHeld("job"))
         }
     }
 
-    @Test("A server that is out of memory is waited for; the error has its words")
+    @Test("An acquire retries while the server is out of memory, and its error quotes the server")
     func outOfMemory() async throws {
         let line = "OOM command not allowed when used memory > 'maxmemory'."
         try await LockTestBed.with { bed in
@@ -76,7 +76,9 @@ struct FaultTests {
         }
     }
 
-    @Test("What only an operator can mend fails at once", arguments: ["NOAUTH", "WRONGPASS", "NOPERM"])
+    @Test(
+        "An authentication or permission error fails an acquire at once as misconfigured",
+        arguments: ["NOAUTH", "WRONGPASS", "NOPERM"])
     func misconfigured(word: String) async throws {
         try await LockTestBed.with { bed in
             bed.nodes[0].inject(.refuse("\(word) said the server"))
@@ -86,7 +88,7 @@ struct FaultTests {
         }
     }
 
-    @Test("Tokens go on growing after a server has forgotten everything, although the clock stands still")
+    @Test("Tokens keep increasing after a server has lost its data, even if the clock has not moved")
     func tokensAfterRestart() async throws {
         try await LockTestBed.with { bed in
             var tokens: [Int64] = []
@@ -100,7 +102,7 @@ struct FaultTests {
         }
     }
 
-    @Test("A sequence of tokens that is none is a matter for an operator")
+    @Test("A corrupt token sequence fails an acquire as misconfigured")
     func corruptSequence() async throws {
         try await LockTestBed.with { bed in
             bed.nodes[0].withRedis { redis, _ in
@@ -112,7 +114,7 @@ struct FaultTests {
         }
     }
 
-    @Test("An unreachable server is waited for until the budget is spent")
+    @Test("An acquire on an unreachable server fails with quorumUnreachable when its wait ends")
     func unreachable() async throws {
         try await LockTestBed.with { bed in
             bed.nodes[0].inject(.unreachable)
@@ -124,7 +126,7 @@ struct FaultTests {
     }
 
     @Test(
-        "The very first request has the time of a connection attempt on top of its budget", arguments: [0, 100, 1500])
+        "A client's first acquire may exceed its wait by the time needed to connect", arguments: [0, 100, 1500])
     func firstRequest(milliseconds: Int) async throws {
         try await LockTestBed.with { bed in
             bed.nodes[0].inject(.hang)
@@ -135,12 +137,12 @@ struct FaultTests {
                 }
             }
             #expect(result == .quorumUnreachable)
-            // And then that of one request and its repetition, each of one node timeout.
+            // The extra second covers one request and its retry, each with one node timeout.
             #expect(bed.now - start <= max(.milliseconds(milliseconds), .seconds(2)) + .seconds(1))
         }
     }
 
-    @Test("The state of a name is read without taking it, and a lock is broken without its fence")
+    @Test("`status` reads a lock without taking it, and `breakLock` frees the lock but keeps its last token")
     func operators() async throws {
         try await LockTestBed.with { bed in
             #expect(try await bed.locks.status(of: "job").isHeld == false)
@@ -158,7 +160,8 @@ struct FaultTests {
 
 @Suite("Faults of several nodes", .timeLimit(.minutes(5)))
 struct QuorumFaultTests {
-    @Test("One of three may be silent: the lock is granted, and its late grant is given back")
+    @Test(
+        "A lock is granted while one of three nodes is silent, and that node's late grant is released with the others")
     func oneSilent() async throws {
         try await LockTestBed.with(nodes: 3) { bed in
             try await bed.locks.connect()
@@ -175,7 +178,7 @@ struct QuorumFaultTests {
         }
     }
 
-    @Test("Without a majority nothing is held anywhere")
+    @Test("An acquire that cannot reach a majority leaves no lock on any node")
     func twoDown() async throws {
         try await LockTestBed.with(nodes: 3) { bed in
             bed.nodes[1].inject(.unreachable)
@@ -189,20 +192,20 @@ struct QuorumFaultTests {
         }
     }
 
-    @Test("Tokens that differ are brought together")
+    @Test("An acquire brings the nodes' diverged tokens to the same value")
     func divergedTokens() async throws {
         try await LockTestBed.with(nodes: 3) { bed in
             try await bed.locks.acquire("other").release()
             let ahead: Int64 = 4_000_000_000_000_000
             for (index, node) in bed.nodes.enumerated() { try node.raise("job", to: ahead + Int64(index)) }
             let lease = try await bed.locks.acquire("job")
-            #expect(lease.fencingToken == ahead + 2, "two nodes are enough to know of")
+            #expect(lease.fencingToken == ahead + 2, "the token only needs to exceed those of two nodes")
             #expect(bed.nodes.map { $0.fence(of: "job") } == [ahead + 2, ahead + 2, ahead + 2])
             try await lease.release()
         }
     }
 
-    @Test("A lease outlives one lost node, and is lost with the second")
+    @Test("A lease survives data loss on one of three nodes, and is lost when a second node loses its data")
     func nodesForget() async throws {
         try await LockTestBed.with(nodes: 3) { bed in
             let lease = try await bed.locks.acquire("job")

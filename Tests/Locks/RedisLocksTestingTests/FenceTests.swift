@@ -3,10 +3,10 @@ import RedisLocksTesting
 import Synchronization
 import Testing
 
-@Suite("Fences of one's own", .timeLimit(.minutes(5)))
+@Suite("Fence and withFence", .timeLimit(.minutes(5)))
 struct FenceTests {
     @Test(
-        "A fence admits tokens that do not fall",
+        "A fence admits a token only if it is at least the greatest token seen",
         arguments: [
             ([1, 2, 3], [true, true, true]), ([5, 5, 5], [true, true, true]),
             ([5, 4, 5, 6, 5], [true, false, true, true, false]),
@@ -23,12 +23,12 @@ struct FenceTests {
             } catch {
                 #expect(!isAdmitted)
                 #expect(error == StaleFence(token: token, seen: before))
-                #expect(fence.seen == before, "a refused token leaves no mark")
+                #expect(fence.seen == before, "a refused token must not change the fence")
             }
         }
     }
 
-    /// A row of one's own table.
+    /// Stands in for a row in the user's table.
     private final class Row: Sendable {
         private let fields = Mutex((value: 0, fence: Fence()))
 
@@ -42,7 +42,7 @@ struct FenceTests {
         var value: Int { fields.withLock { $0.value } }
     }
 
-    @Test("What the row has admitted is not done again because the lease was lost before its release")
+    @Test("`withFence` does not repeat a successful body if the lease is lost before its release")
     func lostAfterwards() async throws {
         try await LockTestBed.with { bed in
             let row = Row()
@@ -57,7 +57,7 @@ struct FenceTests {
         }
     }
 
-    @Test("A holder that was paused past its lease is refused by the row and does its work again")
+    @Test("`withFence` runs the body again after the row refuses a holder that was paused past its lease")
     func pausedHolder() async throws {
         try await LockTestBed.with { bed in
             let row = Row()
@@ -78,7 +78,7 @@ struct FenceTests {
     }
 
     @Test(
-        "A row that has seen more than the lock will ever give is told, after the attempts that are allowed",
+        "`withFence` throws StaleFence after the allowed attempts if no token can reach the row's fence",
         arguments: [1, 3])
     func hopeless(attempts: Int) async throws {
         try await LockTestBed.with { bed in
@@ -94,7 +94,7 @@ struct FenceTests {
         }
     }
 
-    @Test("A row that has seen more than the lock gives now is written to all the same, with a greater token")
+    @Test("`withFence` raises the tokens and retries if the row's fence is ahead of them")
     func countersBehind() async throws {
         try await LockTestBed.with { bed in
             let row = Row()
@@ -141,7 +141,7 @@ struct FenceTests {
         }
     }
 
-    @Test("If both calls have the same token, a refusal belongs to the inner one")
+    @Test("If nested `withFence` calls have the same token, a refusal belongs to the inner call")
     func equalTokens() async throws {
         try await LockTestBed.with { first in
             try await LockTestBed.with { second in
@@ -175,7 +175,7 @@ struct FenceTests {
         }
     }
 
-    @Test("Other errors of the body are its own")
+    @Test("`withFence` rethrows other errors from the body and releases the lock")
     func otherErrors() async throws {
         struct Own: Error {}
         try await LockTestBed.with { bed in

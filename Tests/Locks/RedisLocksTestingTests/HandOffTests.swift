@@ -5,9 +5,9 @@ import RedisLocksTesting
 import Synchronization
 import Testing
 
-@Suite("Passing a lease on inside a process", .timeLimit(.minutes(5)))
+@Suite("Hand-off of a lease within a process", .timeLimit(.minutes(5)))
 struct HandOffTests {
-    /// Has `count` tasks take the lock in turn behind a first holder; returns their tokens in the order of holding.
+    /// Has `count` tasks take the lock in turn after a first holder, and returns their tokens in that order.
     private func tokens(_ bed: LockTestBed, count: Int, hold: Duration = .zero) async throws -> [Int64] {
         let first = try await bed.locks.acquire("job")
         var tasks: [Task<Lease, any Error>] = []
@@ -16,13 +16,13 @@ struct HandOffTests {
                 Task(executorPreference: bed.executor) {
                     try await bed.locks.acquire("job", wait: .upTo(.seconds(600)))
                 })
-            // Each stands in line before the next one comes.
+            // Lets each task join the queue before the next one starts.
             await bed.settle()
         }
         try await first.release()
         var tokens: [Int64] = []
         for task in tasks {
-            // After a row others are given way for a moment.
+            // After a streak, the client pauses briefly for other processes.
             await bed.advance(by: .milliseconds(2))
             let lease = try await task.value
             tokens.append(lease.fencingToken)
@@ -32,12 +32,12 @@ struct HandOffTests {
         return tokens
     }
 
-    @Test("A hundred tasks cost an acquire for each row of thirty-two, with tokens that rise")
+    @Test("A hundred waiting tasks need one acquire per streak of 32, and get increasing tokens")
     func rows() async throws {
         try await LockTestBed.with { bed in
             let all = try await tokens(bed, count: 100)
             #expect(all == all.sorted() && Set(all).count == 100)
-            // The first holder came when nobody stood behind it.
+            // The first holder needs its own acquire, because no task was waiting behind it yet.
             #expect(bed.nodes[0].requestCount(.acquire) == 1 + 4)
             #expect(bed.nodes[0].requestCount(.release) == 1 + 4)
             #expect(bed.nodes[0].fence(of: "job") ?? 0 >= all[99])
@@ -45,7 +45,7 @@ struct HandOffTests {
         }
     }
 
-    @Test("Fifty tasks take turns although the clock stands still", arguments: [1, 3])
+    @Test("Fifty tasks take turns without the clock advancing", arguments: [1, 3])
     func turnsNeedNoTime(nodes: Int) async throws {
         try await LockTestBed.with(nodes: nodes) { bed in
             let tokens = try await withThrowingTaskGroup(of: Int64.self) { group in
@@ -56,7 +56,9 @@ struct HandOffTests {
         }
     }
 
-    @Test("Bounds: their number, none at all, and their time", arguments: [0, 1, 7])
+    @Test(
+        "`handOff.maximumCount` limits the hand-offs per acquire, and a value above 31 is refused",
+        arguments: [0, 1, 7])
     func bounds(_ maximumCount: Int) async throws {
         var configuration = RedisLocks.Configuration()
         configuration.handOff.maximumCount = maximumCount
@@ -72,17 +74,17 @@ struct HandOffTests {
         }
     }
 
-    @Test("After its time a row ends, whatever is left of the block")
+    @Test("A streak ends after `handOff.maximumTime`, even if reserved tokens remain")
     func time() async throws {
         try await LockTestBed.with { bed in
             let all = try await tokens(bed, count: 8, hold: .milliseconds(60))
             #expect(all == all.sorted() && Set(all).count == 8)
-            // Two holders of 60 ms fill 100 ms; the tokens of the others are given up.
+            // Two holds of 60 ms exceed the limit of 100 ms, so the remaining tokens are discarded.
             #expect(bed.nodes[0].requestCount(.acquire) == 1 + 4)
         }
     }
 
-    @Test("Two tasks that take turns pass the lease on, although nobody stands behind the one that acquires it")
+    @Test("Two alternating tasks hand the lease off, even though no task is waiting when it is acquired")
     func twoInTurn() async throws {
         try await LockTestBed.with { bed in
             var lease = try await bed.locks.acquire("job")
@@ -93,13 +95,14 @@ struct HandOffTests {
                 await bed.advance(by: .milliseconds(2))
                 lease = try await next.value
             }
-            // The first one had no reason to reserve tokens; then there are thirty-two in a row.
+            // The first acquire had no reason to reserve tokens. The second serves 32 holders, and the third serves the
+            // rest.
             #expect(bed.nodes[0].requestCount(.acquire) == 3)
             try await lease.release()
         }
     }
 
-    @Test("A quorum agrees on the block's last token")
+    @Test("All nodes of a quorum record the last token of a reserved block")
     func quorum() async throws {
         try await LockTestBed.with(nodes: 3) { bed in
             let all = try await tokens(bed, count: 32)
@@ -108,7 +111,7 @@ struct HandOffTests {
         }
     }
 
-    @Test("A lost lease is not passed on, and neither is one with too little left")
+    @Test("A lease is not handed off if it is lost or has less than the minimum validity left")
     func loss() async throws {
         try await LockTestBed.with { bed in
             let first = try await bed.locks.acquire("job")
@@ -117,7 +120,7 @@ struct HandOffTests {
             async let next = bed.locks.acquire("job", wait: .upTo(.seconds(120)))
             await bed.settle()
             try await first.release()
-            // It has tokens left for the one behind it.
+            // This lease has a token reserved for the next waiter.
             let holder = try await second
             await bed.loseLease("job")
             #expect(!holder.isValid)
@@ -139,7 +142,7 @@ struct HandOffTests {
         }
     }
 
-    @Test("Other settings, or other names, are acquired anew")
+    @Test("A waiter with another ttl or other names acquires its own lease instead of getting a hand-off")
     func otherTerms() async throws {
         try await LockTestBed.with { bed in
             let first = try await bed.locks.acquire("job")
@@ -158,7 +161,7 @@ struct HandOffTests {
         }
     }
 
-    @Test("A lease that was passed on is renewed, held and lost as if it had been acquired")
+    @Test("A handed-off lease is renewed and ends at the maximum hold, like an acquired lease")
     func renewal() async throws {
         var configuration = RedisLocks.Configuration()
         configuration.maximumHold = .seconds(20)
@@ -183,8 +186,8 @@ struct HandOffTests {
         }
     }
 
-    /// Has tasks pass a lease on as often as that may be. Returns the last one's, and a task that waits behind the one that asks for
-    /// the next.
+    /// Hands a lease off as often as allowed. Returns the last holder's lease, and a task that is second in line for
+    /// the next lease.
     private func fullRow(
         of name: String, _ bed: LockTestBed, wait: Duration
     ) async throws -> (Lease, Task<Lease, any Error>) {
@@ -204,7 +207,7 @@ struct HandOffTests {
         return (try await row[31].value, last)
     }
 
-    @Test("While the next lease is long in coming, a wait ends when its time is over, and not later")
+    @Test("A wait ends on time while the next lease is delayed")
     func waitsEndInTime() async throws {
         try await LockTestBed.with { bed in
             let (job, patient) = try await fullRow(of: "job", bed, wait: .seconds(1))
@@ -214,17 +217,18 @@ struct HandOffTests {
             await bed.advance(by: .milliseconds(2))
             async let release: Void = other.release()
             await bed.advance(by: .microseconds(5_600))
-            // It would hang if it were still waiting: nobody moves the clock.
+            // The clock does not move here, so this would hang if the task were still waiting.
             let error = await #expect(throws: LockError.self) { try await hasty.value }
             #expect(error?.code == .waitTimedOut)
             await bed.advance(by: .milliseconds(50))
             try await release
-            // The one that asked has it, and is not interested.
+            // The task ahead of `patient` has the lease now, and the test needs neither task.
             patient.cancel()
         }
     }
 
-    /// Whoever looks at it has stood still for 6 ms: longer than a lease is passed on without the client's thread.
+    /// Advances by 6 ms at each reading, as if the reader had been paused. That is longer than hand-offs may continue
+    /// without the reactor.
     private final class HaltingClock: TimerScheduler {
         private let time: ManualTime
         private let looks = Atomic<Int>(0)
@@ -245,7 +249,7 @@ struct HandOffTests {
         func cancel(_ timer: TimerID) { time.cancel(timer) }
     }
 
-    @Test("A machine that stands still again and again does not keep a lease from being passed on")
+    @Test("A lease is handed off even if the machine pauses repeatedly")
     func haltingMachine() async throws {
         var configuration = RedisLocks.Configuration()
         configuration.ttl = .seconds(60)
@@ -261,7 +265,7 @@ struct HandOffTests {
         await bed.shutdown()
     }
 
-    @Test("A request under way when the wait ends is finished, also on a machine that stood still before it")
+    @Test("A request in flight when the wait ends is completed, even if the machine paused just before sending it")
     func haltBeforeTurn() async throws {
         var configuration = RedisLocks.Configuration()
         configuration.ttl = .seconds(60)
@@ -284,12 +288,12 @@ struct HandOffTests {
             await bed.advance(by: .milliseconds(2))
             let asked = bed.nodes[0].requestCount(.acquire)
             bed.nodes[0].inject(.delayReply(.seconds(10)), into: [.acquire], times: 1)
-            // The row is over, and when the pause for others should begin, it has passed already.
+            // The streak is over, and the pause for other processes has already elapsed when it is due to begin.
             isSteady.withLock { $0 = false }
             try await lease.release()
             isSteady.withLock { $0 = true }
             await bed.settle()
-            #expect(bed.nodes[0].requestCount(.acquire) == asked + 1, "it asks at once")
+            #expect(bed.nodes[0].requestCount(.acquire) == asked + 1, "the next waiter must send its acquire at once")
             await bed.advance(by: .seconds(15))
             try await third.value.release()
         }

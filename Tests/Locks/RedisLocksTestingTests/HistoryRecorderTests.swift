@@ -10,7 +10,7 @@ struct HistoryRecorderTests {
         HistoryRecorder(clock: HistoryClock(origin: bed.now) { bed.now }, sink: sink)
     }
 
-    @Test("A lease that is renewed is recorded until its last deadline, and its release with its instants")
+    @Test("The recorder stores a renewed lease's last deadline and the times of its release")
     func renewals() async throws {
         try await LockTestBed.with { bed in
             let lines = Recorder<String>()
@@ -29,12 +29,14 @@ struct HistoryRecorderTests {
             #expect(operation.deadline ?? 0 > 25_000_000_000)
             #expect(operation.deadline == result.map { recorder.clock.nanoseconds($0) })
             #expect(operation.ended == nil)
-            #expect(lines.all.count > 5, "each renewal")
+            #expect(lines.all.count > 5, "each renewal must write a line")
             #expect(try LockHistory(lines: lines.all) == recorder.history)
         }
     }
 
-    @Test("A loss is recorded when the holder is told, and the next holder passes the checks")
+    @Test(
+        "The recorder stores a loss when the holder learns of it, and the history with the next holder passes the checks"
+    )
     func loss() async throws {
         try await LockTestBed.with { bed in
             let recorder = recorder(bed)
@@ -52,13 +54,13 @@ struct HistoryRecorderTests {
             let operations = recorder.history.operations
             try #require(operations.count == 2)
             #expect(operations[0].ended != nil)
-            #expect(operations[0].releaseReturned == nil, "it was lost by then")
+            #expect(operations[0].releaseReturned == nil, "a lost lease must have no confirmed release")
             #expect(operations[1].ended == nil)
             #expect(recorder.history.check(inside: true) == [])
         }
     }
 
-    @Test("An acquire that finds the name taken, and one that fails, are recorded as such")
+    @Test("An acquire is recorded as refused if the lock is taken, and as unknown if it throws")
     func failures() async throws {
         try await LockTestBed.with { bed in
             let recorder = recorder(bed)
@@ -80,7 +82,7 @@ struct HistoryRecorderTests {
         }
     }
 
-    @Test("Recorders of several processes write lines that make one history")
+    @Test("The lines from the recorders of several processes merge into one history")
     func merged() throws {
         let clock = HistoryClock(now: { 5 }, nanoseconds: { _ in 0 })
         let lines = Recorder<String>()
@@ -96,7 +98,7 @@ struct HistoryRecorderTests {
             recorder.lost(id)
             recorder.lost(id)
         }
-        // Killed before it heard the answer.
+        // Simulates a process that is killed before it gets the reply.
         let open = recorders[1].begin(client: "1", names: ["job"])
         let history = try LockHistory(lines: lines.all)
         #expect(history.operations == recorders.flatMap(\.history.operations))
@@ -106,7 +108,7 @@ struct HistoryRecorderTests {
         #expect(history.operations.first?.deadline == 200)
     }
 
-    @Test("Any number of tasks record at once")
+    @Test("Many tasks can use one recorder concurrently")
     func concurrent() async throws {
         let recorder = HistoryRecorder()
         await withTaskGroup(of: Void.self) { group in
@@ -125,7 +127,7 @@ struct HistoryRecorderTests {
         #expect(recorder.history.check(inside: true) == [])
     }
 
-    @Test("The clock of the system is that of leases")
+    @Test("`HistoryClock.system` agrees with ContinuousClock, which leases use")
     func systemClock() {
         let clock = HistoryClock.system
         let before = clock.now

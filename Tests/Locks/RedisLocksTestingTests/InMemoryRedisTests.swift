@@ -2,7 +2,8 @@ import RedisLocks
 import RedisLocksTesting
 import Testing
 
-/// The scripts' behaviour over time, which the conformance suite leaves out: there is no waiting for a real server here.
+/// Tests the scripts' behaviour over time. The conformance suite omits that, because it would have to wait for a real
+/// server.
 @Suite("The in-memory Redis")
 struct InMemoryRedisTests {
     private let name: LockName
@@ -20,7 +21,7 @@ struct InMemoryRedisTests {
         WallTime(microseconds: start.microseconds + milliseconds * 1000)
     }
 
-    /// - Parameter top: the last token that is proposed; the clock's by default.
+    /// - Parameter top: the greatest proposed token. By default, it follows the clock.
     private mutating func acquire(
         _ names: [LockName], _ owner: OwnerID, top: Int64? = nil, guardTime: Int64 = 0, isDurable: Bool = false,
         at now: WallTime
@@ -37,10 +38,10 @@ struct InMemoryRedisTests {
         #expect(acquire([name], mine, at: start) == .reply(.granted(top: start.microseconds + 1)))
         #expect(acquire([name], theirs, at: later(10_000)) == .reply(.held(remaining: 0)))
         #expect(acquire([name], theirs, at: later(10_001)) == .reply(.granted(top: later(10_001).microseconds + 1)))
-        #expect(redis.keys(at: later(30_000)).count == 1, "the tokens outlive the lock")
+        #expect(redis.keys(at: later(30_000)).count == 1, "the tokens must outlive the lock")
     }
 
-    @Test("Who asks again has the names for the whole ttl again, and needs a later token")
+    @Test("A repeated acquire by the same owner restarts the ttl, and needs a greater token to be granted")
     mutating func retry() {
         let owner = OwnerID(using: &generator)
         let top = start.microseconds + 1
@@ -50,7 +51,7 @@ struct InMemoryRedisTests {
         #expect(acquire([name], owner, top: top + 1, at: later(9_000)) == .reply(.granted(top: top + 1)))
     }
 
-    @Test("The token of a set is greater than all that any of its names has had")
+    @Test("A set's token must be greater than the earlier tokens of all its names")
     mutating func sets() {
         let owner = OwnerID(using: &generator)
         let top = start.microseconds + 50
@@ -59,7 +60,9 @@ struct InMemoryRedisTests {
         #expect(acquire([other], owner, top: top, at: start) == .reply(.granted(top: top)))
     }
 
-    @Test("With the guard on, a node that is new, was emptied or has a new process does not vote for a while")
+    @Test(
+        "With the restart guard on, a new, flushed or restarted node is quarantined, unless it restarted with durable data"
+    )
     mutating func quarantine() {
         let owner = OwnerID(using: &generator)
         #expect(acquire([name], owner, guardTime: 5_000, at: start) == .reply(.quarantined(remaining: 5_000)))
@@ -70,7 +73,9 @@ struct InMemoryRedisTests {
         redis.runID = Array(String(repeating: "2", count: 40).utf8)
         let kept = acquire(
             [name], owner, top: later(5_000).microseconds, guardTime: 5_000, isDurable: true, at: later(5_500))
-        #expect(kept == .reply(.passed(top: later(5_000).microseconds + 1)), "it has kept what it knew")
+        #expect(
+            kept == .reply(.passed(top: later(5_000).microseconds + 1)),
+            "a durable node must keep its tokens and skip the quarantine")
         redis.runID = Array(String(repeating: "3", count: 40).utf8)
         let volatile = acquire([name], owner, guardTime: 5_000, at: later(6_000))
         #expect(volatile == .reply(.quarantined(remaining: 5_000)))
@@ -79,7 +84,7 @@ struct InMemoryRedisTests {
     }
 
     @Test(
-        "A node that has forgotten its tokens accepts those after its clock, and after a quarantine those of the last second, too"
+        "A node without tokens accepts only tokens ahead of its clock, or, after a quarantine, less than a second behind it"
     )
     mutating func forgotten() {
         let owner = OwnerID(using: &generator)
@@ -94,7 +99,7 @@ struct InMemoryRedisTests {
         #expect(acquire([name], owner, top: behind, guardTime: 5_000, at: start) == .reply(.granted(top: behind)))
     }
 
-    @Test("Tokens that are used up end in an error, and nothing is written")
+    @Test("An acquire fails without writing the lock when the tokens are exhausted")
     mutating func exhausted() {
         let owner = OwnerID(using: &generator)
         let exhausted = acquire([name], owner, top: 9_007_199_254_740_991, at: start)

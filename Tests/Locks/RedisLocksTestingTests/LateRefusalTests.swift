@@ -2,9 +2,11 @@ import RedisLocks
 import RedisLocksTesting
 import Testing
 
-@Suite("A refusal that comes after the wait is over", .timeLimit(.minutes(5)))
+@Suite("Refusals that arrive after the wait has ended", .timeLimit(.minutes(5)))
 struct LateRefusalTests {
-    @Test("An attempt that outlasts the wait hears all nodes before it blames a holder")
+    @Test(
+        "An attempt that outlasts the wait collects all nodes' replies, and reports a missing quorum rather than a holder"
+    )
     func outlastsTheWait() async throws {
         try await LockTestBed.with(nodes: 5) { bed in
             try await bed.locks.connect()

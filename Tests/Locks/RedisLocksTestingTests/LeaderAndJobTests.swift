@@ -27,7 +27,7 @@ struct LeaderAndJobTests {
         }
     }
 
-    @Test("An outage fails a question for the leader, and only delays an observer")
+    @Test("An outage makes `leader(of:)` fail, but only delays an observer")
     func outage() async throws {
         try await LockTestBed.with { bed in
             async let seen = bed.locks.leaders(of: "x").first { @Sendable in $0 != nil }
@@ -42,7 +42,7 @@ struct LeaderAndJobTests {
         }
     }
 
-    @Test("Periods begin at the offset, on the bed's clock", arguments: [6, -18, 30])
+    @Test("A job's periods begin at its offset, measured on the test bed's clock", arguments: [6, -18, 30])
     func periods(_ hours: Int) async throws {
         try await LockTestBed.with { bed in
             var runs: [Int] = []
@@ -57,7 +57,7 @@ struct LeaderAndJobTests {
     }
 
     @Test(
-        "Of callers that wait, one takes over a failed run if it must be done",
+        "After a failed run, exactly one waiting caller runs the job again under `.untilDone`, and none under `.atMostOnce`",
         arguments: [RunGuarantee.atMostOnce, .untilDone])
     func takeOver(_ guarantee: RunGuarantee) async throws {
         try await LockTestBed.with { bed in
@@ -77,7 +77,9 @@ struct LeaderAndJobTests {
         }
     }
 
-    @Test("A lost answer does not lose the run, and one node's memory prevents its repetition", arguments: [1, 3])
+    @Test(
+        "A job runs despite a lost reply, and the record on one node is enough to prevent a second run",
+        arguments: [1, 3])
     func lostAnswer(_ nodes: Int) async throws {
         try await LockTestBed.with(nodes: nodes) { bed in
             for node in bed.nodes { node.inject(.applyThenLoseReply, into: [.inspect], times: 1) }
@@ -90,7 +92,7 @@ struct LeaderAndJobTests {
         }
     }
 
-    @Test("A run that is done is recorded although the server refuses for a while")
+    @Test("A finished run is recorded even if the server refuses requests for a while")
     func recordAfterOutage() async throws {
         try await LockTestBed.with { bed in
             try await bed.locks.runOnce("x", occurrence: 1, guarantee: .untilDone) { _ in

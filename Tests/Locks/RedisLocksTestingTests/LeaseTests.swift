@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Leases", .timeLimit(.minutes(5)))
 struct LeaseTests {
-    @Test("A lease is valid until its ttl has passed, less the drift")
+    @Test("A lease is valid for its ttl minus the drift allowance")
     func deadline() async throws {
         try await LockTestBed.with { bed in
             let lease = try await bed.locks.acquire("job", ttl: .seconds(10))
@@ -32,7 +32,7 @@ struct LeaseTests {
         }
     }
 
-    @Test("Without an answer the lease is lost at its local deadline, and not before")
+    @Test("If renewals go unanswered, the lease is lost at its local deadline and not before")
     func lossByDeadline() async throws {
         try await LockTestBed.with { bed in
             let lease = try await bed.locks.acquire("job", ttl: .seconds(10))
@@ -50,9 +50,9 @@ struct LeaseTests {
         }
     }
 
-    @Test("A server that is back before the deadline is asked in time", arguments: [Fault.hang, .unreachable])
+    @Test("A lease survives an outage that ends shortly before its deadline", arguments: [Fault.hang, .unreachable])
     func backInTime(fault: Fault) async throws {
-        // The pauses between the tries are random.
+        // Repeated because the delays between retries are random.
         for _ in 0..<20 {
             try await LockTestBed.with { bed in
                 let lease = try await bed.locks.acquire("job", ttl: .seconds(1))
@@ -66,22 +66,22 @@ struct LeaseTests {
         }
     }
 
-    @Test("A process that stood still past the deadline has lost its lease, and does not resurrect it")
+    @Test("A process that is paused past the deadline loses its lease and does not renew it")
     func standStill() async throws {
         try await LockTestBed.with { bed in
             let lease = try await bed.locks.acquire("job", ttl: .seconds(10))
             await bed.standStill(for: .seconds(9))
             await bed.settle()
-            #expect(lease.isValid, "the late renewal came in time")
+            #expect(lease.isValid, "the delayed renewal must still be in time")
             await bed.standStill(for: .milliseconds(9950))
             await bed.settle()
-            #expect(bed.nodes[0].isHeld("job"), "the server's key lives a little longer than the lease")
+            #expect(bed.nodes[0].isHeld("job"), "the key on the server must outlive the lease slightly")
             #expect(bed.nodes[0].requestCount(.extend) == 1)
             #expect(await lease.lost() == .expired)
         }
     }
 
-    @Test("After a pause, the body sees that its lease is over before anybody has cancelled it")
+    @Test("After a pause, `isValid` is false even before the body is cancelled")
     func firstLookAfterPause() async throws {
         try await LockTestBed.with { bed in
             let result = await code {
@@ -97,7 +97,7 @@ struct LeaseTests {
         }
     }
 
-    @Test("A thousand leases are renewed side by side")
+    @Test("A thousand leases are renewed concurrently")
     func manyLeases() async throws {
         try await LockTestBed.with { bed in
             var leases: [Lease] = []
@@ -107,7 +107,7 @@ struct LeaseTests {
             #expect((7000...10_000).contains(bed.nodes[0].requestCount(.extend)))
             for lease in leases { try await lease.release() }
             let keys = bed.nodes[0].withRedis { redis, now in redis.keys(at: now).count }
-            #expect(keys == 1, "only the sequence of tokens stays")
+            #expect(keys == 1, "only the token sequence may remain")
         }
     }
 
@@ -121,7 +121,7 @@ struct LeaseTests {
         }
     }
 
-    @Test("When the lease is lost the body is cancelled, awaited, and its own error kept")
+    @Test("When the lease is lost, `withLock` cancels the body, waits for it, and keeps its error in `bodyError`")
     func bodyIsCancelled() async throws {
         struct CleanUpFailed: Error {}
         try await LockTestBed.with { bed in
@@ -145,7 +145,7 @@ struct LeaseTests {
         }
     }
 
-    @Test("A name that was taken is noticed with the next renewal")
+    @Test("The next renewal detects that another owner has taken the lock")
     func taken() async throws {
         try await LockTestBed.with { bed in
             let lease = try await bed.locks.acquire("job", ttl: .seconds(9))
@@ -154,11 +154,11 @@ struct LeaseTests {
             await bed.advance(by: .seconds(3.3))
             #expect(await lease.lost() == .taken)
             #expect(await code { try await lease.release() } == .leaseLost(.taken))
-            #expect(bed.nodes[0].isHeld("job"), "the stranger's key must not be deleted")
+            #expect(bed.nodes[0].isHeld("job"), "the other owner's key must not be deleted")
         }
     }
 
-    @Test("A server that forgot everything costs the lease; the next token is greater all the same")
+    @Test("If the server loses its data, the lease is lost and the next token is still greater")
     func forgotten() async throws {
         try await LockTestBed.with { bed in
             let lease = try await bed.locks.acquire("job")
@@ -186,7 +186,7 @@ struct LeaseTests {
         }
     }
 
-    @Test("The holder is warned when a third of the ttl is left, and told of renewals and the loss")
+    @Test("A lease reports renewals, a warning when a third of the ttl is left, and its loss")
     func events() async throws {
         try await LockTestBed.with { bed in
             let lease = try await bed.locks.acquire("job", ttl: .seconds(9))
@@ -201,7 +201,7 @@ struct LeaseTests {
         }
     }
 
-    @Test("The names are given back although the task was cancelled")
+    @Test("`withLock` releases the lock even if its task is cancelled")
     func releaseUnderCancellation() async throws {
         try await LockTestBed.with { bed in
             let task = Task(executorPreference: bed.executor) {
@@ -216,7 +216,7 @@ struct LeaseTests {
         }
     }
 
-    @Test("A release whose reply is lost is asked again, and succeeds")
+    @Test("A release whose reply is lost is retried and succeeds")
     func lostReleaseReply() async throws {
         try await LockTestBed.with { bed in
             let lease = try await bed.locks.acquire("job")
@@ -229,7 +229,7 @@ struct LeaseTests {
     }
 
     @Test(
-        "A release that the server refuses for a moment does not leave the name to its ttl",
+        "A release that the server refuses temporarily is retried, so the lock is freed before it expires",
         arguments: ["BUSY a script runs", "NOREPLICAS not enough", "MISCONF no snapshot"])
     func refusedForAMoment(answer: String) async throws {
         try await LockTestBed.with { bed in
@@ -244,7 +244,7 @@ struct LeaseTests {
         }
     }
 
-    @Test("A release that nobody answers ends in bounded time")
+    @Test("An unanswered release fails with releaseUnconfirmed within a bounded time")
     func unansweredRelease() async throws {
         try await LockTestBed.with { bed in
             let lease = try await bed.locks.acquire("job")
@@ -256,7 +256,7 @@ struct LeaseTests {
         }
     }
 
-    @Test("A lease that is thrown away is released")
+    @Test("A lease that is deallocated releases its lock")
     func abandoned() async throws {
         try await LockTestBed.with { bed in
             _ = try await bed.locks.acquire("job")
@@ -265,11 +265,13 @@ struct LeaseTests {
         }
     }
 
-    @Test("A release that is lost with its connection each time does not leave the name to its ttl")
+    @Test(
+        "A release that repeatedly loses its connection is retried in the background, so the lock is freed before it expires"
+    )
     func lostWithConnection() async throws {
         try await LockTestBed.with { bed in
             let lease = try await bed.locks.acquire("job", ttl: .seconds(60))
-            // Three that are waited for, and the quiet one.
+            // Three attempts that the caller waits for, and the first one in the background.
             bed.nodes[0].inject(.loseReply, into: [.release], times: 4)
             #expect(await code { try await bed.advanceUntilDone { try await lease.release() } } == .releaseUnconfirmed)
             await bed.advance(by: .seconds(2))
@@ -277,7 +279,7 @@ struct LeaseTests {
         }
     }
 
-    /// Counts those that are gone.
+    /// Counts its deallocations.
     private final class Product: Sendable {
         final class Graves: Sendable { let count = Atomic(0) }
         private let graves: Graves
@@ -287,7 +289,7 @@ struct LeaseTests {
         deinit { graves.count.add(1, ordering: .relaxed) }
     }
 
-    @Test("What a body returns arrives once, and is thrown away where the lease was lost meanwhile")
+    @Test("A body's result is returned intact, and is deallocated if the lease was lost during the body")
     func result() async throws {
         try await LockTestBed.with { bed in
             let graves = Product.Graves()

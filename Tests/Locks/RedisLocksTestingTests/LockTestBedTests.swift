@@ -3,7 +3,7 @@ import RedisLocks
 import RedisLocksTesting
 import Testing
 
-/// What a user of the library might test: it must stop when it loses its lock, and say whether it was done.
+/// An example of code that a user might test: it must stop when it loses its lock, and report whether it finished.
 private func runNightlyJob(locks: RedisLocks, _ steps: Recorder<String>) async throws {
     try await locks.withLock("job:nightly") { lease in
         steps.record("started")
@@ -16,7 +16,7 @@ private func runNightlyJob(locks: RedisLocks, _ steps: Recorder<String>) async t
 
 @Suite("The test bed", .timeLimit(.minutes(5)))
 struct LockTestBedTests {
-    @Test("The lease was just lost: five lines")
+    @Test("`loseLease` stops a job in another task and makes it throw")
     func fiveLines() async throws {
         let steps = Recorder<String>()
 
@@ -27,11 +27,11 @@ struct LockTestBedTests {
         await bed.shutdown()
 
         #expect(steps.all == ["started", "stopped"])
-        #expect(bed.nodes[0].isHeld("job:nightly"), "somebody else has it")
+        #expect(bed.nodes[0].isHeld("job:nightly"), "another owner must hold the lock")
     }
 
-    /// Fails by a warning, which is an error here, if the result must be used.
-    @Test("The documentation's first example")
+    /// If the result of `withLock` were not discardable, this would cause a warning, which is an error here.
+    @Test("The documentation's first example compiles, and throws when its lease is lost")
     func firstExample() async throws {
         @Sendable func runNightlyJob(locks: RedisLocks, save: @escaping @Sendable () async -> Void) async throws {
             try await locks.withLock("job:nightly") { _ in await save() }
@@ -43,7 +43,7 @@ struct LockTestBedTests {
         }
     }
 
-    @Test("A lease can be lost inside its own body, in both ways", arguments: [1, 3])
+    @Test("`loseLease` works from inside the body, both as taken and as expired", arguments: [1, 3])
     func lostInside(nodes: Int) async throws {
         for (loss, reason) in [(LockTestBed.Loss.taken, LeaseLossReason.taken), (.expired, .expired)] {
             try await LockTestBed.with(nodes: nodes) { bed in
@@ -61,7 +61,7 @@ struct LockTestBedTests {
     }
 
     @Test(
-        "A lease is lost however slow its servers are",
+        "`loseLease` ends a lease even if the servers' replies are slow or lost",
         arguments: [1, 3], [Fault.delayReply(.milliseconds(1)), .delayReply(.milliseconds(200)), .applyThenLoseReply])
     func lostSlowly(nodes: Int, fault: Fault) async throws {
         for loss in [LockTestBed.Loss.taken, .expired] {
@@ -71,12 +71,14 @@ struct LockTestBedTests {
                 let start = bed.now
                 await bed.loseLease("a", as: loss)
                 #expect(!lease.isValid, "\(loss)")
-                #expect(bed.now - start <= .seconds(11), "\(loss): not only when `maximumHold` ends it")
+                #expect(
+                    bed.now - start <= .seconds(11),
+                    "\(loss): the lease must end within about one ttl, not at `maximumHold`")
             }
         }
     }
 
-    @Test("The lease of a task that still waits for it is lost, each time that the task tries again")
+    @Test("`loseLease` waits until a waiting task has the lease, and works again each time the task retries")
     func lostAgain() async throws {
         try await LockTestBed.with { bed in
             bed.hold("job:nightly", for: .seconds(5))
@@ -91,7 +93,9 @@ struct LockTestBedTests {
         }
     }
 
-    @Test("Another client can have the name that this one believes to hold, with a greater token")
+    @Test(
+        "After the key expires on the server, a second client gets a greater token while the first lease still looks valid"
+    )
     func anotherClient() async throws {
         try await LockTestBed.with { bed in
             let old = try await bed.locks.acquire("a")
@@ -102,11 +106,15 @@ struct LockTestBedTests {
             #expect(old.isValid && new.isValid)
             #expect(new.fencingToken > old.fencingToken)
             await other.shutdown()
-            #expect(try await bed.locks.acquireIfAvailable("b") != nil, "its shutdown leaves the first client alone")
+            #expect(
+                try await bed.locks.acquireIfAvailable("b") != nil,
+                "shutting down the second client must not affect the first")
         }
     }
 
-    @Test("A lease is taken from the client under test only", arguments: [LockTestBed.Loss.taken, .expired])
+    @Test(
+        "`loseLease` targets the lease of the client under test, not that of another client",
+        arguments: [LockTestBed.Loss.taken, .expired])
     func lossOfOne(loss: LockTestBed.Loss) async throws {
         try await LockTestBed.with { bed in
             let old = try await bed.locks.acquire("a")
@@ -116,12 +124,12 @@ struct LockTestBedTests {
             await bed.loseLease("a", as: loss)
             #expect(!old.isValid)
             #expect(bed.now - start <= .seconds(10))
-            // The stranger that takes the name takes it from everybody.
+            // With `.taken`, the new owner's key replaces that of any client.
             #expect(loss == .taken || new.isValid)
         }
     }
 
-    @Test("Two busy tasks of one client, which pass the lock to one another, let another client have its turn")
+    @Test("Two busy tasks of one client that hand a lock to each other do not starve another client")
     func turns() async throws {
         try await LockTestBed.with { bed in
             let other = try bed.makeClient()
@@ -147,7 +155,7 @@ struct LockTestBedTests {
         }
     }
 
-    /// Takes so many milliseconds on the bed's clock.
+    /// Sleeps on the test bed's clock.
     private func work(_ milliseconds: Int, _ time: ManualTime) async {
         await withCheckedContinuation { continuation in
             time.reactor.execute {
@@ -156,7 +164,7 @@ struct LockTestBedTests {
         }
     }
 
-    @Test("A lease is lost that follows a short one")
+    @Test("`loseLease` skips a lease that is released at once, and ends the next one")
     func lostBehindAnother() async throws {
         try await LockTestBed.with { bed in
             let steps = Recorder<String>()
@@ -175,11 +183,11 @@ struct LockTestBedTests {
         }
     }
 
-    @Test("The clock moves although a task asks again and again whether something has happened")
+    @Test("`advance` moves the clock even while a task polls in a busy loop")
     func polling() async throws {
         try await LockTestBed.with { bed in
             let end = bed.now + .seconds(1)
-            // Not for ever: if the clock never moves, this test is to say so.
+            // Bounded, so that the test fails instead of hanging if the clock never moves.
             let mostLooks = 2_000_000
             async let looks = {
                 var looks = 0
@@ -207,7 +215,7 @@ struct LockTestBedTests {
         }
     }
 
-    @Test("Faults hit the requests they are aimed at, as often as they are told to, in their order")
+    @Test("Injected faults apply to the given kinds of request, the given number of times, in the order of injection")
     func faultPlan() async throws {
         try await LockTestBed.with { bed in
             let node = bed.nodes[0]
@@ -227,7 +235,7 @@ struct LockTestBedTests {
     }
 
     @Test(
-        "Every fault completes a request once, at its deadline at the latest",
+        "With any fault, a request completes once and no later than its deadline",
         arguments: [
             Fault.hang, .refuse("BUSY"), .unreachable, .loseReply, .applyThenLoseReply, .delayReply(.seconds(1)),
             .delayReply(.seconds(100)),
@@ -237,13 +245,13 @@ struct LockTestBedTests {
             bed.nodes[0].inject(fault)
             let start = bed.now
             let status = try await bed.advanceUntilDone { try await bed.locks.status(of: "a") }
-            #expect(bed.now - start <= .seconds(4), "a look at a name, and its repetition, take a connect timeout each")
+            #expect(bed.now - start <= .seconds(4), "a status request and its retry may each take one connect timeout")
             let isAnswered = fault == .delayReply(.seconds(1))
             #expect((status.nodes.first?.state == .free) == isAnswered)
         }
     }
 
-    @Test("A slow reply holds up the ones behind it, and none is lost")
+    @Test("A slow reply delays the replies behind it, and all arrive in order")
     func repliesStayInOrder() async throws {
         try await LockTestBed.with { bed in
             bed.nodes[0].inject(.delayReply(.seconds(1)), into: [.inspect], times: 1)
@@ -270,13 +278,14 @@ struct LockTestBedTests {
             let lease = try await bed.locks.acquire("a", ttl: .seconds(10))
             bed.nodes[0].stepClock(by: .seconds(11))
             #expect(!bed.nodes[0].isHeld("a"))
-            #expect(lease.isValid, "the holder cannot know yet")
+            #expect(lease.isValid, "the holder cannot have noticed the expiry yet")
             let other = try await bed.locks.acquireIfAvailable("b")
             #expect(other != nil)
         }
     }
 
-    @Test("A test that is cancelled ends, wherever it is by then, and what it held is given back", arguments: 0..<4)
+    @Test(
+        "`LockTestBed.with` returns and releases its locks at whichever point the test is cancelled", arguments: 0..<4)
     func cancelled(moment: Int) async throws {
         let nodes = Recorder<InMemoryServer>()
         let test = Task {
@@ -297,7 +306,7 @@ struct LockTestBedTests {
         #expect(nodes.all.map { $0.isHeld("job:0") } == [false])
     }
 
-    @Test("A test that is cancelled ends although it waits for the answer to a release")
+    @Test("`LockTestBed.with` returns if the test is cancelled while it waits for the reply to a release")
     func cancelledWithoutAnswer() async throws {
         let (nodes, hasHeld) = AsyncStream.makeStream(of: InMemoryServer.self)
         let test = Task {
@@ -315,13 +324,14 @@ struct LockTestBedTests {
     }
 
     @Test(
-        "While work waits for something outside the bed, the clock runs a thousand times as fast as real time at most")
+        "While a body waits for something outside the test bed, the clock runs at most 1,000 times as fast as real time"
+    )
     func workOutside() async throws {
         try await LockTestBed.with { bed in
             let (start, realStart) = (bed.now, ContinuousClock.now)
             try await bed.advanceUntilDone {
                 try await bed.locks.withLock("job") { _ in
-                    try await Task.sleep(for: .milliseconds(50))  // sleep: stands for a database
+                    try await Task.sleep(for: .milliseconds(50))  // sleep: simulates a database call
                 }
             }
             #expect(bed.now - start <= (ContinuousClock.now - realStart) * 1000)
@@ -341,7 +351,7 @@ struct LockTestBedTests {
         }
     }
 
-    @Test("After the shutdown no timer waits, although a server never answered: it would keep the bed's descriptors")
+    @Test("Shutdown leaves no timer that would keep descriptors open, even if a server never answered")
     func unansweredRelease() async throws {
         let bed = try LockTestBed()
         let lease = try await bed.locks.acquire("seat:A12")
@@ -351,7 +361,7 @@ struct LockTestBedTests {
         #expect(!lease.isValid)
     }
 
-    @Test("Without shutdown nothing is left running")
+    @Test("A test bed's client is deallocated even without a shutdown")
     func forgottenShutdown() async throws {
         weak var locks: RedisLocks?
         do {

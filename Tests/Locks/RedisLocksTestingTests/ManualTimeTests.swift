@@ -2,9 +2,9 @@ import Reactor
 import RedisLocksTesting
 import Testing
 
-@Suite("A clock moved by hand", .timeLimit(.minutes(5)))
+@Suite("ManualTime", .timeLimit(.minutes(5)))
 struct ManualTimeTests {
-    /// A clock on a reactor of its own, which is stopped afterwards.
+    /// Runs `body` with a clock that has its own reactor, and then stops the reactor.
     private func with(_ body: (ManualTime) async throws -> Void) async throws {
         let time = ManualTime(reactor: try Reactor())
         defer { time.reactor.stop() }
@@ -23,7 +23,7 @@ struct ManualTimeTests {
         }
     }
 
-    @Test("Timers fire in order, each at its own instant, and only up to the goal")
+    @Test("`advance` fires timers in order, each at its own instant, and only up to the target time")
     func order() async throws {
         try await with { time in
             let start = time.now
@@ -35,11 +35,11 @@ struct ManualTimeTests {
             #expect(time.now == start + .seconds(5))
             #expect(time.pendingTimers == 1)
             await time.advance(to: start)
-            #expect(time.now == start + .seconds(5), "it never moves back")
+            #expect(time.now == start + .seconds(5), "the clock must never move back")
         }
     }
 
-    @Test("A timer that is due already fires without the clock moving")
+    @Test("An overdue timer fires without the clock moving")
     func overdue() async throws {
         try await with { time in
             let fired = Recorder<Duration>()
@@ -49,7 +49,7 @@ struct ManualTimeTests {
         }
     }
 
-    @Test("What one timer causes is done before the next one fires, and may schedule or cancel timers on the way")
+    @Test("The work that a timer starts finishes before the next timer fires, and timers may schedule or cancel others")
     func settlesBetweenTimers() async throws {
         try await with { time in
             let start = time.now
@@ -74,7 +74,7 @@ struct ManualTimeTests {
         }
     }
 
-    @Test("A task that prefers the reactor has done all it can before the clock moves on")
+    @Test("A task on the reactor runs until it blocks before the clock moves on")
     func settlesTasks() async throws {
         try await with { time in
             let start = time.now
@@ -101,7 +101,7 @@ struct ManualTimeTests {
         }
     }
 
-    @Test("What is due at the very instant at which work is done happens, too")
+    @Test("`drive` also fires the timers that are due at the instant at which its work finishes")
     func dueAtTheEnd() async throws {
         try await with { time in
             let end = time.now + .seconds(1)
@@ -118,7 +118,7 @@ struct ManualTimeTests {
         }
     }
 
-    @Test("A test can wait until somebody schedules a timer")
+    @Test("`waitForTimer` returns once a timer is scheduled, and `advanceToNextTimer` fires it")
     func waitForTimer() async throws {
         try await with { time in
             async let waiting: Void = time.waitForTimer()
@@ -133,7 +133,7 @@ struct ManualTimeTests {
         }
     }
 
-    @Test("A wait that is cancelled returns")
+    @Test("A wait on a ChangeSignal returns false when its task is cancelled")
     func cancelledWait() async throws {
         let signal = ChangeSignal()
         let task = Task { await signal.wait { false } }
@@ -146,7 +146,7 @@ struct ManualTimeTests {
         #expect(await !early.value)
     }
 
-    @Test("No change is missed, however it races with the wait")
+    @Test("A wait on a ChangeSignal misses no concurrent notification")
     func noLostWakeUp() async throws {
         let signal = ChangeSignal()
         let seen = Recorder<Int>()

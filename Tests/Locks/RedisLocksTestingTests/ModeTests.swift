@@ -33,7 +33,7 @@ struct ModeTests {
     }
 
     @Test(
-        "What cannot work is refused before a server is asked",
+        "Invalid permit counts and oversized leader metadata are refused without a request to a server",
         arguments: [
             LockMode.permits(0, of: 3), .permits(4, of: 3), .permits(-1, of: -1), .permits(of: 1 << 31),
             .permits(of: .max), .leader(metadata: String(repeating: "é", count: 513)),
@@ -45,7 +45,8 @@ struct ModeTests {
         }
     }
 
-    @Test("Waiters hear their positions, and ask only to stay alive", arguments: [1, 3])
+    @Test(
+        "Fair waiters are told their positions, and send requests only to keep their tickets alive", arguments: [1, 3])
     func positions(_ nodes: Int) async throws {
         try await LockTestBed.with(nodes: nodes) { bed in
             let (holder, positions) = (try await bed.locks.acquire("x", as: .fair), Recorder<Int>())
@@ -62,7 +63,9 @@ struct ModeTests {
         }
     }
 
-    @Test("A short reader does not shorten a long one, and a live reader does not keep a dead one")
+    @Test(
+        "A reader with a short ttl does not shorten another reader's lease, and a live reader does not keep a dead one alive"
+    )
     func separateExpiries() async throws {
         try await LockTestBed.with { bed in
             let long = try await bed.makeClient().acquire("x", as: .shared)
@@ -94,7 +97,7 @@ struct ModeTests {
     }
 
     @Test(
-        "A waiter that is cancelled while its admission is on the way passes it on",
+        "If a waiter is cancelled while its admission is in flight, the next waiter is admitted",
         arguments: [LockMode.fair, .exclusive])
     func cancelledAtAdmission(_ mode: LockMode) async throws {
         try await LockTestBed.with { bed in
@@ -154,7 +157,7 @@ struct ModeTests {
         }
     }
 
-    @Test("A shutdown ends waiters and observers, and takes their tickets away")
+    @Test("A shutdown ends waiters and observers, and removes the waiters' tickets")
     func shutdown() async throws {
         try await LockTestBed.with { bed in
             let (holder, other) = try await (bed.locks.acquire("x", as: .leader()), bed.makeClient())

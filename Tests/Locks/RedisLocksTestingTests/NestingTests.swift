@@ -2,11 +2,11 @@ import RedisLocks
 import RedisLocksTesting
 import Testing
 
-@Suite("Locks inside locks", .timeLimit(.minutes(5)))
+@Suite("Nested locks", .timeLimit(.minutes(5)))
 struct NestingTests {
-    /// All ask only for names that come after those that they have. `both` waits for "b", and the holder of "c" asks
-    /// for "d" behind it. Then the holder of "b" asks for "c".
-    @Test("Tasks that ask in the order of the names do not wait for each other in a circle")
+    /// Each task asks only for names that sort after those it holds. `both` waits for "b" and "d", and the holder of
+    /// "c" asks for "d" after it. Then the holder of "b" asks for "c".
+    @Test("Tasks that nest locks in the order of their names do not deadlock")
     func orderedNames() async throws {
         try await LockTestBed.with { bed in
             let order = Recorder<String>()
@@ -35,7 +35,7 @@ struct NestingTests {
         }
     }
 
-    @Test("A lock of another client inside the body, by whose clock the outer lease is over, does not end that lease")
+    @Test("A nested lock from a client whose clock is past the outer lease's deadline does not end the outer lease")
     func otherClock() async throws {
         try await LockTestBed.with { bed in
             let other = try LockTestBed()

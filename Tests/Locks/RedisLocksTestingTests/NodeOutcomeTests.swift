@@ -3,8 +3,8 @@ import Testing
 
 @testable import RedisLocks
 
-/// What metrics say of the last node, whose answer no grant waits for.
-@Suite("What grants tell of a node that always answers last", .timeLimit(.minutes(5)))
+/// Tests what the metrics report for the last node, whose reply a grant never waits for.
+@Suite("The reported outcome of a node that always answers last", .timeLimit(.minutes(5)))
 struct NodeOutcomeTests {
     /// Takes the lock, and lets the last node answer.
     private func lastOutcome(_ bed: LockTestBed) async throws -> NodeReport.Outcome? {
@@ -15,13 +15,13 @@ struct NodeOutcomeTests {
         return outcome
     }
 
-    @Test("It is quarantined, until it votes again")
+    @Test("The last node is reported as quarantined until it votes again")
     func quarantined() async throws {
         try await LockTestBed.with(nodes: 3, configuration: QuorumGuardTests.configuration()) { bed in
             bed.nodes[2].forgetEverything()
             _ = try await lastOutcome(bed)
             guard case .quarantined? = try await lastOutcome(bed) else {
-                Issue.record("A node that abstains was not needed.")
+                Issue.record("The quarantined node was not reported as quarantined.")
                 return
             }
             await bed.advance(by: QuorumGuardTests.guardTime)
@@ -30,14 +30,14 @@ struct NodeOutcomeTests {
         }
     }
 
-    @Test("Its clock is wrong")
+    @Test("The last node is reported as skewed if its clock is wrong")
     func clockSkewed() async throws {
         try await LockTestBed.with(nodes: 3) { bed in
             #expect(try await lastOutcome(bed) == .notNeeded)
             bed.nodes[2].stepClock(by: .seconds(5))
             _ = try await lastOutcome(bed)
             guard case .clockSkewed? = try await lastOutcome(bed) else {
-                Issue.record("A node whose vote does not count was not needed.")
+                Issue.record("The node with the wrong clock was not reported as skewed.")
                 return
             }
         }

@@ -2,10 +2,10 @@ import RedisLocks
 import RedisLocksTesting
 import Testing
 
-/// A client has one connection to each server: what happens to one request happens to those around it.
-@Suite("One connection", .timeLimit(.minutes(5)))
+/// A client has one connection to each server, so a fault in one request affects the requests around it.
+@Suite("Requests that share one connection", .timeLimit(.minutes(5)))
 struct OneConnectionTests {
-    @Test("What is sent behind a request with a late answer waits until the client gives the connection up")
+    @Test("A request behind one with a late reply waits until the client replaces the connection")
     func lateAnswer() async throws {
         try await LockTestBed.with { bed in
             try await bed.locks.connect()
@@ -21,7 +21,7 @@ struct OneConnectionTests {
         }
     }
 
-    @Test("A short lease outlives one late answer, as the client gives the connection up sooner")
+    @Test("A short lease survives one late reply, because the client replaces the connection sooner")
     func lateAnswerToShortLease() async throws {
         try await LockTestBed.with { bed in
             let lease = try await bed.locks.acquire("job", ttl: .seconds(1))
@@ -33,7 +33,8 @@ struct OneConnectionTests {
     }
 
     @Test(
-        "A lost reply takes those with it that were still to come", arguments: [Fault.loseReply, .applyThenLoseReply])
+        "A lost reply also fails the other outstanding requests on the connection",
+        arguments: [Fault.loseReply, .applyThenLoseReply])
     func lostReply(fault: Fault) async throws {
         try await LockTestBed.with { bed in
             try await bed.locks.connect()
@@ -47,7 +48,7 @@ struct OneConnectionTests {
         }
     }
 
-    @Test("After a lost reply the server does not know any more whom to tell of a name, and is asked again")
+    @Test("After a lost connection, a waiter asks again, because the server has dropped its tracking")
     func lostNotifications() async throws {
         try await LockTestBed.with { bed in
             let node = bed.nodes[0]
@@ -65,7 +66,7 @@ struct OneConnectionTests {
     }
 
     @Test(
-        "What a server that stood still had not read is executed, although nobody waits for the answer",
+        "A paused server executes its unread requests when it resumes, even though the client has given up on them",
         arguments: [Fault.applyThenLoseReply, .delayReply(.milliseconds(100))])
     func lateExecution(fault: Fault) async throws {
         try await LockTestBed.with { bed in
@@ -82,7 +83,7 @@ struct OneConnectionTests {
         }
     }
 
-    @Test("A script that the server does not know any more is sent again with its source")
+    @Test("After NOSCRIPT, a script is sent again with its source")
     func unknownScript() async throws {
         try await LockTestBed.with { bed in
             bed.nodes[0].inject(.refuse("NOSCRIPT No matching script. Please use EVAL."))

@@ -2,10 +2,10 @@ import RedisLocks
 import RedisLocksTesting
 import Testing
 
-/// What a real client does when it finds no connection, seen with real servers that were stopped.
+/// The expected behaviour is that of a real client whose servers were stopped.
 @Suite("Outages", .timeLimit(.minutes(5)))
 struct OutageTests {
-    @Test("A lease that is released during an outage is given back when that is over, not when its ttl is")
+    @Test("A release during an outage frees the lock when the outage ends, before the lock expires")
     func release() async throws {
         try await LockTestBed.with { bed in
             let lease = try await bed.locks.acquire("job", ttl: .seconds(30))
@@ -19,7 +19,7 @@ struct OutageTests {
         }
     }
 
-    @Test("An outage that is shorter than a request's time costs no more than itself")
+    @Test("A request is sent once and succeeds if an outage ends before the request times out")
     func short() async throws {
         try await LockTestBed.with { bed in
             try await bed.locks.connect()
@@ -32,7 +32,7 @@ struct OutageTests {
         }
     }
 
-    @Test("An outage that is longer is told as one, when the request's time is up")
+    @Test("A request fails with quorumUnreachable at its timeout if an outage lasts longer")
     func long() async throws {
         try await LockTestBed.with { bed in
             try await bed.locks.connect()
@@ -46,11 +46,11 @@ struct OutageTests {
             #expect(bed.now - start >= .milliseconds(500))
             bed.nodes[0].heal()
             await bed.settle()
-            #expect(bed.nodes[0].fence(of: "job") == nil, "what was given up is not sent any more")
+            #expect(bed.nodes[0].fence(of: "job") == nil, "an abandoned request must not be sent later")
         }
     }
 
-    @Test("What has waited for the connection is sent before what comes when there is one")
+    @Test("A request that has waited for a connection is sent before a later request")
     func overtaking() async throws {
         try await LockTestBed.with { bed in
             try await bed.locks.connect()
@@ -62,7 +62,7 @@ struct OutageTests {
         }
     }
 
-    @Test("A server that breaks each connection is not asked without end")
+    @Test("The client limits its retries when one server breaks every connection")
     func breaking() async throws {
         try await LockTestBed.with(nodes: 3) { bed in
             bed.nodes[0].inject(.loseReply, into: [.acquire])
@@ -76,7 +76,7 @@ struct OutageTests {
         }
     }
 
-    @Test("An acquire that found no connection does not come after the release that takes it back")
+    @Test("An acquire that waited for a connection does not reach the server after its own release")
     func order() async throws {
         try await LockTestBed.with(nodes: 3) { bed in
             bed.nodes[2].inject(.unreachable, into: [.acquire])
@@ -87,7 +87,7 @@ struct OutageTests {
         }
     }
 
-    @Test("A client that ends during an outage does not wait for the server")
+    @Test("A shutdown during an outage does not wait for the server")
     func shutdown() async throws {
         let bed = try LockTestBed()
         _ = try await bed.locks.acquire("job", ttl: .seconds(30))
@@ -98,7 +98,7 @@ struct OutageTests {
         #expect(bed.time.pendingTimers == 0)
     }
 
-    @Test("A server that stood still and is restarted runs", arguments: [true, false])
+    @Test("A paused server answers again after a restart", arguments: [true, false])
     func restartOfPaused(forgets: Bool) async throws {
         try await LockTestBed.with { bed in
             try await bed.locks.connect()

@@ -2,16 +2,16 @@ import RedisLocks
 import RedisLocksTesting
 import Testing
 
-@Suite("Waiting for what the nodes tell", .timeLimit(.minutes(5)))
+@Suite("Waiting with change notifications", .timeLimit(.minutes(5)))
 struct PushTests {
-    @Test("A release wakes the waiter at once; until then nothing is asked")
+    @Test("A waiter sends no requests while the lock is held, and a release wakes it at once")
     func release() async throws {
         try await LockTestBed.with { bed in
             bed.hold("job", for: .seconds(60))
             async let waiting = bed.locks.acquire("job")
             await bed.advance(by: .seconds(1))
             let asked = bed.nodes[0].requestCount(.acquire)
-            #expect(asked == 2, "one that is refused, one that registers the name")
+            #expect(asked == 2, "expected one refused acquire and one that registers the name")
             await bed.advance(by: .seconds(20))
             #expect(bed.nodes[0].requestCount(.acquire) == asked)
             let released = bed.now
@@ -23,7 +23,7 @@ struct PushTests {
         }
     }
 
-    @Test("An expiry that nobody notices is looked for a millisecond after the time the node told")
+    @Test("A waiter retries a millisecond after the expiry time that the node reported, without needing a notification")
     func expiry() async throws {
         try await LockTestBed.with { bed in
             bed.hold("job", for: .seconds(5))
@@ -35,7 +35,9 @@ struct PushTests {
         }
     }
 
-    @Test("A renewal costs one request, however many wait in this process", arguments: [2_000, 3_333, 5_000])
+    @Test(
+        "A holder's renewal causes one request, however many tasks of this process are waiting",
+        arguments: [2_000, 3_333, 5_000])
     func renewal(everyMilliseconds: Int) async throws {
         try await LockTestBed.with { bed in
             bed.hold("job", for: .seconds(10))
@@ -56,7 +58,7 @@ struct PushTests {
         }
     }
 
-    @Test("A release that comes when a renewal was due is followed at once, by one acquire")
+    @Test("A release at the time when a renewal was due causes one immediate acquire")
     func releaseInsteadOfRenewal() async throws {
         try await LockTestBed.with { bed in
             bed.hold("job", for: .seconds(10))
@@ -72,7 +74,7 @@ struct PushTests {
         }
     }
 
-    @Test("A holder that dies after a renewal is followed when that one has expired, and not asked for before")
+    @Test("If a holder dies after a renewal, the waiter retries when the renewed key expires and not before")
     func expiryAfterRenewal() async throws {
         try await LockTestBed.with { bed in
             bed.hold("job", for: .seconds(10))
@@ -89,7 +91,7 @@ struct PushTests {
         }
     }
 
-    @Test("Renewals of one process come in some ten batches, each of which wakes those who wait once")
+    @Test("A process renews 300 leases in about ten batches, so that each batch wakes waiters only once")
     func batchedRenewals() async throws {
         try await LockTestBed.with { bed in
             var leases: [Lease] = []
@@ -106,7 +108,7 @@ struct PushTests {
         }
     }
 
-    @Test("Changes of names that nobody waits for are ignored")
+    @Test("A notification for a name without waiters is ignored")
     func otherNames() async throws {
         try await LockTestBed.with { bed in
             bed.hold("job", for: .seconds(20))
@@ -126,7 +128,7 @@ struct PushTests {
         }
     }
 
-    @Test("A server that tells nothing is asked again and again, and no longer when it tells")
+    @Test("A waiter polls while the server sends no notifications, and stops polling when the server sends them")
     func fallBack() async throws {
         try await LockTestBed.with { bed in
             let node = bed.nodes[0]
@@ -159,7 +161,7 @@ struct PushTests {
             node.restart()
             await bed.advance(by: .seconds(1))
             let asked = node.requestCount(.acquire)
-            #expect(asked > 2, "one when it tells again, and by chance some while it did not")
+            #expect(asked > 2, "expected one acquire when notifications resume, and possibly some polls before that")
             await bed.advance(by: .seconds(10))
             #expect(node.requestCount(.acquire) == asked)
             node.expire("job")
@@ -168,7 +170,7 @@ struct PushTests {
         }
     }
 
-    /// A task that waits for another name, so that the node tells already when `body` begins.
+    /// Runs `body` while a task waits for another name, so that the node's notifications are already on.
     private func whileTold(_ body: @Sendable (LockTestBed, InMemoryServer) async throws -> Void) async throws {
         try await LockTestBed.with { bed in
             bed.hold("other", for: .seconds(600))
@@ -181,7 +183,7 @@ struct PushTests {
         }
     }
 
-    @Test("Where the node tells already, a refusal is followed by a look, which is no try")
+    @Test("If notifications are already on, a refused waiter registers the name with a read instead of another acquire")
     func look() async throws {
         try await whileTold { bed, node in
             let (asked, looked) = (node.requestCount(.acquire), node.requestCount(.inspect))
@@ -194,7 +196,7 @@ struct PushTests {
         }
     }
 
-    @Test("A name that was given back before it was looked at is taken at once")
+    @Test("A lock that is released before the waiter's registering read is acquired at once")
     func freeWhenLookedAt() async throws {
         try await whileTold { bed, node in
             node.inject(.delayReply(.milliseconds(100)), into: [.acquire], times: 1)
@@ -208,7 +210,7 @@ struct PushTests {
         }
     }
 
-    @Test("A name that was free when it was looked at, and went to somebody else, is waited for without asking")
+    @Test("A waiter does not poll if the lock is free at its registering read but another owner takes it first")
     func takenAfterLook() async throws {
         try await whileTold { bed, node in
             node.inject(.delayReply(.milliseconds(100)), into: [.acquire], times: 1)
@@ -220,7 +222,7 @@ struct PushTests {
             await bed.advance(by: .milliseconds(100))
             #expect(node.requestCount(.inspect) == looked + 1)
             node.hold("job", for: .seconds(60))
-            // It is told of what came after the look, asks, and has nothing to do then.
+            // The waiter is notified of the change after its read, tries once, and then stays idle.
             await bed.advance(by: .seconds(20))
             #expect(node.requestCount(.acquire) == asked + 2 && node.requestCount(.inspect) == looked + 1)
             let released = bed.now
@@ -230,7 +232,9 @@ struct PushTests {
         }
     }
 
-    @Test("A look that nobody answers is followed by a try, and that one is told")
+    @Test(
+        "If the registering read goes unanswered, the waiter tries to acquire again and is then notified of the release"
+    )
     func lookInVain() async throws {
         try await whileTold { bed, node in
             node.inject(.hang, into: [.inspect], times: 1)
@@ -245,7 +249,7 @@ struct PushTests {
         }
     }
 
-    @Test("A flushed lock is taken at once")
+    @Test("A waiter acquires the lock at once after a flush")
     func emptied() async throws {
         try await LockTestBed.with { bed in
             bed.hold("job", for: .seconds(60))
@@ -257,7 +261,7 @@ struct PushTests {
         }
     }
 
-    @Test("A lock that is broken by this very client is taken at once")
+    @Test("A waiter acquires the lock at once after its own client breaks it")
     func broken() async throws {
         try await LockTestBed.with { bed in
             bed.hold("job", for: .seconds(60))
@@ -270,7 +274,7 @@ struct PushTests {
         }
     }
 
-    @Test("A quorum is asked when a majority may be free, and not before")
+    @Test("A waiter retries only once the lock may be free on a majority of the nodes")
     func quorum() async throws {
         try await LockTestBed.with(nodes: 5) { bed in
             bed.hold("job", for: .seconds(60))
@@ -287,7 +291,7 @@ struct PushTests {
         }
     }
 
-    @Test("A quorum of which a minority is silent, or tells nothing, is waited for all the same")
+    @Test("A waiter does not poll if only a minority of the nodes is unreachable or sends no notifications")
     func quorumWithAbsences() async throws {
         try await LockTestBed.with(nodes: 5) { bed in
             bed.nodes[3].tellsOfChanges = false
@@ -305,7 +309,7 @@ struct PushTests {
         }
     }
 
-    @Test("A lock that becomes free on a node that announces nothing is found all the same")
+    @Test("A waiter gets the lock if its majority depends on a node that sends no notifications")
     func quorumWithoutAWord() async throws {
         try await LockTestBed.with(nodes: 3) { bed in
             bed.nodes[2].tellsOfChanges = false
@@ -322,7 +326,7 @@ struct PushTests {
         }
     }
 
-    @Test("A node that was away when the name was asked for is asked when it is back")
+    @Test("A waiter retries a node that was unreachable once the node is back")
     func quorumWithAReturn() async throws {
         try await LockTestBed.with(nodes: 3) { bed in
             bed.nodes[0].hold("job", for: .seconds(600))
@@ -338,7 +342,7 @@ struct PushTests {
         }
     }
 
-    @Test("A thousand tasks that wait for names of others ask nothing, and leave at once when they are cancelled")
+    @Test("A thousand tasks that wait for locks held elsewhere do not poll, and return at once when cancelled")
     func many() async throws {
         try await LockTestBed.with { bed in
             let names = (0..<100).map { "job:\($0)" }
@@ -352,7 +356,7 @@ struct PushTests {
             await bed.advance(by: .seconds(20))
             #expect(bed.nodes[0].requestCount(.acquire) == asked)
             let start = bed.now
-            // Who stood behind those that leave is told in their place.
+            // The next waiters take over the registrations of the cancelled ones.
             for task in tasks[..<900] { task.cancel() }
             for task in tasks[..<900] { await #expect(throws: CancellationError.self) { try await task.value } }
             #expect(bed.nodes[0].requestCount(.acquire) == asked)

@@ -5,9 +5,9 @@ import Testing
 @testable import RedisLocks
 @testable import RedisLocksTesting
 
-@Suite("A quorum that several want at once", .timeLimit(.minutes(5)))
+@Suite("Contention on a quorum", .timeLimit(.minutes(5)))
 struct QuorumContentionTests {
-    @Test("Where others have some nodes, one that is known to be away is not waited for")
+    @Test("If another owner holds some nodes, an attempt does not wait for a node that is known to be down")
     func rivalAndAbsence() async throws {
         try await LockTestBed.with(nodes: 3) { bed in
             bed.nodes[2].inject(.hang)
@@ -16,19 +16,19 @@ struct QuorumContentionTests {
             bed.nodes[1].hold("job", for: .milliseconds(5))
             let start = bed.now
             let lease = try await bed.advanceUntilDone { try await bed.locks.acquire("job") }
-            // A request to the one that is away takes 500 ms to fail, during which nobody would get the name.
+            // A request to the hung node takes 500 ms to fail, and nobody could get the lock in that time.
             #expect(bed.now - start < .milliseconds(100))
             try await lease.release()
         }
     }
 
-    @Test("A node that is back is waited for again")
+    @Test("An attempt waits for a node again once that node has recovered")
     func absenceEnds() async throws {
         try await LockTestBed.with(nodes: 3) { bed in
             bed.nodes[2].inject(.hang, into: [.acquire], times: 1)
             try await bed.locks.acquire("other").release()
             await bed.advance(by: .seconds(1))
-            // This one is answered.
+            // The node answers this request.
             try await bed.locks.acquire("other").release()
             bed.nodes[2].inject(.delayReply(.milliseconds(100)), into: [.acquire], times: 1)
             bed.nodes[1].hold("job", for: nil)
@@ -39,7 +39,7 @@ struct QuorumContentionTests {
         }
     }
 
-    @Test("A node that is back is not told of each lock that was had, or not had, without it")
+    @Test("A node that was down is not sent a release for every attempt that it missed")
     func noFloodAfterAbsence() async throws {
         try await LockTestBed.with(nodes: 3) { bed in
             bed.nodes[2].inject(.loading)
@@ -57,7 +57,7 @@ struct QuorumContentionTests {
     }
 
     @Test(
-        "A node that never had the lock, and one that has lost it, make a lost lease of it",
+        "A release reports a lost lease if one of three nodes never had the lock and another has lost it",
         arguments: [true, false])
     func lostWithoutMinority(isKnownToBeBack: Bool) async throws {
         try await LockTestBed.with(nodes: 3) { bed in
@@ -71,7 +71,7 @@ struct QuorumContentionTests {
         }
     }
 
-    @Test("A release that is not confirmed blames the node that is silent, not one that was away and has answered")
+    @Test("An unconfirmed release blames the silent node, not a node that was down earlier and has answered")
     func blameForRelease() async throws {
         try await LockTestBed.with(nodes: 5) { bed in
             bed.nodes[4].inject(.loading, into: [.acquire], times: 1)
@@ -87,7 +87,8 @@ struct QuorumContentionTests {
         }
     }
 
-    @Test("A node that was away is asked about a lost lease at once, not when another one has been silent for long")
+    @Test(
+        "A release asks a node that was down at once if its reply can prove a loss, without waiting for a silent node")
     func asksInTime() async throws {
         try await LockTestBed.with(nodes: 3) { bed in
             bed.nodes[0].inject(.loading, into: [.acquire], times: 1)
@@ -104,7 +105,7 @@ struct QuorumContentionTests {
     }
 
     @Test(
-        "What a node grants that was taken to be away does not stay there",
+        "A grant from a node that was considered down is released after the attempt fails",
         arguments: [Fault.delayReply(.milliseconds(100)), .delayReply(.seconds(1)), .applyThenLoseReply])
     func lateGrantAfterAbsence(_ fault: Fault) async throws {
         try await LockTestBed.with(nodes: 3) { bed in
@@ -115,12 +116,12 @@ struct QuorumContentionTests {
             let lease = try await bed.advanceUntilDone { try await bed.locks.acquireIfAvailable("job") }
             #expect(lease == nil)
             await bed.advance(by: .seconds(2))
-            #expect(bed.nodes[2].fence(of: "job") != nil, "it was granted")
+            #expect(bed.nodes[2].fence(of: "job") != nil, "the node must have granted the lock")
             #expect(!bed.nodes[2].isHeld("job"))
         }
     }
 
-    @Test("After a split vote nobody holds the lock, so even a request that may not wait asks again")
+    @Test("After a split vote nobody holds the lock, so even a request that may not wait tries again")
     func splitIsNoHolder() async throws {
         try await LockTestBed.with(nodes: 3) { bed in
             for node in bed.nodes[1...] { node.hold("job") }
@@ -149,7 +150,7 @@ struct QuorumContentionTests {
         }
     }
 
-    /// What is sent to a server some way off arrives later, and so does what it answers.
+    /// A distant node, which delays both requests and replies.
     private final class FarNode: LockNode {
         let near: any LockNode
         let time: ManualTime
@@ -182,7 +183,8 @@ struct QuorumContentionTests {
         }
     }
 
-    /// Each is the first at another node. What that one answers comes first, or last.
+    /// Each process is the first to reach a different node. That node's reply arrives first or last, depending on
+    /// `delay`.
     @Test(
         "Of three processes that ask at one instant, and cannot wait, exactly one gets the lock",
         arguments: [Duration.zero, .microseconds(500)], [1, 2, 3, 4, 5])

@@ -4,7 +4,7 @@ import Testing
 
 @Suite("The restart guard and the clocks of a quorum", .timeLimit(.minutes(5)))
 struct QuorumGuardTests {
-    /// With a greatest ttl of 10 s the guard lasts 10 s x 1.01 + 2 s.
+    /// With a maximum ttl of 10 s, the quarantine lasts 10 s x 1.01 + 2 s.
     static let guardTime: Duration = .milliseconds(12_100)
 
     static func configuration(_ restartGuard: RedisLocks.Configuration.RestartGuard = .automatic)
@@ -17,7 +17,7 @@ struct QuorumGuardTests {
     }
 
     @Test(
-        "A majority that forgot everything grants nobody until the quarantine ends, and the refusal says who and how long"
+        "After a majority loses its data, no lock is granted until the quarantine ends, and the error names the nodes and time left"
     )
     func amnesia() async throws {
         try await LockTestBed.with(nodes: 5, configuration: Self.configuration()) { bed in
@@ -38,26 +38,30 @@ struct QuorumGuardTests {
             #expect(remaining > .seconds(9) && remaining < Self.guardTime)
             let status = try await bed.locks.status(of: "job")
             #expect(status.nodes.map { $0.quarantine != nil } == [true, true, true, false, false])
-            // The one who had it lost it, by its deadline at the latest, before anybody else can have it.
+            // The old lease ends, at its deadline at the latest, before anyone else can get the lock.
             await bed.advance(to: start + Self.guardTime)
             #expect(!lease.isValid)
             try await bed.locks.acquire("job").release()
         }
     }
 
-    @Test("Without the guard the same nodes grant at once, while the old lease is still valid")
+    @Test(
+        "Without the restart guard, a majority that lost its data grants locks at once, while the old lease is still valid"
+    )
     func plainRedlock() async throws {
         try await LockTestBed.with(nodes: 5, configuration: Self.configuration(.unsafeOff)) { bed in
             let lease = try await bed.locks.acquire("job", ttl: .seconds(10))
             for node in bed.nodes.prefix(3) { node.forgetEverything() }
-            // In this process the holder stands first in line, so another name stands for another process.
+            // A request for "job" would queue behind this process's holder, so another name simulates another process.
             let error = await code { try await bed.locks.acquire("other", wait: .upTo(.zero)) }
             #expect(error == nil)
             #expect(lease.isValid)
         }
     }
 
-    @Test("The quarantine of idle nodes begins when somebody looks, not with the next job", arguments: [true, false])
+    @Test(
+        "The quarantine of an idle node begins with a `status` or `connect` call, not only with the next acquire",
+        arguments: [true, false])
     func idleRestarts(isStatus: Bool) async throws {
         try await LockTestBed.with(nodes: 3, configuration: Self.configuration()) { bed in
             try await bed.locks.acquire("job").release()
@@ -72,7 +76,7 @@ struct QuorumGuardTests {
         }
     }
 
-    @Test("Nodes that vote are only read: a status and a new client send them no request for a lock")
+    @Test("`status` and `connect` send no acquire to nodes that are not quarantined")
     func looksOnly() async throws {
         try await LockTestBed.with(nodes: 3, configuration: Self.configuration()) { bed in
             try await bed.locks.connect()
@@ -81,10 +85,10 @@ struct QuorumGuardTests {
         }
     }
 
-    /// How long after the end of a quarantine the next node may be restarted.
+    /// How long to wait after a quarantine ends before restarting the next node.
     static let writingTime: Duration = .milliseconds(200)
 
-    @Test("Nodes that restart one by one, each soon after the one before votes again, cost no lease")
+    @Test("A lease survives a rolling restart in which each node restarts soon after the previous quarantine ends")
     func rollingRestart() async throws {
         try await LockTestBed.with(nodes: 3, configuration: Self.configuration()) { bed in
             let lease = try await bed.locks.acquire("job", ttl: .seconds(10))
@@ -98,8 +102,10 @@ struct QuorumGuardTests {
         }
     }
 
-    /// - Parameter index: the first one answers before the lock is granted, the last one after that.
-    @Test("A lock that is taken during a quarantine is on that node soon after the end, too", arguments: [0, 2])
+    /// - Parameter index: the quarantined node. The first node answers before the grant, and the last node after it.
+    @Test(
+        "A lock taken during a node's quarantine is written to that node soon after the quarantine ends",
+        arguments: [0, 2])
     func takenDuringQuarantine(index: Int) async throws {
         try await LockTestBed.with(nodes: 3, configuration: Self.configuration()) { bed in
             let node = bed.nodes[index]
@@ -113,7 +119,7 @@ struct QuorumGuardTests {
         }
     }
 
-    @Test("A durable node that restarts with its data votes at once; one that lost it does not")
+    @Test("A durable node votes at once after a restart, unless it has lost its data")
     func durable() async throws {
         try await LockTestBed.with(nodes: 3, configuration: Self.configuration()) { bed in
             for node in bed.nodes {
@@ -130,14 +136,15 @@ struct QuorumGuardTests {
         }
     }
 
-    @Test("Nodes that are told that they are new vote at once; those that hold counters must be forced")
+    @Test("`initializeNodes` lets new nodes vote at once, but needs `force` if any node has token counters")
     func initialization() async throws {
         try await LockTestBed.with(nodes: 3, configuration: Self.configuration()) { bed in
             for node in bed.nodes { node.forgetEverything() }
             let fresh = try await bed.locks.initializeNodes()
             #expect(fresh.map(\.outcome) == [.initialized, .initialized, .initialized])
             try await bed.locks.acquire("job").release()
-            // One that has lost its memory is not new, although it looks so: the others remember that the fleet has voted.
+            // A node that has lost its data only looks new. The other nodes' counters show that locks have been
+            // granted.
             bed.nodes[2].forgetEverything()
             let second = try await bed.locks.initializeNodes()
             let refused = NodeInitialization.Outcome.refused(key: Keyspace.unprefixed.lanesKey)
@@ -151,7 +158,9 @@ struct QuorumGuardTests {
         }
     }
 
-    @Test("A node that cannot be asked may be the one that remembers: nothing is changed without force")
+    @Test(
+        "Without `force`, `initializeNodes` changes nothing while a node is unreachable, because that node may have counters"
+    )
     func initializationOfAPart() async throws {
         try await LockTestBed.with(nodes: 3, configuration: Self.configuration()) { bed in
             for node in bed.nodes { node.forgetEverything() }
@@ -163,7 +172,7 @@ struct QuorumGuardTests {
         }
     }
 
-    /// Leaves nodes that have restarted and voted for a client that knows that they are durable. The next one does not.
+    /// Restarts the nodes and takes a lock while they are declared durable. Later requests do not declare them durable.
     private func voteAfterDurableRestart(_ bed: LockTestBed) async throws {
         for node in bed.nodes {
             node.isDurable = true
@@ -173,7 +182,7 @@ struct QuorumGuardTests {
         for node in bed.nodes { node.isDurable = false }
     }
 
-    @Test("A client that takes nodes for durable does not make others trust a restart")
+    @Test("A client that declares nodes durable does not make other clients skip the quarantine after a restart")
     func durableForOneClient() async throws {
         try await LockTestBed.with(nodes: 3, configuration: Self.configuration()) { bed in
             try await voteAfterDurableRestart(bed)
@@ -182,7 +191,9 @@ struct QuorumGuardTests {
         }
     }
 
-    @Test("A client that does not know that nodes are durable may look at them without harm", arguments: [true, false])
+    @Test(
+        "`status` or `connect` by a client that does not declare nodes durable causes no quarantine for one that does",
+        arguments: [true, false])
     func looksOfMistakenClient(isStatus: Bool) async throws {
         try await LockTestBed.with(nodes: 3, configuration: Self.configuration()) { bed in
             try await voteAfterDurableRestart(bed)
@@ -198,7 +209,7 @@ struct QuorumGuardTests {
         try await LockTestBed.with(nodes: 3, configuration: Self.configuration()) { bed in
             let first = try await bed.locks.acquire("job")
             try await first.release()
-            // As if it took local time for UTC.
+            // Simulates a server that mistakes local time for UTC.
             bed.nodes[2].stepClock(by: .seconds(7200))
             bed.nodes[2].forgetEverything()
             _ = try await bed.locks.status(of: "job")
@@ -212,7 +223,7 @@ struct QuorumGuardTests {
         }
     }
 
-    @Test("With one node the guard is off unless it is asked for")
+    @Test("With one node, the restart guard is off unless it is turned on explicitly")
     func loneNode() async throws {
         for (restartGuard, expected) in [
             (RedisLocks.Configuration.RestartGuard.automatic, LockError.Code?.none), (.on, .quorumUnreachable),
@@ -240,18 +251,20 @@ struct QuorumGuardTests {
                 try await bed.advanceUntilDone { try await bed.locks.acquire("job", wait: .upTo(.seconds(2))) }
             }
             #expect(error?.code == .quorumUnreachable)
-            // What is certain: the nodes' times were read at different instants, between which clocks may drift.
+            // The reported skew is a lower bound: the clocks were read at different instants, and may have drifted in
+            // between.
             guard case .clockSkewed(let skew)? = error?.nodes.last?.outcome else {
                 Issue.record("\(error as Any)")
                 return
             }
             #expect(skew > .milliseconds(4_900) && skew <= .seconds(5))
             await bed.settle()
-            #expect(!bed.nodes.contains { $0.isHeld("job") }, "its grant was taken back")
+            #expect(!bed.nodes.contains { $0.isHeld("job") }, "the skewed node's grant must be released")
         }
     }
 
-    @Test("During a hold: one clock that jumps is tolerated, two of three end the lease", arguments: [1, 2])
+    @Test(
+        "A held lease survives a clock jump on one of three nodes, but is lost after jumps on two", arguments: [1, 2])
     func stepDuringHold(jumping: Int) async throws {
         try await LockTestBed.with(nodes: 3) { bed in
             let lease = try await bed.locks.acquire("job", ttl: .seconds(10))

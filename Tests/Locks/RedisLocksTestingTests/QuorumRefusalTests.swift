@@ -2,9 +2,11 @@ import RedisLocks
 import RedisLocksTesting
 import Testing
 
-@Suite("A quorum that refuses", .timeLimit(.minutes(5)))
+@Suite("Refusals by a quorum", .timeLimit(.minutes(5)))
 struct QuorumRefusalTests {
-    @Test("The error names the missing majority, even if somebody else holds the lock on the node that is left")
+    @Test(
+        "The error is quorumUnreachable without a majority, even if another owner holds the lock on the only reachable node"
+    )
     func heldAtTheOnlyNodeLeft() async throws {
         try await LockTestBed.with(nodes: 3) { bed in
             bed.hold("job")
@@ -17,12 +19,13 @@ struct QuorumRefusalTests {
         }
     }
 
-    @Test("A majority that will refuse until a setting is changed ends the wait, in whatever order they answer")
+    @Test("Permanent refusals from a majority end the wait as misconfigured, even if one of them arrives late")
     func refusalsInAnyOrder() async throws {
         var configuration = RedisLocks.Configuration()
         configuration.maximumTTL = .seconds(10)
         try await LockTestBed.with(nodes: 3, configuration: configuration) { bed in
-            // Decided at two answers, of which one is never a refusal: the second one always comes late.
+            // The attempt is decided after two replies, one of which is the quarantine, so the second refusal always
+            // comes late.
             bed.nodes[0].forgetEverything()
             bed.nodes[1].inject(.refuse("NOPERM no permission"), into: [.acquire])
             bed.nodes[2].inject(.refuse("NOPERM no permission"), into: [.acquire])
@@ -35,7 +38,9 @@ struct QuorumRefusalTests {
         }
     }
 
-    @Test("The sentence about servers that run, but cannot lock now, says what they say", arguments: [1, 3])
+    @Test(
+        "The error quotes servers that are reachable but refuse to lock, and does not call them unreachable",
+        arguments: [1, 3])
     func serversWithoutMemory(count: Int) async throws {
         try await LockTestBed.with(nodes: count) { bed in
             for node in bed.nodes.suffix(2) { node.inject(.refuse("OOM command not allowed."), into: [.acquire]) }
@@ -53,7 +58,7 @@ struct QuorumRefusalTests {
         }
     }
 
-    @Test("If one node refuses and one is away, the error is quorumUnreachable and not misconfigured")
+    @Test("If one node refuses and one is unreachable, the error is quorumUnreachable and not misconfigured")
     func refusedAndAway() async throws {
         try await LockTestBed.with(nodes: 3) { bed in
             bed.nodes[0].inject(.refuse("NOPERM no permission"), into: [.ping, .breakLock])
@@ -69,7 +74,7 @@ struct QuorumRefusalTests {
         }
     }
 
-    @Test("Nodes that may have forgotten the holder do not make a status \"free\"")
+    @Test("`status` reports unknown rather than free if a majority of the nodes is quarantined")
     func freeIsNoAnswerOfTheForgetful() async throws {
         try await LockTestBed.with(nodes: 3) { bed in
             try await bed.locks.acquire("job").release()

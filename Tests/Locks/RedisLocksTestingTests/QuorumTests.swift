@@ -2,10 +2,10 @@ import RedisLocks
 import RedisLocksTesting
 import Testing
 
-/// Redlock in virtual time. What real servers and a real network do to it stands in IntegrationTests.
-@Suite("A quorum", .timeLimit(.minutes(5)))
+/// Tests Redlock in virtual time. IntegrationTests covers real servers and a real network.
+@Suite("Redlock quorums", .timeLimit(.minutes(5)))
 struct QuorumTests {
-    @Test("A majority decides: a node that hangs costs neither the acquire nor the release any time", arguments: 2...9)
+    @Test("A minority of hung nodes delays neither the acquire nor the release", arguments: 2...9)
     func minorityHangs(nodes: Int) async throws {
         try await LockTestBed.with(nodes: nodes) { bed in
             let tolerated = (nodes - 1) / 2
@@ -20,12 +20,13 @@ struct QuorumTests {
         }
     }
 
-    @Test("A node that answers after the grant is kept, counts from then on, and is released with the others")
+    @Test(
+        "A node's grant that arrives after the majority is kept, counts for renewals, and is released with the others")
     func lateWinner() async throws {
         try await LockTestBed.with(nodes: 3) { bed in
             bed.nodes[2].inject(.delayReply(.milliseconds(200)), into: [.acquire], times: 1)
             let lease = try await bed.locks.acquire("job", ttl: .seconds(10))
-            // One of those that answered in time forgets: without the late one the majority would be gone.
+            // One of the nodes that answered in time loses the key, so the majority now depends on the late node.
             bed.nodes[0].expire("job")
             bed.nodes[0].inject(.refuse("MISCONF disk"), into: [.acquire])
             await bed.advance(by: .seconds(30))
@@ -36,7 +37,7 @@ struct QuorumTests {
     }
 
     @Test(
-        "A lease granted by a bare majority is on all nodes before its first renewal, and outlives one of that majority",
+        "A lease granted by a bare majority reaches all nodes before its first regular renewal, and survives the loss of one node",
         arguments: [Fault.unreachable, .loseReply, .hang])
     func plantedSoon(fault: Fault) async throws {
         try await LockTestBed.with(nodes: 3) { bed in
@@ -53,7 +54,7 @@ struct QuorumTests {
         }
     }
 
-    @Test("A node that somebody else's key kept from granting is asked again, but only a few times")
+    @Test("A node that refused because of another owner's key is asked again, but only a few times")
     func plantedWhereKeyHasGone() async throws {
         try await LockTestBed.with(nodes: 3) { bed in
             bed.nodes[1].hold("job", for: .milliseconds(120))
@@ -72,19 +73,19 @@ struct QuorumTests {
         }
     }
 
-    @Test("A lease whose majority is gone is not made whole by nodes that never had it")
+    @Test("A lease that has lost its majority is not restored by nodes that never had it")
     func plantedByRenewalOnly() async throws {
         try await LockTestBed.with(nodes: 3) { bed in
             bed.nodes[2].inject(.loading, into: [.acquire], times: 1)
             let lease = try await bed.locks.acquire("job", ttl: .seconds(10))
-            // Somebody breaks it on one node, and somebody else may have had the name on two since.
+            // The lock is broken on one node, so another owner may have held it on two nodes since then.
             bed.nodes[0].hold("job", for: .milliseconds(10))
             await bed.advance(by: .seconds(4))
             #expect(await lease.lost() == .taken)
         }
     }
 
-    @Test("A lease that all nodes granted, or that is given back soon, is not asked for again")
+    @Test("No further acquire is sent for a lease that all nodes granted or that is released soon")
     func plantedNowhere() async throws {
         try await LockTestBed.with(nodes: 3) { bed in
             let lease = try await bed.locks.acquire("job", ttl: .seconds(10))
@@ -100,7 +101,7 @@ struct QuorumTests {
         }
     }
 
-    @Test("Without a majority: a clear refusal with the outcome of every node, and nothing left behind")
+    @Test("Without a majority, an acquire fails with every node's outcome and leaves no lock behind")
     func majorityGone() async throws {
         try await LockTestBed.with(nodes: 3) { bed in
             bed.nodes[1].inject(.unreachable)
@@ -116,13 +117,13 @@ struct QuorumTests {
             }
             await bed.settle()
             #expect(!bed.nodes[0].isHeld("job"))
-            // And by itself all is well again.
+            // The client recovers by itself when the nodes do.
             for node in bed.nodes { node.heal() }
             try await bed.locks.acquire("job").release()
         }
     }
 
-    @Test("A node that has given later tokens is asked again, and its lane is known from then on")
+    @Test("If a node has a greater token, the acquire is repeated, and the next acquire needs only one request")
     func divergedTokens() async throws {
         try await LockTestBed.with(nodes: 2) { bed in
             try await bed.locks.acquire("job").release()
@@ -140,7 +141,7 @@ struct QuorumTests {
         }
     }
 
-    @Test("Tokens are raised at every node, and a node that did not grant the name does not get it by that")
+    @Test("`raiseTokens` raises every node, without writing the lock to a node that did not grant it")
     func raisedTokens() async throws {
         try await LockTestBed.with(nodes: 3) { bed in
             try await bed.locks.acquire("job").release()
@@ -156,7 +157,8 @@ struct QuorumTests {
         }
     }
 
-    @Test("Tokens are not raised because an old holder was refused, which is what they are for", arguments: [1, 3])
+    @Test(
+        "`raiseTokens` does not jump ahead when an old holder was rightly refused by a later token", arguments: [1, 3])
     func refusedOldHolder(nodes: Int) async throws {
         try await LockTestBed.with(nodes: nodes) { bed in
             let old = try await bed.locks.acquire("job")
@@ -171,7 +173,7 @@ struct QuorumTests {
         }
     }
 
-    @Test("Tokens that are behind are raised although one node's clock is past what was seen")
+    @Test("`raiseTokens` takes effect even if one node's clock is already past the store's fence")
     func oneFastClock() async throws {
         try await LockTestBed.with(nodes: 3) { bed in
             bed.nodes[2].stepClock(by: .seconds(3600))
@@ -185,7 +187,7 @@ struct QuorumTests {
         }
     }
 
-    @Test("To raise tokens does not bring a lease back that was broken, and that another client has had since")
+    @Test("`raiseTokens` does not revive a lease that was broken and that another client has held since")
     func noRevival() async throws {
         try await LockTestBed.with(nodes: 3) { bed in
             let lease = try await bed.locks.acquire("job")
@@ -200,7 +202,7 @@ struct QuorumTests {
         }
     }
 
-    @Test("A node that carried out the first request, and never got the second, gives the name back")
+    @Test("A release also frees a node that executed the first round of an acquire but not the second")
     func lostRound() async throws {
         try await LockTestBed.with(nodes: 3) { bed in
             try await bed.locks.acquire("job").release()
@@ -216,7 +218,7 @@ struct QuorumTests {
         }
     }
 
-    @Test("Several names: one token for the set, greater than every token of every member, all or nothing")
+    @Test("A set of names is locked all or nothing, with one token that exceeds the earlier tokens of all its names")
     func sets() async throws {
         try await LockTestBed.with(nodes: 3) { bed in
             let first = try await bed.locks.acquire("a")
@@ -239,7 +241,7 @@ struct QuorumTests {
         }
     }
 
-    @Test("A lease that outlives its nodes' restarts, one after the other, is planted anew and keeps its majority")
+    @Test("A lease is written to each node again during a rolling restart, and keeps its majority")
     func replanting() async throws {
         var configuration = RedisLocks.Configuration()
         configuration.maximumTTL = .seconds(10)
@@ -248,7 +250,7 @@ struct QuorumTests {
             for node in bed.nodes {
                 node.forgetEverything()
                 await bed.advance(by: .seconds(5))
-                #expect(!node.isHeld("leader"), "it does not vote yet")
+                #expect(!node.isHeld("leader"), "the quarantined node must not have the lock yet")
                 await bed.advance(by: .seconds(15))
                 #expect(node.isHeld("leader"))
                 #expect(lease.isValid)
@@ -258,12 +260,12 @@ struct QuorumTests {
     }
 
     @Test(
-        "A holder repairs a node although its renewals wake others, who take it",
+        "A holder repairs a node even though its renewals wake waiters that briefly take that node",
         arguments: [LockMode.exclusive, .fair])
     func repairAmongWaiters(_ mode: LockMode) async throws {
         try await LockTestBed.with(nodes: 3) { bed in
             let (lease, other) = try await (bed.locks.acquire("job"), bed.makeClient())
-            // The waiter hears of a renewal before the holder does, and then has the free node for a round trip.
+            // The waiter learns of a renewal before the holder does, and then holds the free node for one round trip.
             for node in bed.nodes { node.inject(.delayReply(.milliseconds(2))) }
             async let next = other.acquire("job", as: mode, wait: .seconds(600))
             await bed.advance(by: .seconds(1))
@@ -280,7 +282,7 @@ struct QuorumTests {
         }
     }
 
-    @Test("A node that was given the lease anew does not count in the extension that found it without")
+    @Test("A renewal that finds the key missing on a majority loses the lease instead of repairing those nodes")
     func replantDoesNotCountAtOnce() async throws {
         try await LockTestBed.with(nodes: 3) { bed in
             let lease = try await bed.locks.acquire("job", ttl: .seconds(10))

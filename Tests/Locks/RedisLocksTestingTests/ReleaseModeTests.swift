@@ -5,7 +5,7 @@ import RedisLocksTesting
 import TestSupport
 import Testing
 
-@Suite("Releases that nobody waits for", .timeLimit(.minutes(5)))
+@Suite("Pipelined releases", .timeLimit(.minutes(5)))
 struct ReleaseModeTests {
     @Test("A pipelined release returns before its answer; a confirmed one does not", arguments: [1, 3])
     func returnsEarly(nodes: Int) async throws {
@@ -16,15 +16,15 @@ struct ReleaseModeTests {
             #expect(bed.now == start)
             for node in bed.nodes { #expect(!node.isHeld("job") && node.requestCount(.release) == 1) }
             try await bed.advanceUntilDone { try await bed.locks.withLock("job") { _ in } }
-            // A node answers in order: first what was not waited for, then what was.
+            // A node answers in order: first the pipelined release, then the confirmed one.
             #expect(bed.now == start + .milliseconds(80))
         }
     }
 
-    @Test("The next task of the process gets the names at once, behind a pipelined release")
+    @Test("After a pipelined release, the process's next task gets the lock with a single acquire")
     func nextInLine() async throws {
         var configuration = RedisLocks.Configuration()
-        // Each is to acquire for itself.
+        // Makes each task send its own acquire.
         configuration.handOff = .off
         try await LockTestBed.with(configuration: configuration) { bed in
             let tokens = try await withThrowingTaskGroup(of: Int64.self) { group in
@@ -41,7 +41,7 @@ struct ReleaseModeTests {
         }
     }
 
-    @Test("A loss that is found at the release is told and counted like any other")
+    @Test("A loss that the release detects is thrown and logged like any other loss")
     func lossFoundAtRelease() async throws {
         let handler = InMemoryLogHandler()
         let logger = Logger(label: "test", factory: { _ in handler })
@@ -54,7 +54,7 @@ struct ReleaseModeTests {
         }
     }
 
-    @Test("Names found taken are an error when the release is awaited, and a warning when it is not")
+    @Test("If another owner has taken the lock, a confirmed release throws and a pipelined release logs a warning")
     func taken() async throws {
         let handler = InMemoryLogHandler()
         let logger = Logger(label: "test", factory: { _ in handler })
@@ -72,7 +72,7 @@ struct ReleaseModeTests {
         }
     }
 
-    @Test("A lease that is known to be lost is thrown, however it is released")
+    @Test("`withLock` throws for a lease that is already known to be lost, even with a pipelined release")
     func lostBefore() async throws {
         try await LockTestBed.with { bed in
             let code = await code {

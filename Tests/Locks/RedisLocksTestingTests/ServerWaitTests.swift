@@ -2,10 +2,10 @@ import RedisLocks
 import RedisLocksTesting
 import Testing
 
-@Suite("Calls that tell a holder from an outage", .timeLimit(.minutes(2)))
+@Suite("Calls that distinguish a held lock from an outage", .timeLimit(.minutes(2)))
 struct ServerWaitTests {
     @Test(
-        "One of several timers runs a job after an outage, also if two share a process",
+        "Exactly one of several schedulers runs a job after an outage, even if two share a process",
         arguments: [Fault.unreachable, .loading, .hang, .applyThenLoseReply], [1, 3])
     func outage(_ fault: Fault, nodes: Int) async throws {
         try await LockTestBed.with(nodes: nodes) { bed in
@@ -39,7 +39,8 @@ struct ServerWaitTests {
         }
     }
 
-    @Test("A job waits for servers as long as a lock, unless it has its own wait", arguments: [nil, 0, 5])
+    @Test(
+        "A job waits for failing servers as long as a lock would, unless it has its own wait", arguments: [nil, 0, 5])
     func limit(wait: Int?) async throws {
         try await LockTestBed.with { bed in
             bed.nodes[0].inject(.loading, into: [.acquire])

@@ -2,7 +2,7 @@ import RedisLocks
 import RedisLocksTesting
 import Testing
 
-@Suite("What is known of the runs of a periodic job", .timeLimit(.minutes(2)))
+@Suite("Status and skip warnings of periodic jobs", .timeLimit(.minutes(2)))
 struct SkippedJobTests {
     private static let hour = Duration.seconds(3600)
     private static let day = hour * 24
@@ -38,7 +38,7 @@ struct SkippedJobTests {
         }
     }
 
-    @Test("Two schedules on one name are reported, and duplicates are not")
+    @Test("Two schedules on one name cause a warning, but repeated calls on one schedule do not")
     func twoSchedules() async throws {
         try await withBed { bed, warnings in
             for _ in 1...2 { try await bed.locks.runOnce("x", every: Self.hour) { _ in } }
@@ -54,7 +54,7 @@ struct SkippedJobTests {
     }
 
     @Test(
-        "A lock that stays held is reported, unless this occurrence is running",
+        "A skip because the lock stays held causes a warning, unless the holder is running the same occurrence",
         arguments: [RunGuarantee.atMostOnce, .untilDone])
     func heldLock(_ guarantee: RunGuarantee) async throws {
         try await withBed { bed, warnings in
@@ -88,7 +88,7 @@ struct SkippedJobTests {
         }
     }
 
-    @Test("A repetition does not shorten the record of a yearly job")
+    @Test("Running a yearly job's occurrence again does not shorten the retention of its record")
     func retention() async throws {
         try await withBed { bed, _ in
             try await bed.locks.runOnce("x", every: Self.day * 366) { _ in }

@@ -3,7 +3,7 @@ import RedisLocksTesting
 import Synchronization
 import Testing
 
-/// What happened, in order, told by any number of tasks.
+/// An ordered log of events, which any number of tasks can append to.
 final class Recorder<Element: Sendable>: Sendable {
     private let state = Mutex<[Element]>([])
 
@@ -14,7 +14,7 @@ final class Recorder<Element: Sendable>: Sendable {
     var all: [Element] { state.withLock { $0 } }
 }
 
-/// The code of the error that `body` throws; `nil` when it throws none, or another one.
+/// Returns the code of the `LockError` that `body` throws, or `nil` if it throws no `LockError`.
 func code(_ body: () async throws -> some Any) async -> LockError.Code? {
     do {
         _ = try await body()
@@ -32,18 +32,18 @@ func waitForCancellation() async {
 }
 
 extension Fault {
-    /// The server says at once that it has done nothing.
+    /// The server refuses the request at once, without executing it.
     static let loading = Fault.refuse("LOADING Redis is loading the dataset in memory")
 }
 
 extension InMemoryServer {
-    /// As if the server had accepted that token for the name.
+    /// Sets the name's lane as if the server had accepted `token`.
     func raise(_ name: String, to token: Int64) throws {
         let lane = try LockName(name).lane
         withRedis { redis, now in
             let key = Array(Keyspace.unprefixed.lanesKey.utf8)
             guard case .lanes(var lanes)? = redis.entry(key, at: now)?.value else {
-                Issue.record("The server has not given any tokens yet.")
+                Issue.record("The server has not issued any tokens yet.")
                 return
             }
             lanes[lane] = token

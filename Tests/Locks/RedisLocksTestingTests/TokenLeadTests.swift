@@ -10,7 +10,7 @@ struct TokenLeadTests {
         try await bed.advanceUntilDone { try await bed.locks.withLock("job") { $0.fencingToken } }
     }
 
-    /// One after the other, each until it votes again, with no lock in between.
+    /// Restarts the nodes one by one without their data. Waits out each quarantine, and takes no lock in between.
     private func restartEmpty(_ bed: LockTestBed) async throws {
         for node in bed.nodes {
             node.forgetEverything()
@@ -19,7 +19,9 @@ struct TokenLeadTests {
         }
     }
 
-    @Test("Tokens grow over empty restarts, after a client whose clock runs fast has been idle for hours")
+    @Test(
+        "Tokens keep increasing across restarts with data loss, after a client with a fast clock has been idle for hours"
+    )
     func idleClient() async throws {
         try await LockTestBed.with(nodes: 3) { bed in
             _ = try await token(bed)
@@ -34,7 +36,7 @@ struct TokenLeadTests {
         }
     }
 
-    @Test("A clock that is ahead sets no token, although its node was the only one to answer at first")
+    @Test("A node's fast clock does not inflate tokens, even if that node was at first the only one to answer")
     func firstAnswer() async throws {
         try await LockTestBed.with(nodes: 3) { bed in
             let sound = try await token(bed)
@@ -50,7 +52,7 @@ struct TokenLeadTests {
         }
     }
 
-    @Test("A raise leaves room for unseen tokens only as far as the limit allows")
+    @Test("The margin that `raiseTokens` adds for unseen tokens stays within `maximumTokenLead`")
     func smallLimit() async throws {
         var configuration = RedisLocks.Configuration()
         configuration.maximumTokenLead = .seconds(60)
@@ -63,7 +65,9 @@ struct TokenLeadTests {
         }
     }
 
-    @Test("A raise is logged; one beyond the limit is refused, and the log names the setting", arguments: [1, 3])
+    @Test(
+        "Raising tokens is logged, and a raise beyond `maximumTokenLead` is refused with a log entry that names the setting",
+        arguments: [1, 3])
     func boundedRaise(nodes: Int) async throws {
         let log = InMemoryLogHandler()
         let bed = try LockTestBed(nodes: nodes, logger: Logger(label: "test") { _ in log })

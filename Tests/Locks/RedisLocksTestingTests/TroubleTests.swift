@@ -8,7 +8,8 @@ import Testing
 @Suite("Waiting through a quarantine, a shutdown and an inner timeout", .timeLimit(.minutes(5)))
 struct TroubleTests {
     @Test(
-        "Fair waiters keep their order through a quarantine, also if their waits end in it", arguments: [false, true])
+        "Fair waiters keep their order through a quarantine, even if their waits would end during it",
+        arguments: [false, true])
     func orderThroughQuarantine(waitsEnd: Bool) async throws {
         var configuration = RedisLocks.Configuration()
         configuration.restartGuard = .on
@@ -125,7 +126,7 @@ struct TroubleTests {
         }
     }
 
-    @Test("It repeats a wait that has timed out, and runs the body once")
+    @Test("A retry loop repeats a wait that has timed out, and runs the body once")
     func outerTimeout() async throws {
         try await LockTestBed.with { bed in
             let runs = Recorder<Int>()
@@ -135,7 +136,9 @@ struct TroubleTests {
         }
     }
 
-    @Test("It does not repeat a body whose own call has failed", arguments: ["withLock", "acquire", "leader"])
+    @Test(
+        "A retry loop does not repeat a body in which a nested lock call has failed",
+        arguments: ["withLock", "acquire", "leader"])
     func innerFailure(call: String) async throws {
         try await LockTestBed.with { bed in
             let runs = Recorder<Int>()

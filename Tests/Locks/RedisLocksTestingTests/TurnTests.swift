@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Giving other processes their turn", .timeLimit(.minutes(5)))
 struct TurnTests {
-    /// Beside other processes that may want the same names.
+    /// Runs `body` with a client that assumes that other processes may want the same names.
     private func withRivals(_ body: (LockTestBed) async throws -> Void) async throws {
         let bed = try LockTestBed(
             nodes: 1, configuration: .init(), logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() },
@@ -15,14 +15,14 @@ struct TurnTests {
     }
 
     @Test(
-        "A process that takes the names again behind its own releases steps back after a row's time, too",
+        "A process that keeps reacquiring a lock without hand-offs also pauses for others after the streak's time limit",
         arguments: [(30, [1, 1, 1, 0]), (150, [1, 0, 1, 0])])
     func shortRows(hold: Int, acquires: [Int]) async throws {
         try await withRivals { bed in
             var lease = try await bed.locks.acquire("job")
             var asked: [Int] = []
             for turn in 1...4 {
-                // Other terms than the holder's: nothing is passed on.
+                // The ttl differs from the holder's, which prevents a hand-off.
                 let next = Task(executorPreference: bed.executor) {
                     try await bed.locks.acquire("job", ttl: .seconds(10 + turn))
                 }
@@ -39,7 +39,9 @@ struct TurnTests {
         }
     }
 
-    @Test("A task that always comes back before others are told gives way after a row's time, unless it cannot wait")
+    @Test(
+        "A task that keeps reacquiring a lock at once pauses for others after the streak's time limit, unless it cannot wait"
+    )
     func streak() async throws {
         try await withRivals { bed in
             var asked: [Int] = []
@@ -62,7 +64,7 @@ struct TurnTests {
         }
     }
 
-    @Test("After ten seconds of rows, processes that are far from the server get a long turn")
+    @Test("After ten seconds of streaks, a process makes one long pause so that distant processes get a turn")
     func longTurn() async throws {
         try await withRivals { bed in
             var waits: [Duration] = []
@@ -77,7 +79,8 @@ struct TurnTests {
         }
     }
 
-    @Test("A task that is cancelled leaves its place in a row to the next one, and so the others' turn")
+    @Test(
+        "The next task takes over a cancelled task's place in a streak, so the pause for other processes still happens")
     func cancelledInRow() async throws {
         try await withRivals { bed in
             var asked: [Int] = []
@@ -91,20 +94,20 @@ struct TurnTests {
                 first.cancel()
                 await bed.settle()
                 asked.append(bed.nodes[0].requestCount(.acquire) - before)
-                // Where nothing was asked there is a reply to delay yet.
+                // If no request was sent, the injected delay is still pending.
                 bed.nodes[0].heal()
                 await bed.advance(by: .milliseconds(4))
                 let lease = try await second.value
                 await bed.advance(by: .milliseconds(28))
                 try await lease.release()
             }
-            // One request for both.
+            // The two tasks share one request.
             #expect(asked == [1, 1, 1, 1, 0, 1])
         }
     }
 
-    /// Waits for a lock of another process, and then takes it again right after each release. Returns whether each of these requests
-    /// was sent at once.
+    /// Waits for a lock that another process holds, and then takes it again right after each release. Returns whether
+    /// each of these requests was sent at once.
     private func comebacks(_ count: Int, holding hold: Duration, _ bed: LockTestBed) async throws -> [Bool] {
         bed.hold("job", for: .seconds(1))
         var lease = try await bed.advanceUntilDone { try await bed.locks.acquire("job") }
@@ -123,7 +126,7 @@ struct TurnTests {
         return isAtOnce
     }
 
-    @Test("Who had to wait for a name lets others go first when it comes back, until twice nobody has come")
+    @Test("A process that had to wait for a lock pauses before reacquiring it, until two pauses pass without a rival")
     func comingBack() async throws {
         try await withRivals { bed in
             let isAtOnce = try await comebacks(4, holding: .milliseconds(2), bed)
@@ -131,12 +134,12 @@ struct TurnTests {
         }
     }
 
-    @Test("To give way for one name does not count as a pause for another, whose rivals are not known")
+    @Test("A pause for rivals on one name does not count as a pause on another name")
     func otherName() async throws {
         try await withRivals { bed in
             var busy = try await bed.locks.acquire("busy")
             for turn in 1...2 {
-                // Other terms than the holder's: nothing is passed on.
+                // The ttl differs from the holder's, which prevents a hand-off.
                 let next = Task(executorPreference: bed.executor) {
                     try await bed.locks.acquire("busy", ttl: .seconds(10 + turn))
                 }
@@ -144,7 +147,7 @@ struct TurnTests {
                 let before = bed.nodes[0].requestCount(.acquire)
                 try await busy.release()
                 await bed.settle()
-                // The second lease ends a row.
+                // The second lease ends a streak.
                 #expect(bed.nodes[0].requestCount(.acquire) - before == (turn == 1 ? 1 : 0))
                 await bed.advance(by: .milliseconds(2))
                 busy = try await next.value
@@ -153,7 +156,7 @@ struct TurnTests {
         }
     }
 
-    @Test("Holds that are shorter than a change of process follow each other for a millisecond")
+    @Test("After very short holds, a process reacquires a contended lock without a pause for up to a millisecond")
     func comingBackQuickly() async throws {
         try await withRivals { bed in
             let isAtOnce = try await comebacks(4, holding: .microseconds(300), bed)

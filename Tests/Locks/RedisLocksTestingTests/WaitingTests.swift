@@ -4,7 +4,7 @@ import Testing
 
 @Suite("Waiting", .timeLimit(.minutes(5)))
 struct WaitingTests {
-    @Test("A thousand local tasks get the lock in the order in which they came")
+    @Test("A thousand local tasks get the lock in the order of their arrival")
     func firstComeFirstServed() async throws {
         var configuration = RedisLocks.Configuration()
         configuration.handOff = .off
@@ -20,10 +20,11 @@ struct WaitingTests {
                             tokens.record(lease.fencingToken)
                         }
                     }
-                    // Each stands in line before the next one comes.
+                    // Lets each task join the queue before the next one starts.
                     await bed.settle()
                 }
-                #expect(bed.nodes[0].requestCount(.acquire) == 1, "only the head of the line talks to the server")
+                #expect(
+                    bed.nodes[0].requestCount(.acquire) == 1, "only the first waiter in the queue may send requests")
                 try await first.release()
                 try await group.waitForAll()
             }
@@ -34,7 +35,7 @@ struct WaitingTests {
         }
     }
 
-    @Test("Waiting ends when its budget is spent")
+    @Test("An acquire of a held lock fails with waitTimedOut when its wait ends")
     func budget() async throws {
         try await LockTestBed.with { bed in
             bed.hold("job", for: .seconds(60))
@@ -48,7 +49,7 @@ struct WaitingTests {
         }
     }
 
-    @Test("A foreign lock without expiry is waited for by back-off, and never broken")
+    @Test("A waiter backs off on a foreign lock without an expiry, and never breaks it")
     func foreverHeld() async throws {
         try await LockTestBed.with { bed in
             bed.hold("job")
@@ -62,11 +63,13 @@ struct WaitingTests {
                 #expect(error.nodes.map(\.outcome) == [.heldByOther(remaining: nil)])
             }
             #expect(bed.nodes[0].isHeld("job"))
-            #expect((60...1000).contains(bed.nodes[0].requestCount(.acquire)), "neither too seldom nor a busy poll")
+            #expect(
+                (60...1000).contains(bed.nodes[0].requestCount(.acquire)),
+                "the waiter must retry regularly, but not busy-poll")
         }
     }
 
-    @Test("A waiter behind a local holder gives up on time, too")
+    @Test("A waiter behind a holder in the same process times out on time")
     func localBudget() async throws {
         try await LockTestBed.with { bed in
             let holder = try await bed.locks.acquire("job")
@@ -78,7 +81,7 @@ struct WaitingTests {
         }
     }
 
-    @Test("A name that expires is taken soon after")
+    @Test("A waiter gets a lock soon after it expires")
     func expiry() async throws {
         try await LockTestBed.with { bed in
             bed.hold("job", for: .seconds(5))
@@ -105,7 +108,7 @@ struct WaitingTests {
         }
     }
 
-    @Test("A task that is cancelled while its request is under way leaves no key")
+    @Test("A task that is cancelled while its request is in flight leaves no key")
     func cancellationInFlight() async throws {
         try await LockTestBed.with { bed in
             bed.nodes[0].inject(.delayReply(.milliseconds(400)), into: [.acquire])
@@ -119,7 +122,7 @@ struct WaitingTests {
         }
     }
 
-    @Test("Many tasks that are cancelled behind a request under way send nothing; the one that remains gets its answer")
+    @Test("Tasks that are cancelled behind a request in flight send nothing, and the remaining task gets the lock")
     func cancellationOfManyInFlight() async throws {
         try await LockTestBed.with { bed in
             bed.nodes[0].inject(.delayReply(.milliseconds(400)), into: [.acquire])
@@ -128,7 +131,8 @@ struct WaitingTests {
                 tasks.append(Task(executorPreference: bed.executor) { try await bed.locks.acquire("job") })
                 await bed.advance(by: .microseconds(1))
             }
-            // The first one's request is no answer for those who came later, but the second one's is.
+            // Later tasks cannot take over the first task's request, which was sent before they arrived. They can take
+            // over the second task's.
             for task in tasks.dropLast() {
                 task.cancel()
                 #expect(await code { try await task.value } == .cancelled)
@@ -142,7 +146,7 @@ struct WaitingTests {
         }
     }
 
-    @Test("A task whose time is over asks once more, and the next one need not ask")
+    @Test("Each waiter that times out sends at most one more acquire")
     func manyTimeouts() async throws {
         try await LockTestBed.with { bed in
             bed.hold("job", for: .seconds(600))
@@ -153,12 +157,12 @@ struct WaitingTests {
             }
             await bed.advance(by: .seconds(21))
             for task in tasks { #expect(await task.value == .waitTimedOut) }
-            // The first one asks, and once more to be told of changes.
+            // One last attempt per task, plus the first attempt and the one that registers for notifications.
             #expect(bed.nodes[0].requestCount(.acquire) <= 22)
         }
     }
 
-    @Test("A name asked for inside its own body is refused at once; other names are not")
+    @Test("Locking a name inside its own body fails at once as reentrant, but locking another name succeeds")
     func reentrancy() async throws {
         try await LockTestBed.with { bed in
             try await bed.locks.withLock("job") { _ in
@@ -171,7 +175,7 @@ struct WaitingTests {
         }
     }
 
-    @Test("Who holds a name gets another one that is free, although a task of the process waits for both")
+    @Test("A holder gets a second, free lock even if another task of the process is waiting for both")
     func holderAsksForMore() async throws {
         try await LockTestBed.with { bed in
             let order = Recorder<String>()
@@ -197,8 +201,10 @@ struct WaitingTests {
         }
     }
 
-    /// - Parameter isPassedOn: whether the holder got its lock from another task.
-    @Test("The same, where that task waits for another one that waits for the holder", arguments: [false, true])
+    /// - Parameter isPassedOn: whether the holder got its lock by hand-off.
+    @Test(
+        "A holder gets a second, free lock even if an earlier waiter for it depends on the holder through a third task",
+        arguments: [false, true])
     func holderAsksForMoreThroughTasks(isPassedOn: Bool) async throws {
         try await LockTestBed.with { bed in
             let order = Recorder<String>()
@@ -232,9 +238,10 @@ struct WaitingTests {
         }
     }
 
-    /// The holder of "a" asks for "b". Behind those who wait for "b" stands one that waits for "f", too, whose holder waits for
-    /// "a". So the place behind all who wait for "b" would be a circle.
-    @Test("The same, where others wait for the second name behind a lease that is passed on")
+    /// The holder of "a" asks for "b". The last waiter for "b" also waits for "f", whose holder waits for "a". Queueing
+    /// behind all waiters for "b" would therefore deadlock.
+    @Test(
+        "A holder that asks for a second lock does not deadlock with waiters that are queued behind a handed-off lease")
     func holderAsksForMoreBehindHandOff() async throws {
         try await LockTestBed.with { bed in
             let order = Recorder<String>()
@@ -270,7 +277,7 @@ struct WaitingTests {
                 endNextB.finish()
                 await bed.settle()
                 #expect(order.all == ["first"])
-                // So that a failure ends.
+                // Lets the wait time out, so that a failing test does not hang.
                 await bed.advance(by: .seconds(2))
                 try await first
             }
@@ -281,7 +288,7 @@ struct WaitingTests {
         }
     }
 
-    @Test("Held by someone else is nil, not an error")
+    @Test("`withLockIfAvailable` returns nil instead of throwing while another owner holds the lock")
     func ifAvailable() async throws {
         try await LockTestBed.with { bed in
             bed.hold("job", for: .seconds(5))
@@ -293,7 +300,7 @@ struct WaitingTests {
         }
     }
 
-    @Test("Several names are taken all or none")
+    @Test("A set of names is locked all or nothing")
     func severalNames() async throws {
         try await LockTestBed.with { bed in
             bed.hold("b", for: .seconds(5))
@@ -313,7 +320,7 @@ struct WaitingTests {
         }
     }
 
-    @Test("Sets that overlap crosswise do not wait for each other in a circle")
+    @Test("Overlapping sets of names in different orders do not deadlock")
     func overlappingSets() async throws {
         try await LockTestBed.with { bed in
             let sets = [["a", "b"], ["b", "c"], ["c", "a"], ["b", "a"], ["c", "b", "a"]]
@@ -329,7 +336,7 @@ struct WaitingTests {
         }
     }
 
-    @Test("Shutdown releases what is held, ends bodies and waiters, and refuses what comes later")
+    @Test("Shutdown releases held locks, ends bodies and waiters, and refuses later calls")
     func shutdown() async throws {
         try await LockTestBed.with { bed in
             let lease = try await bed.locks.acquire("a")
@@ -343,11 +350,11 @@ struct WaitingTests {
             #expect(await lease.lost() == .shutdown)
             #expect(await code { try await bed.locks.acquire("c") } == .closed)
             #expect(!bed.nodes[0].isHeld("a") && !bed.nodes[0].isHeld("b"))
-            #expect(bed.now == start, "nothing had to be waited for")
+            #expect(bed.now == start, "the shutdown must not wait")
         }
     }
 
-    @Test("A body that cleans up outside the bed has real time for it before the grace is over")
+    @Test("The shutdown's grace period leaves a body real time to clean up outside the test bed")
     func shutdownAwaitsCleanup() async throws {
         var configuration = RedisLocks.Configuration()
         configuration.shutdownGrace = .seconds(600)
@@ -356,7 +363,7 @@ struct WaitingTests {
             async let body = code {
                 try await bed.locks.withLock("b") { _ in
                     await waitForCancellation()
-                    await Task { try? await Task.sleep(for: .milliseconds(50)) }.value  // sleep: stands for a database
+                    await Task { try? await Task.sleep(for: .milliseconds(50)) }.value  // sleep: simulates a database
                     steps.record("saved")
                 }
             }
@@ -368,7 +375,7 @@ struct WaitingTests {
         }
     }
 
-    @Test("A body that ignores its cancellation is given the grace, and keeps its key")
+    @Test("Shutdown waits the grace period for a body that ignores cancellation, and does not release its lock")
     func shutdownGrace() async throws {
         var configuration = RedisLocks.Configuration()
         configuration.shutdownGrace = .seconds(3)
@@ -381,7 +388,7 @@ struct WaitingTests {
             let start = bed.now
             await bed.shutdown()
             #expect(bed.now == start + .seconds(3))
-            #expect(bed.nodes[0].isHeld("b"), "the body may still be working under it")
+            #expect(bed.nodes[0].isHeld("b"), "the lock must stay held, because the body may still be running")
             end.finish()
             #expect(await body == .leaseLost(.shutdown))
         }

@@ -3,7 +3,7 @@ import Testing
 
 @testable import RedisLocks
 
-@Suite("One attempt to acquire")
+@Suite("AcquireRound")
 struct AcquireRoundTests {
     let start = Instant.now
     var deadline: Instant { start + .seconds(10) - .milliseconds(102) }
@@ -17,28 +17,28 @@ struct AcquireRoundTests {
         start + .milliseconds(milliseconds)
     }
 
-    @Test("One node that grants is a quorum: one answer decides")
+    @Test("With one node, a single grant decides the attempt")
     func loneGrant() {
         var machine = machine(1)
         let action = machine.answered(by: 0, with: .reply(.granted(top: 7)), at: at(3))
         #expect(action == .granted(top: 7, deadline: deadline))
     }
 
-    @Test("Validity counts from the start of the attempt, drift taken off")
+    @Test("A lease's deadline is the start of the attempt plus the ttl, minus the drift allowance")
     func deadlineFormula() {
         #expect(terms.times.deadline(from: start) == start + .milliseconds(10_000 - 100 - 2))
     }
 
-    @Test("A held node is contention, and its remaining time is the hint", arguments: [Int64?.none, 1234])
+    @Test("A held lock is refused as contended, with its remaining time as the hint", arguments: [Int64?.none, 1234])
     func loneHeld(remaining: Int64?) {
         var machine = machine(1)
         let action = machine.answered(by: 0, with: .reply(.held(remaining: remaining)), at: at(1))
         #expect(action == .refused(.contended(hint: remaining.map { .milliseconds($0) })))
-        #expect(machine.nodesToRelease.isEmpty, "a plain no has left nothing behind")
+        #expect(machine.nodesToRelease.isEmpty, "a definite refusal must need no release")
     }
 
     @Test(
-        "Failures of a lone node are classed, and only uncertain ones need a release",
+        "A single node's failure maps to the matching refusal, and only an ambiguous failure needs a release",
         arguments: [
             (NodeFailure.Effect.notApplied, AcquireRound.Refusal.unreachable, [Int]()),
             (.ambiguous, .unreachable, [0]),
@@ -48,7 +48,7 @@ struct AcquireRoundTests {
         var machine = machine(1)
         var action = machine.answered(by: 0, with: .failure(NodeFailure(effect, .timedOut)), at: at(1))
         if effect == .ambiguous {
-            #expect(action == .askAgain, "once, even without time left")
+            #expect(action == .askAgain, "an ambiguous failure must be retried once, even with no time left")
             machine.restart(at: at(1))
             action = machine.answered(by: 0, with: .failure(NodeFailure(effect, .timedOut)), at: at(2))
         }
@@ -56,7 +56,7 @@ struct AcquireRoundTests {
         #expect(machine.nodesToRelease == toRelease)
     }
 
-    @Test("After an uncertain answer, a plain no does not prove that nothing was left behind")
+    @Test("A node that refuses a retried request still needs a release, because the first request may have left a key")
     func resentThenHeld() {
         var machine = machine(1)
         machine.restart(at: at(50))
@@ -65,7 +65,7 @@ struct AcquireRoundTests {
         #expect(machine.nodesToRelease == [0])
     }
 
-    @Test("Validity of a repeated request counts from the repetition")
+    @Test("After a retry, a lease's validity counts from the retry")
     func resentGrant() {
         var machine = machine(1)
         machine.restart(at: at(500))
@@ -84,7 +84,7 @@ struct AcquireRoundTests {
         #expect(other == .granted(top: 7, deadline: deadline))
     }
 
-    @Test("A majority in agreement is granted without waiting for the rest")
+    @Test("An attempt is granted as soon as a majority agrees, without waiting for the other nodes")
     func majorityAgrees() {
         var machine = machine(3)
         expect(machine.answered(by: 2, with: .reply(.granted(top: 5)), at: at(1)), is: .wait)
@@ -93,23 +93,27 @@ struct AcquireRoundTests {
         expect(machine.answered(by: 1, with: .reply(.granted(top: 5)), at: at(3)), is: .tellLease)
     }
 
-    @Test("A majority that cannot be won any more is refused without waiting for the rest")
+    @Test("An attempt is refused as soon as a majority is impossible, without waiting for the other nodes")
     func majorityLost() {
         var machine = machine(3)
         expect(machine.answered(by: 0, with: .reply(.held(remaining: 400)), at: at(1)), is: .wait)
         let action = machine.answered(by: 2, with: .reply(.held(remaining: 200)), at: at(2))
-        #expect(action == .refused(.contended(hint: .milliseconds(200))), "one of the two must become free")
+        #expect(
+            action == .refused(.contended(hint: .milliseconds(200))), "the hint must be the earlier of the two expiries"
+        )
         #expect(machine.nodesToRelease == [1], "the silent node may have granted")
     }
 
-    @Test("Where others have the rest, nodes that were away are not waited for, unless a majority depends on them")
+    @Test("In a contended attempt, nodes that were down are not waited for, unless every possible majority needs them")
     func doWithout() {
         let absences: [NodeReport.Outcome?] = [nil, nil, .timedOut]
         var machine = machine(3)
         let (won, held) = (NodeResponse.reply(.granted(top: 7)), NodeResponse.reply(.held(remaining: 90)))
         expect(machine.answered(by: 0, with: won, absences: absences, at: at(1)), is: .wait, "node 1 may yet grant")
         var hopeful = machine
-        expect(hopeful.answered(by: 1, with: held, absences: [nil, nil, nil], at: at(1)), is: .wait, "nobody is away")
+        expect(
+            hopeful.answered(by: 1, with: held, absences: [nil, nil, nil], at: at(1)), is: .wait,
+            "no node is known to be down")
         let action = machine.answered(by: 1, with: held, absences: absences, at: at(1))
         #expect(action == .refused(.contended(hint: .milliseconds(90))))
         #expect(machine.nodesToRelease == [0, 2])
@@ -117,7 +121,7 @@ struct AcquireRoundTests {
 
         var lone = self.machine(3)
         let waits = lone.answered(by: 0, with: held, absences: [nil, .timedOut, .timedOut], at: at(1))
-        #expect(waits == .wait, "nobody can have a majority without them")
+        #expect(waits == .wait, "no majority is possible without the nodes that were down")
         var unopposed = self.machine(3)
         _ = unopposed.answered(by: 0, with: won, at: at(1))
         expect(
@@ -136,7 +140,8 @@ struct AcquireRoundTests {
     }
 
     @Test(
-        "A node that has given the token to others has given us the names, but no vote: all are asked for a later one")
+        "A node that has already issued the proposed token sets the lock but does not vote, so the attempt retries with a greater token"
+    )
     func passed() {
         var machine = machine(3)
         expect(machine.answered(by: 0, with: .reply(.granted(top: 9)), at: at(1)), is: .wait)
@@ -150,7 +155,7 @@ struct AcquireRoundTests {
         #expect(decided == .granted(top: 13, deadline: deadline + .milliseconds(100)))
     }
 
-    @Test("Nodes that were away are not waited for either where the others need a later token")
+    @Test("A retry with a greater token does not wait for nodes that were down")
     func passedWithoutOne() {
         var machine = machine(3)
         _ = machine.answered(by: 0, with: .reply(.granted(top: 9)), at: at(1))
@@ -159,7 +164,7 @@ struct AcquireRoundTests {
         #expect(action == .askAgain)
     }
 
-    @Test("Three rounds without a token end the attempt")
+    @Test("An attempt fails with fencingUnavailable after three retries with greater tokens")
     func roundsAreBounded() {
         var machine = machine(2)
         for round in 1...4 {
@@ -178,7 +183,7 @@ struct AcquireRoundTests {
         expect(machine.answered(by: 1, with: .reply(.granted(top: 9)), at: at(6_000)), is: .refused(.late))
     }
 
-    @Test("An even split settles at once")
+    @Test("An even split of two nodes is refused at once as contended")
     func evenTie() {
         var machine = machine(2)
         expect(machine.answered(by: 0, with: .reply(.granted(top: 1)), at: at(1)), is: .wait)
@@ -187,7 +192,7 @@ struct AcquireRoundTests {
         #expect(machine.nodesToRelease == [0])
     }
 
-    @Test("An answer that does not belong to the question counts as uncertain, never as a grant")
+    @Test("A reply of the wrong type counts as ambiguous, never as a grant")
     func nonsense() {
         var machine = machine(1)
         let action = machine.answered(by: 0, with: .reply(.extended), at: at(1))
@@ -195,7 +200,7 @@ struct AcquireRoundTests {
         #expect(machine.nodesToRelease == [0])
     }
 
-    @Test("Reports say what each node did, in order")
+    @Test("`outcomes` lists each node's outcome in the order of the nodes")
     func reports() {
         var machine = machine(3)
         _ = machine.answered(by: 1, with: .reply(.quarantined(remaining: 70)), at: at(1))
@@ -204,7 +209,7 @@ struct AcquireRoundTests {
     }
 
     @Test(
-        "What a node answers after the attempt has failed is released, if it may have been granted",
+        "A reply that arrives after the attempt has failed causes a release if the node may have granted the lock",
         arguments: [
             (NodeResponse.reply(.granted(top: 1)), AcquireRound.Action.release(.init(node: 2, mayGrantLater: false))),
             (.reply(.passed(top: 9)), .release(.init(node: 2, mayGrantLater: false))),
@@ -220,7 +225,7 @@ struct AcquireRoundTests {
         #expect(machine.state == .failed)
     }
 
-    @Test("A lone node is asked again and again while there is time, and an answer that comes twice counts once")
+    @Test("A single node is retried while time remains, and a duplicate reply counts once")
     func resends() {
         let lost = NodeResponse.failure(NodeFailure(.ambiguous, .timedOut))
         var machine = AcquireRound(Quorum(of: 1), times: terms.times, start: start, budgetEnd: at(900))

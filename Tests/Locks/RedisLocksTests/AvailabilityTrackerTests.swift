@@ -3,7 +3,7 @@ import Testing
 
 @testable import RedisLocks
 
-@Suite("What a refused attempt knows")
+@Suite("AvailabilityTracker")
 struct AvailabilityTrackerTests {
     private let start = Instant.now
 
@@ -20,7 +20,7 @@ struct AvailabilityTrackerTests {
         return tracker
     }
 
-    @Test("A node that announces changes is waited for, until the key expires at the latest")
+    @Test("A waiter waits for a node's change notification, but no longer than until the key expires")
     func oneNode() {
         var told = tracker([held(500)])
         #expect(told.advice == .waitUntil(start + .milliseconds(500)))
@@ -46,7 +46,7 @@ struct AvailabilityTrackerTests {
         #expect(overtaken.advice == .tryNow)
     }
 
-    @Test("A change that is told while a node is asked again stands, although it had been silent")
+    @Test("A change announced during a retry counts, even if the node did not answer the first request")
     func changeDuringRepetition() {
         var repeated = tracker([silence])
         repeated.askedAgain()
@@ -55,7 +55,7 @@ struct AvailabilityTrackerTests {
         #expect(repeated.advice == .tryNow)
     }
 
-    @Test("Of five nodes, three must be open")
+    @Test("With five nodes, a waiter retries once three may be free")
     func majority() {
         var five = tracker([held(500), held(300), held(400), nil, nil])
         #expect(five.advice == .waitUntil(start + .milliseconds(500)))
@@ -69,28 +69,31 @@ struct AvailabilityTrackerTests {
         #expect(five.wasSplit)
     }
 
-    @Test("Nodes that are away are not waited for, and those that tell must be enough")
+    @Test("A waiter ignores nodes that are down, and backs off if too few of the others announce changes")
     func away() {
         var three = tracker([held(500), silence, .reply(.granted(top: 7))])
         #expect(three.advice == .waitUntil(start + .milliseconds(500)))
         three.changed(at: 1)
-        #expect(three.advice == .waitUntil(start + .milliseconds(500)), "whatever it says, it did not vote")
+        #expect(
+            three.advice == .waitUntil(start + .milliseconds(500)),
+            "a change on a node that did not vote must be ignored")
         three.changed(at: 0)
         #expect(three.advice == .tryNow)
         #expect(tracker([held(500), held(500), silence], watched: [true, false, true]).advice == .backOff)
     }
 
-    @Test("If open nodes and those that announce nothing can make a majority, no announcement is relied on")
+    @Test("A waiter backs off if the free nodes and the nodes without announcements could form a majority")
     func silentMajority() {
         var three = tracker([held(500), held(400), held(300)], watched: [true, true, false])
-        #expect(three.advice == .waitUntil(start + .milliseconds(400)), "one of the two that tell must change first")
+        #expect(
+            three.advice == .waitUntil(start + .milliseconds(400)), "one of the two announcing nodes must change first")
         three.changed(at: 1)
         #expect(three.advice == .backOff)
         three.changed(at: 0)
         #expect(three.advice == .tryNow)
     }
 
-    @Test("A node that was silent is away, and is not when it is asked again")
+    @Test("A node that did not answer counts as down until it is asked again")
     func absence() {
         var two = tracker([silence, held(500)])
         #expect(two.isAway(0) && !two.isAway(1))

@@ -3,16 +3,18 @@ import Testing
 
 @testable import RedisLocks
 
-@Suite("Names that others want, too")
+@Suite("ContentionHistory and RecentReleases")
 struct ContentionHistoryTests {
-    @Test("Names are remembered until nobody was in the way several times in a row, and never too many of them")
+    @Test(
+        "A name counts as contended until it is granted at once several times in a row, and the history's size is bounded"
+    )
     func contended() throws {
         var names = ContentionHistory()
         let name = try LockName("a")
         #expect(!names.contains(anyOf: [name]))
         names.refused([name])
         #expect(names.contains(anyOf: [try LockName("b"), name]))
-        // A task that comes back at once beats the waiters, and learns nothing of them.
+        // A task that returns at once beats the waiters, so one such grant does not show that there are none.
         for _ in 0..<7 { names.granted([name], atOnce: true) }
         names.granted([name], atOnce: false)
         #expect(names.contains(anyOf: [name]))
@@ -24,7 +26,7 @@ struct ContentionHistoryTests {
         #expect(names.contains(anyOf: [try LockName("n2999")]))
     }
 
-    @Test("A process that has just had a name waits for others, the less the more of them have had it since")
+    @Test("A process that has just held a name defers to other processes, and less so with each holder since then")
     func courtesy() throws {
         let (name, uncontended) = ([try LockName("a")], [try LockName("b")])
         var names = ContentionHistory()
@@ -34,7 +36,7 @@ struct ContentionHistoryTests {
         }
         for _ in 0..<8 { turn(1) }
         #expect(names.courtesy(for: name) == 0)
-        // A race that was lost once is forgotten: with one rival there is nobody else to wait for.
+        // A single lost race is ignored: with only one rival, there is no other process to defer to.
         turn(3)
         turn(1)
         #expect(names.courtesy(for: name) == 0)
@@ -50,7 +52,7 @@ struct ContentionHistoryTests {
         #expect(names.courtesy(for: uncontended) == 0)
     }
 
-    @Test("A streak goes on when the name is asked for again at once, and not after others had time, or after a pause")
+    @Test("A streak continues if the name is requested again at once, but not after a gap or a pause")
     func recentReleases() throws {
         let (a, b) = (try LockName("a"), try LockName("b"))
         let start = Instant.now

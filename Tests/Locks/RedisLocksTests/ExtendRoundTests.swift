@@ -3,7 +3,7 @@ import Testing
 
 @testable import RedisLocks
 
-@Suite("One round of extending")
+@Suite("ExtendRound")
 struct ExtendRoundTests {
     let start = Instant.now
     let terms = LockTerms.forTests(names: ["a"])
@@ -21,7 +21,8 @@ struct ExtendRoundTests {
         #expect(action == .extended(deadline: start + .milliseconds(9_898)))
     }
 
-    @Test("A yes after the old deadline does not count: in between the name may have been someone else's")
+    @Test(
+        "An extension confirmed after the old deadline fails, because another owner may have held the lock in between")
     func lateYes() {
         var machine = machine(1, old: 300)
         expect(machine.answered(by: 0, with: .reply(.extended), at: start + .milliseconds(301)), is: .failed)
@@ -29,7 +30,7 @@ struct ExtendRoundTests {
         expect(intime.answered(by: 0, with: .reply(.extended), at: start + .milliseconds(300)) == .failed, is: false)
     }
 
-    @Test("A no is final; silence leaves the lease to its deadline")
+    @Test("A denial ends the lease as taken, but a timeout only fails the round")
     func noAndSilence() {
         var no = machine(1)
         expect(no.answered(by: 0, with: .reply(.notOurs), at: start), is: .taken)
@@ -44,7 +45,7 @@ struct ExtendRoundTests {
         #expect(action == .extended(deadline: start + .milliseconds(7_000)))
     }
 
-    @Test("With three nodes two decide, either way")
+    @Test("With three nodes, two confirmations extend the lease and two denials end it")
     func majorities() {
         var yes = machine(3)
         expect(yes.answered(by: 0, with: .reply(.notOurs), at: start), is: .wait)

@@ -18,7 +18,7 @@ struct KeyPrefixTests {
     }
 
     @Test(
-        "A prefix that cannot work is refused at construction, with the reason",
+        "An invalid prefix is refused with the reason when the client is created",
         arguments: [
             (String(repeating: "p", count: 129), "129 bytes"), ("a\r", "control"), ("a\u{85}", "control"),
             ("a:*", "wildcards"), ("a?", "wildcards"), ("[a]", "wildcards"), ("a\\", "wildcards"), ("a{", "braces"),
@@ -45,7 +45,7 @@ struct KeyPrefixTests {
         #expect(error?.names == [name])
     }
 
-    @Test("Each key of random names has one meaning, begins with the prefix, and is in its lock's slot")
+    @Test("Keys built from random names never collide, begin with the prefix, and are in their lock's hash slot")
     func randomKeys() {
         var generator = SeededGenerator(seed: 1)
         let pieces = ["a", "a:", "{", "}", "{a}", "{aa}", "{a:a}", ":", "next", "tokens", "fence", "redis-locks:"]

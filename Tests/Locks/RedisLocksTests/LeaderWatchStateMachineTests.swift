@@ -2,7 +2,7 @@ import Testing
 
 @testable import RedisLocks
 
-@Suite("The states of a watch for a leader")
+@Suite("LeaderWatchStateMachine")
 struct LeaderWatchStateMachineTests {
     typealias Machine = LeaderWatchStateMachine
 

@@ -4,7 +4,7 @@ import Testing
 
 @testable import RedisLocks
 
-@Suite("The states of a lease")
+@Suite("LeaseStateMachine")
 struct LeaseStateMachineTests {
     typealias Action = LeaseStateMachine.Action
 
@@ -23,7 +23,7 @@ struct LeaseStateMachineTests {
         let events: [Event]
         /// The name of the state.
         let state: String
-        /// What the last event gives.
+        /// The actions that the last event returns.
         let actions: [Action]
     }
 
@@ -40,7 +40,7 @@ struct LeaseStateMachineTests {
     static let retriedTwice = contested + [4050, 4150].flatMap { [.time($0), .timer, .repair(2, taken)] }
     static let everywhere = (0..<3).map { Action.releaseInBackground($0, mayGrantLater: false) }
 
-    /// Nodes 0 and 1 of three granted it at 0 ms. The deadline is at 9,898 ms.
+    /// In each row, nodes 0 and 1 of three granted the lease at 0 ms, and its deadline is at 9,898 ms.
     static let rows = [
         Row(
             testDescription: "It is renewed after a third of the ttl", events: renewing, state: "renewing",
@@ -171,7 +171,7 @@ struct LeaseStateMachineTests {
     }
 
     @Test(
-        "It is passed on while no request is under way, and enough of it is left",
+        "A lease may be handed off only while it is held, has no request in flight and has enough validity left",
         arguments: [
             ([Event](), Int64(0), true), ([], 4898, false), (renewing, 4000, false), (renewed, 4000, true),
             (renewed + [.extend(2, no)], 4000, false), ([.shutdown], 0, false),

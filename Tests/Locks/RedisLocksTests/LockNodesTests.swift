@@ -2,7 +2,7 @@ import Testing
 
 @testable import RedisLocks
 
-@Suite("Which sets of nodes are accepted")
+@Suite("Validation of LockNodes")
 struct LockNodesTests {
     /// Different servers, all at a closed port on loopback.
     static func closed(_ count: Int) -> [String] { (1...count).map { "redis://127.0.0.\($0):1" } }
@@ -18,12 +18,12 @@ struct LockNodesTests {
         }
     }
 
-    @Test("From two to nine different servers, odd or even", arguments: 2...9)
+    @Test("Redlock accepts two to nine different servers, whether their number is odd or even", arguments: 2...9)
     func accepted(count: Int) {
         #expect(refusal(.redlock(Self.closed(count))) == nil)
     }
 
-    @Test("None, one and ten are refused as a quorum, and the message says what is allowed")
+    @Test("Redlock refuses zero, one or ten servers, and the error says what is allowed")
     func count() {
         let one = refusal(.redlock(Self.closed(1)))
         #expect(one?.code == .misconfigured)
@@ -36,7 +36,7 @@ struct LockNodesTests {
     }
 
     @Test(
-        "The same server twice is refused, whatever else differs in the URL",
+        "Redlock refuses the same server twice, even if the URLs differ in database or credentials",
         arguments: [
             Self.closed(2) + Self.closed(1), ["redis://127.0.0.1:1", "redis://127.0.0.1:1/3"],
             ["redis://localhost:1", "redis://u:p@localhost:1"], ["unix:///nowhere/r", "unix:///nowhere/r?db=1"],
@@ -48,9 +48,9 @@ struct LockNodesTests {
         #expect(error?.message.contains("u:p") == false)
     }
 
-    @Test("A server is the same whether its default port is written or not")
+    @Test("Two URLs that differ only in an explicit default port or database count as the same server")
     func defaultPort() {
-        // Only the check, and no client: that port may be somebody's.
+        // Runs only the validation, without a client, because a real server may listen on that port.
         let error = #expect(throws: LockError.self) {
             try NodeFactory(.redlock(["redis://a", "redis://a:6379/3"]), configuration: .init())
         }
@@ -77,7 +77,9 @@ struct LockNodesTests {
         #expect(refusal(.redlock([.init(urls[0], isDurable: true), .init(urls[1]), .init(urls[2])])) == nil)
     }
 
-    @Test("The skew that is tolerated is at most what the restart guard allows for", arguments: [5, 1_001])
+    @Test(
+        "`maximumClockSkew` is refused if it is too small or exceeds what the restart guard allows for",
+        arguments: [5, 1_001])
     func skew(milliseconds: Int64) {
         let error = refusal(.redlock(Self.closed(3))) {
             $0.maximumClockSkew = .milliseconds(milliseconds)
@@ -85,7 +87,7 @@ struct LockNodesTests {
         #expect(error?.code == .misconfigured)
     }
 
-    @Test("A ttl beyond the fleet's greatest is refused, for the quarantine is sized by it")
+    @Test("A ttl above `maximumTTL` is refused, because the quarantine's length is based on that limit")
     func maximumTTL() async throws {
         let locks = try RedisLocks(.redlock(["redis://127.0.0.1:1", "redis://127.0.0.1:2", "redis://127.0.0.1:3"]))
         let error = await #expect(throws: LockError.self) { try await locks.acquire("job", ttl: .seconds(61)) }
@@ -93,7 +95,9 @@ struct LockNodesTests {
         await locks.shutdown()
     }
 
-    @Test("The guard lasts longer than the longest lease on the slowest clock, and a second each for anchor and skew")
+    @Test(
+        "The quarantine lasts for the longest lease on the slowest clock, plus a second each for its start time and for skew"
+    )
     func guardTime() {
         var configuration = RedisLocks.Configuration()
         configuration.maximumTTL = .seconds(10)

@@ -3,7 +3,7 @@ import Testing
 
 @testable import RedisLocks
 
-@Suite("Majorities, and what answers say of a node")
+@Suite("Quorum majorities and NodeHealth")
 struct NodeHealthTests {
     enum Event {
         case answer(NodeResponse)
@@ -40,7 +40,7 @@ struct NodeHealthTests {
         #expect(health.states == [.voting, state])
     }
 
-    @Test("A silence is recent for as long as the question says")
+    @Test("`silentCount(since:)` counts only nodes that failed to answer at or after the given instant")
     func silentCount() {
         var health = NodeHealth(Quorum(of: 1))
         health.answered(by: 0, with: .failure(NodeFailure(.ambiguous, .timedOut)), at: Self.now)

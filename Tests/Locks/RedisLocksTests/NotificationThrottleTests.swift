@@ -3,11 +3,11 @@ import Testing
 
 @testable import RedisLocks
 
-@Suite("Looks that find nothing new")
+@Suite("NotificationThrottle")
 struct NotificationThrottleTests {
     let start = Instant.now
 
-    @Test("While the expiry of the names stays the same, looks become rarer, down to one a second")
+    @Test("While a lock's expiry stays the same, retries slow down to one per second")
     func rarer() {
         var looks = NotificationThrottle()
         var now = start
@@ -19,7 +19,9 @@ struct NotificationThrottleTests {
         }
         #expect((90...110).contains(made))
         looks.refused(until: start + .seconds(160), at: now)
-        #expect(looks.earliest(at: now, isOneHolder: true) == nil, "renewed, or somebody else's")
+        #expect(
+            looks.earliest(at: now, isOneHolder: true) == nil,
+            "a new expiry means a renewal or a new holder, so it must end the throttling")
     }
 
     @Test("Slow answers are not taken for a new holder, and real changes of the holder are still noticed")
@@ -43,7 +45,7 @@ struct NotificationThrottleTests {
         #expect(earliest <= start + .milliseconds(50))
     }
 
-    @Test("Holders that change quickly, and locks without expiry, are looked for each time")
+    @Test("Retries are not throttled for quickly changing holders or for locks without an expiry")
     func changes() {
         var (quick, endless) = (NotificationThrottle(), NotificationThrottle())
         for look in 0..<10_000 {

@@ -2,10 +2,10 @@ import TestSupport
 
 @testable import RedisLocks
 
-/// Tasks that take locks inside locks, and each time ask only for names that come after all that they have.
+/// Simulates tasks that nest locks, and always ask only for names that sort after all those they hold.
 struct OrderedNesting {
     private struct Member {
-        /// What it has, or waits for, from the outermost lock to the innermost.
+        /// The task's held or awaited locks, from the outermost to the innermost.
         var places: [(id: WaitQueue.ID, names: ClosedRange<Int>, wanted: [LockName])] = []
         var isWaiting = false
     }
@@ -20,7 +20,7 @@ struct OrderedNesting {
         members = Array(repeating: Member(), count: tasks)
     }
 
-    /// Has one task ask for more, or release what it took last. Returns whether any could.
+    /// Makes one task ask for another lock or release its innermost one. Returns false if all tasks are waiting.
     mutating func step(using random: inout SeededGenerator) -> Bool {
         guard let index = members.indices.filter({ !members[$0].isWaiting }).randomElement(using: &random) else {
             return false

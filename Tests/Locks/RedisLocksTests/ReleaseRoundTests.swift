@@ -2,14 +2,14 @@ import Testing
 
 @testable import RedisLocks
 
-@Suite("One round of releasing")
+@Suite("ReleaseRound")
 struct ReleaseRoundTests {
     struct Row: Sendable, CustomTestStringConvertible {
         let testDescription: String
         var nodes = 3
         var unreached: NodeSet = []
         var away: NodeSet = []
-        /// Each answer, and what follows from it.
+        /// Each reply, with the actions that it must cause.
         let steps: [(node: Int, response: NodeResponse, actions: [ReleaseRound.Action])]
     }
 

@@ -3,7 +3,7 @@ import Testing
 
 @testable import RedisLocks
 
-@Suite("How a set of names waits")
+@Suite("RoundPolicy: how a set of names waits")
 struct RoundPolicyTests {
     struct Case: CustomTestStringConvertible {
         let testDescription: String

@@ -3,7 +3,7 @@ import Testing
 
 @testable import RedisLocks
 
-@Suite("When a new term may grant")
+@Suite("TermRules: when a new master may grant locks")
 struct TermRulesTests {
     private static let pause: Int64 = 62_600
     private static let witness = ReplicaReading(term: "new", predecessor: "old", uptime: .seconds(64))
@@ -22,14 +22,14 @@ struct TermRulesTests {
     }
 
     @Test(
-        "Half of the replicas confirm, and twice as many may exist",
+        "Half of the replicas, rounded up, must confirm, and at most twice that number may exist",
         arguments: [(0, 0), (1, 1), (2, 1), (3, 2), (4, 2)])
     func majority(replicas: Int, confirmations: Int) throws {
         let rules = try rules(.on(replicas: replicas))
         #expect(rules.confirmations == confirmations && rules.mostReplicas == confirmations * 2)
     }
 
-    @Test("A plain address has no guard unless it is set")
+    @Test("A server with a fixed address has no failover guard by default")
     func automatic() { #expect(TermRules(RedisLocks.Configuration(), isDiscovered: false) == nil) }
 
     @Test("The pause counts from when the last replica of a majority connected")
@@ -40,7 +40,9 @@ struct TermRulesTests {
         #expect(try rules().pauseEnd(of: master, replicas: []) == 1000)
     }
 
-    @Test("A replica that is listed twice shortens no pause, and its surplus is not permanent")
+    @Test(
+        "A replica that is listed twice does not shorten the pause, and causes only a transient too-many-replicas failure"
+    )
     func duplicate() throws {
         var master = MasterReading(address: "m", term: "new", now: 1000)
         master.replicas = [1, 1, 2].map { .tcp(host: "replica", port: $0) }
@@ -75,7 +77,9 @@ struct TermRulesTests {
         }
     }
 
-    @Test("Redlock takes neither Sentinels nor the failover guard, and `.sentinel` no other URL")
+    @Test(
+        "Redlock refuses Sentinel URLs and the failover guard, `.sentinel` refuses other URLs, and replicas cannot be negative"
+    )
     func refusals() {
         var guarded = RedisLocks.Configuration()
         guarded.failoverGuard = .on(replicas: 2)

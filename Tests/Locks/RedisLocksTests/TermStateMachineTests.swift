@@ -4,12 +4,12 @@ import Testing
 
 @testable import RedisLocks
 
-@Suite("The states of a master's term")
+@Suite("TermStateMachine")
 struct TermStateMachineTests {
     enum Event {
         case inquire, used
         case found(Term)
-        /// With the term that the master was read to have, and its replicas.
+        /// `read` is the term that the inquiry read from the master, and `replicas` is the number of its replicas.
         case failed(NodeFailure.Effect = .notApplied, read: String? = nil, replicas: Int = 2, isWanted: Bool = true)
         case forget(String)
         case time(Int)
@@ -19,7 +19,7 @@ struct TermStateMachineTests {
         let testDescription: String
         let events: [Event]
         let state: TermStateMachine.State
-        /// What the last event gives, without reports.
+        /// The actions that the last event returns, without reports.
         let actions: [TermStateMachine.Action]
 
         init(_ title: String, _ events: [Event], _ state: TermStateMachine.State, _ actions: TermStateMachine.Action...)
@@ -105,7 +105,7 @@ struct TermStateMachineTests {
         #expect(try Self.run(Self.known + Self.known).actions.isEmpty)
     }
 
-    @Test("The end of a pause is known by this machine's clock")
+    @Test("The end of a pause is tracked on the local clock")
     func endOfPause() throws {
         let machine = try Self.run([.inquire, .found(Self.paused)]).machine
         #expect(machine.isPausing(at: Self.start + .seconds(3)) && !machine.isPausing(at: Self.start + .seconds(4)))

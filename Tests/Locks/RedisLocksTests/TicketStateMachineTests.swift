@@ -4,20 +4,20 @@ import Testing
 
 @testable import RedisLocks
 
-@Suite("The states of a ticket")
+@Suite("TicketStateMachine")
 struct TicketStateMachineTests {
     enum Event {
         case begin
         case news(TicketStateMachine.News)
         case refused(AcquireRound.Refusal, [NodeReport.Outcome?] = [])
-        /// These change the conditions.
+        /// `time` and `watching` only change the conditions for later events.
         case time(Int64)
         case watching(NodeSet)
     }
 
     enum Expected {
         case exactly(TicketStateMachine.Action)
-        /// After a random time, within so many ms of the start.
+        /// Asks at a random time in this range, in ms after the start.
         case asksWithin(ClosedRange<Int64>)
     }
 
@@ -58,7 +58,7 @@ struct TicketStateMachineTests {
     static let queued: [Event] = [.begin, place(), contended]
     static let shutOut: [Event] = [.begin, place(isShutOut: true), contended]
     static let tracking = [.watching([0])] + shutOut + shutOut
-    /// It won the node that the holder lacks, and has given it back.
+    /// The ticket won the node that the holder lacks, and has released it.
     static let split: [Event] = [
         .begin, .news(.vote(.reply(.granted(top: 3)), node: 0)), place(isShutOut: true, node: 1),
         place(isShutOut: true, node: 2), contended, .news(.changed(node: 0)),
@@ -151,11 +151,11 @@ struct TicketStateMachineTests {
         switch (row.action, action) {
         case (.exactly(let expected), _): #expect(action == expected)
         case (.asksWithin(let range), .ask(let instant)): #expect(range.contains((instant - Self.start).milliseconds))
-        case (.asksWithin, _): Issue.record("It does not ask again: \(action)")
+        case (.asksWithin, _): Issue.record("The ticket does not ask again: \(action)")
         }
     }
 
-    @Test("A ticket keeps the number that a lone node gave it, and knows where it must leave")
+    @Test("A ticket keeps the number that a single node gave it, and tracks the nodes on which it may still be queued")
     func number() {
         let (machine, _) = Self.run(Row("", Self.queued + [.begin], "", .exactly(.none)))
         #expect(machine.request.terms.kind.ticket?.number == 77 && machine.attempt == 2)

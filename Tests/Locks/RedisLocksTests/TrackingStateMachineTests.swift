@@ -159,7 +159,7 @@ struct TrackingStateMachineTests {
     ]
 
     @Test(
-        "An event leads to a state and to actions",
+        "Each event leads to the expected state and actions",
         arguments: [setUp, demand, connections, refusals, lateAnswers].flatMap { $0 })
     func transition(_ row: Transition) {
         var machine = TrackingStateMachine()
@@ -169,7 +169,7 @@ struct TrackingStateMachineTests {
     }
 
     @Test(
-        "No order of events traps, leaks a timer or leaves the listeners with a wrong picture",
+        "No order of events traps, leaks a timer or subscription, or misinforms listeners about whether tracking is active",
         arguments: [[], subscribing, enabling, verifying, active, refused, unverified, retryDue])
     func anyOrder(after history: [Event]) {
         var shell = Shell()
@@ -177,7 +177,7 @@ struct TrackingStateMachineTests {
         #expect(shell.firstInconsistency(within: 3) == nil)
     }
 
-    @Test("A timer that was never started traps")
+    @Test("Firing a timer that was never started traps")
     func impossibleTimer() async {
         await #expect(processExitsWith: .failure) {
             var machine = TrackingStateMachine()
@@ -185,7 +185,7 @@ struct TrackingStateMachineTests {
         }
     }
 
-    /// What the actions have brought about.
+    /// Tracks the effects of the machine's actions.
     private struct Shell {
         var machine = TrackingStateMachine()
         var timers: [TrackingStateMachine.Timer] = []

@@ -1,13 +1,13 @@
 import RedisLocks
 import Testing
 
-/// Types like those that users may have.
+/// Types whose names clash with the library's, as a user's types might.
 private struct LockError {}
 private struct Lease {}
 
 @Suite("Names of types")
 struct TypeNameTests {
-    @Test("A type of the same name does not hide the library's")
+    @Test("The library's types stay reachable when a user's type has the same name")
     func hiddenTypes() {
         #expect(RedisLocks.LockError.self == RedisLockError.self)
         #expect(RedisLocks.Lease.self == RedisLockLease.self)

@@ -6,7 +6,7 @@ import Testing
 @Suite("Names, owners, back-off and configuration")
 struct ValueTests {
     @Test(
-        "Good names are their own keys",
+        "A valid name is used unchanged as its key",
         arguments: ["a", "seat:A12", "예약:좌석", "with space", "a:fence:b", String(repeating: "x", count: 512)])
     func goodNames(name: String) throws {
         let lockName = try LockName(name)
@@ -15,7 +15,7 @@ struct ValueTests {
     }
 
     @Test(
-        "Bad names are refused with a sentence that does not repeat control characters",
+        "An invalid name is refused with a short error that contains no control characters",
         arguments: [
             "", "a{b", "a}b", "tab\there", "nul\0", "line\n", "del\u{7F}", "c1\u{85}", "x:fence", "redis-locks:boot",
             String(repeating: "x", count: 513), String(repeating: "é", count: 257),
@@ -27,15 +27,15 @@ struct ValueTests {
         #expect((error?.message.utf8.count ?? 0) < 400)
     }
 
-    @Test("Names are told apart by their bytes, not by what they look like")
+    @Test("Names are compared by their bytes, without Unicode normalization")
     func normalisation() throws {
         let composed = try LockName("caf\u{E9}")
         let decomposed = try LockName("cafe\u{301}")
-        #expect("caf\u{E9}" == "cafe\u{301}", "Swift's strings merge them")
+        #expect("caf\u{E9}" == "cafe\u{301}", "Swift strings must treat the two forms as equal")
         #expect(composed != decomposed)
     }
 
-    @Test("Owner values are 40 hexadecimal digits, fresh, and never shown")
+    @Test("Owner values are 40 hexadecimal digits, are unique, and are never printed")
     func owners() {
         var generator = SystemRandomNumberGenerator()
         let owners = (0..<1000).map { _ in OwnerID(using: &generator) }
@@ -66,7 +66,7 @@ struct ValueTests {
     }
 
     @Test(
-        "Worth the same call again is what has done nothing: not a release, behind which the work is done",
+        "Only errors after which no work was done are retryable, which excludes an unconfirmed release",
         arguments: [
             (LockError.Code.waitTimedOut, true), (.quorumUnreachable, true), (.fencingUnavailable, true),
             (.overloaded, true),
@@ -77,7 +77,7 @@ struct ValueTests {
         #expect(code.isRetryable == isRetryable)
     }
 
-    @Test("The defaults are sound")
+    @Test("The default configuration is valid and yields the expected times")
     func defaults() throws {
         let configuration = RedisLocks.Configuration()
         try configuration.check(nodes: 1)
@@ -91,7 +91,7 @@ struct ValueTests {
         #expect(try configuration.terms(names: [], ttl: .seconds(60), nodes: 1).times.nodeTimeout == .seconds(1))
     }
 
-    @Test("What cannot work is refused, and the sentence names the option", arguments: unsoundChanges)
+    @Test("An invalid configuration is refused with an error that names the option", arguments: unsoundChanges)
     func unsound(change: UnsoundChange) {
         var configuration = RedisLocks.Configuration()
         change.apply(&configuration)
@@ -101,7 +101,7 @@ struct ValueTests {
         #expect(error?.message.contains(change.option) == true, "\(error?.message ?? "")")
     }
 
-    @Test("Who asks for a long ttl because of a long job is told for how long a lease is renewed")
+    @Test("The error for an excessive ttl says for how long a lease is renewed")
     func longTTL() {
         var configuration = RedisLocks.Configuration()
         for (limit, words) in [(Duration.seconds(3600), "up to 3600 s (`maximumHold`)"), (nil, "while it runs.")] {
@@ -112,7 +112,7 @@ struct ValueTests {
         }
     }
 
-    @Test("Sets of names are checked and lose their duplicates")
+    @Test("A set of names is deduplicated, and refused if it is empty or too large")
     func nameSets() throws {
         let configuration = RedisLocks.Configuration()
         #expect(try configuration.names(["b", "a", "b"], under: .empty).map(\.string) == ["b", "a"])
@@ -120,14 +120,14 @@ struct ValueTests {
         #expect(throws: LockError.self) { try configuration.names((0...16).map(String.init), under: .empty) }
     }
 
-    @Test("A wait is never negative and never endless")
+    @Test("A wait is clamped to between zero and 366 days")
     func waits() {
         #expect(Wait.upTo(.seconds(-5)).budget == .zero)
         #expect(Wait.upTo(.seconds(Int64.max)).budget == .seconds(366 * 86_400))
     }
 
     @Test(
-        "Durations read well",
+        "Durations are formatted in ms or s without trailing zeros",
         arguments: [
             (Duration.milliseconds(5), "5 ms"), (.milliseconds(1500), "1.5 s"), (.seconds(2), "2 s"),
             (.milliseconds(1050), "1.05 s"),

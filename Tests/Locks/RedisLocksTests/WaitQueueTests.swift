@@ -3,13 +3,13 @@ import Testing
 
 @testable import RedisLocks
 
-@Suite("The local waiting line")
+@Suite("WaitQueue")
 struct WaitQueueTests {
     func names(_ strings: String...) throws -> [LockName] {
         try strings.map { try LockName($0) }
     }
 
-    @Test("First come, first served, one at a time")
+    @Test("Waiters get their turn one at a time, in order of arrival")
     func fifo() throws {
         var line = WaitQueue()
         let name = try names("a")
@@ -33,7 +33,9 @@ struct WaitQueueTests {
         expect(line.leave(1), is: [], "leaving twice is harmless")
     }
 
-    @Test("Many leave in any order: who comes next is known, and is up then", arguments: [1, 2, 3])
+    @Test(
+        "When waiters leave in random order, the queue knows each successor and wakes it when the first waiter leaves",
+        arguments: [1, 2, 3])
     func manyLeave(seed: UInt64) throws {
         var random = SeededGenerator(seed: seed)
         var line = WaitQueue()
@@ -50,7 +52,7 @@ struct WaitQueueTests {
         #expect(line.isFree(name))
     }
 
-    @Test("Thousands that wait inside the body of one lock are looked at once each", .timeLimit(.minutes(5)))
+    @Test("`waitingHolders` handles 50,000 waiters inside the body of one lock in linear time", .timeLimit(.minutes(5)))
     func manyInsideOneLock() throws {
         var line = WaitQueue()
         let (outer, inner) = (try names("outer"), try names("inner"))
@@ -64,7 +66,7 @@ struct WaitQueueTests {
         #expect(line.waitingHolders(of: outer).isEmpty)
     }
 
-    @Test("A set waits until it is first for every member, and then goes before later ones")
+    @Test("A set waits until it is first for each of its names, and goes before later waiters")
     func sets() throws {
         var line = WaitQueue()
         expect(line.join(1, names: try names("a")), is: true)
@@ -76,7 +78,7 @@ struct WaitQueueTests {
         expect(line.leave(3), is: [4])
     }
 
-    @Test("Crossing sets cannot wait for each other")
+    @Test("Two sets with the same names in opposite order do not deadlock")
     func crossing() throws {
         var line = WaitQueue()
         expect(line.join(1, names: try names("a", "b")), is: true)
@@ -84,7 +86,8 @@ struct WaitQueueTests {
         expect(line.leave(1), is: [2])
     }
 
-    @Test("A holder that asks for more goes before all that wait for it, even through others, and before nobody else")
+    @Test(
+        "A holder that asks for another name overtakes exactly those waiters that wait for it, directly or indirectly")
     func holderFirst() throws {
         var line = WaitQueue()
         let (a, b, c) = (try names("a"), try names("b"), try names("c"))
@@ -94,7 +97,7 @@ struct WaitQueueTests {
         #expect(!line.isFree(c) && line.isFree(c, holding: a))
         expect(line.join(4, names: c, holding: a), is: true)
         expect(line.join(5, names: b, holding: a), is: true)
-        #expect(!line.isFree(b, holding: a), "one that is up is not overtaken")
+        #expect(!line.isFree(b, holding: a), "a waiter whose turn has come must not be overtaken")
         expect(line.join(6, names: b, holding: a), is: false)
         expect(line.leave(5), is: [6])
         expect(line.leave(6), is: [])
@@ -105,7 +108,7 @@ struct WaitQueueTests {
         #expect(line.isFree(a + b + c) && line.count == 0)
     }
 
-    @Test("Who holds a name goes before those who wait for a task that waits for it, whatever that one holds")
+    @Test("A holder overtakes a waiter that depends on it through a third task, which holds another name")
     func holderFirstThroughTasks() throws {
         var line = WaitQueue()
         let (a, b, f) = (try names("a"), try names("b"), try names("f"))
@@ -123,7 +126,7 @@ struct WaitQueueTests {
         #expect(line.isFree(a + b + f) && line.count == 0)
     }
 
-    @Test("Who has stopped waiting holds nobody up any more, whatever it held")
+    @Test("After a task stops waiting, the dependency through that task no longer lets a holder overtake")
     func holderGone() throws {
         var line = WaitQueue()
         let (a, b, f) = (try names("a"), try names("b"), try names("f"))
@@ -135,7 +138,8 @@ struct WaitQueueTests {
         expect(line.join(5, names: b, holding: a), is: false)
     }
 
-    @Test("In random traffic, a holder that asks for more never waits for those behind it, and all get their turn")
+    @Test(
+        "In random traffic, a holder that asks for more names never waits for its own waiters, and all get their turn")
     func holderAsksForMore() throws {
         var random = SeededGenerator(seed: 12)
         let all = try names("a", "b", "c", "d", "e")
@@ -153,15 +157,15 @@ struct WaitQueueTests {
                 up.remove(next)
                 up.formUnion(line.leave(next))
             }
-            try #require(up == [13], "the others wait for the holder, and it for nobody")
+            try #require(up == [13], "the holder must get its turn while the remaining tasks wait for it")
             up = Set(line.leave(13) + line.leave(1))
             while let next = up.popFirst() { up.formUnion(line.leave(next)) }
             try #require(line.count == 0 && line.isFree(all))
         }
     }
 
-    /// 2 waits for the names of 1 and for "d". 4 has "c", and waits for "d" behind it.
-    @Test("Who has what a holder asks for goes before those who wait for the holder")
+    /// 2 waits for "b", which 1 holds, and for "d". 4 holds "c", and waits for "d" behind 2.
+    @Test("A task that holds a name needed by another holder overtakes the waiters of that other holder")
     func holderNeedsAnother() throws {
         var line = WaitQueue()
         let (b, c, d) = (try names("b"), try names("c"), try names("d"))
@@ -179,19 +183,19 @@ struct WaitQueueTests {
         #expect(line.isFree(b + c + d) && line.count == 0)
     }
 
-    @Test("Tasks that ask for names in one order never wait in a circle, however deep they ask", arguments: [3, 8, 30])
+    @Test("Tasks that ask for names in a fixed order never deadlock, however deeply they nest", arguments: [3, 8, 30])
     func orderedNesting(tasks: Int) throws {
         var random = SeededGenerator(seed: 13)
         for _ in 0..<30 {
             var nesting = OrderedNesting(names: try names("a", "b", "c", "d", "e", "f"), tasks: tasks)
             for _ in 0..<300 {
                 let isAlive = nesting.step(using: &random)
-                try #require(isAlive, "all tasks wait")
+                try #require(isAlive, "deadlock: all tasks are waiting")
             }
         }
     }
 
-    @Test("Leaving can bring several up, in the order in which they joined")
+    @Test("One departure can wake several waiters, in the order in which they joined")
     func several() throws {
         var line = WaitQueue()
         _ = line.join(1, names: try names("a", "b", "c"))
@@ -200,7 +204,7 @@ struct WaitQueueTests {
         expect(line.leave(1), is: [2, 3])
     }
 
-    @Test("In random traffic at most one is up for each name, and everybody comes up")
+    @Test("In random traffic, at most one waiter per name has its turn, and every waiter gets one")
     func randomTraffic() throws {
         var random = SeededGenerator(seed: 11)
         let all = try names("a", "b", "c", "d")

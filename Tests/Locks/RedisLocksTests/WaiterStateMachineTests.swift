@@ -4,7 +4,7 @@ import Testing
 
 @testable import RedisLocks
 
-@Suite("The states of a waiter")
+@Suite("WaiterStateMachine")
 struct WaiterStateMachineTests {
     typealias State = WaiterStateMachine.State
     typealias Action = WaiterStateMachine.Action
@@ -14,7 +14,7 @@ struct WaiterStateMachineTests {
         case timer, connected, measured
         case refused(AcquireRound.Refusal, [NodeReport.Outcome?])
         case news(WaiterStateMachine.News)
-        /// These change the conditions.
+        /// The remaining cases only change the conditions for later events.
         case time(Int64)
         case watching(NodeSet)
         case isConnected(Bool)
@@ -27,7 +27,7 @@ struct WaiterStateMachineTests {
         var nodes = 1
         let events: [Event]
         let state: State
-        /// What the last event gives; `nil` for a wait of random length.
+        /// The action that the last event returns, or `nil` for a wait of random length.
         let action: Action?
     }
 
@@ -202,7 +202,9 @@ struct WaiterStateMachineTests {
         #expect(action == row.action)
     }
 
-    @Test("An attempt is taken over only by a task that waited when it was sent", arguments: [(0, true), (1, false)])
+    @Test(
+        "A task may take over an attempt only if it was already waiting when the attempt was sent",
+        arguments: [(0, true), (1, false)])
     func takeOver(started: Int64, isAllowed: Bool) {
         var (first, second) = (Self.waiter(1), Self.waiter(2, started: started))
         Self.run([.first()], on: &first)
@@ -210,7 +212,8 @@ struct WaiterStateMachineTests {
         #expect(second.state == (isAllowed ? .attempting : .queued))
     }
 
-    @Test("At a server's queue it takes a ticket. If that is declined, it asks once without one")
+    @Test(
+        "A waiter takes a ticket when it meets a server's queue, and tries once without one if the ticket is declined")
     func ticket() {
         var machine = Self.waiter(1)
         Self.run([.first()], on: &machine)
@@ -224,7 +227,7 @@ struct WaiterStateMachineTests {
         expect(machine.takeTicket(at: Self.start), is: true)
     }
 
-    @Test("The next in line takes a registration over, and gets its answer")
+    @Test("The next waiter takes over a pending registration and receives its reply")
     func registration() {
         var (first, second) = (Self.waiter(1), Self.waiter(2))
         expect(second.takeOverRegistration(from: first), is: nil)

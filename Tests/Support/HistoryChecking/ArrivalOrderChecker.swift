@@ -1,9 +1,10 @@
-/// Nobody gets a name while somebody who came earlier still waits. It holds for tickets on one node, while nothing fails. O(n²).
+/// Checks that no client gets a name while an earlier one is still waiting. This holds for tickets on one node, as long
+/// as nothing fails. O(n²).
 package struct ArrivalOrderChecker: Sendable {
     private let slack: Int64
 
-    /// - Parameter slack: the longest time from a request to its ticket, and from an admission to its grant, in nanoseconds.
-    ///   What is closer together has no order that clients could see.
+    /// - Parameter slack: the longest time from a request to its ticket, and from an admission to its grant, in
+    ///   nanoseconds. Clients cannot observe the order of events that are closer together than this.
     package init(slack: Int64) {
         self.slack = slack
     }

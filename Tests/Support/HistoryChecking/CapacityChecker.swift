@@ -1,7 +1,7 @@
-/// For names that are shared: nobody holds one beside more weight than its own limit allows, and of two leases that cannot be
-/// held together, the later one has the greater token.
+/// Checks shared names: the total weight held never exceeds any holder's limit, and of two leases that exclude each
+/// other, the later one has the greater token.
 ///
-/// A lease counts for as long as in ``LeaseOverlapChecker``.
+/// A lease's interval is defined as in ``LeaseOverlapChecker``.
 package struct CapacityChecker: Sendable {
     package init() {}
 
@@ -29,7 +29,7 @@ package struct CapacityChecker: Sendable {
     }
 
     private func inversions(_ name: String, _ held: [LockHistory.Grant]) -> [Violation] {
-        // The greatest token so far of each kind of share, of which there are few.
+        // The grant with the greatest token so far for each kind of share. There are only a few kinds.
         var marks: [LockHistory.Grant] = []
         return held.compactMap { grant in
             let share = grant.operation.share

@@ -1,6 +1,7 @@
-/// A set of small numbers that is mostly full at its beginning and empty at its end, with a key as short as the rest.
+/// A set of small integers that is typically full at the low end and empty at the high end. Its key stores only the
+/// part in between.
 package struct CompactSet {
-    /// Equal for equal sets, and only for them.
+    /// Two keys are equal if and only if their sets are equal.
     package struct Key: Hashable, Sendable {
         fileprivate let fullWords: Int
         fileprivate let words: [UInt64]
@@ -8,7 +9,7 @@ package struct CompactSet {
 
     private var words: [UInt64]
     private var fullWords = 0
-    /// No word from here on has an element.
+    /// All words from this index on are empty.
     private var end = 0
 
     package init(count: Int) {

@@ -1,17 +1,17 @@
-/// Whether the grants of each name can be explained by a mutex with a fence: taken only when free and with a greater
-/// token than before, freed only by its owner.
+/// Checks that the grants of each name are linearizable as a fenced mutex, which is taken only when free and with a
+/// greater token than before, and is freed only by its owner.
 ///
-/// It sees what the checks of intervals and of order in time miss each by itself, such as two overlapping acquires whose
-/// holders came one after the other, in the opposite order to their tokens. A lease ends at its deadline by itself: that is
-/// a release, too. An acquire of unknown outcome may have taken the mutex and given it back at any later instant; as that
-/// only ever takes possibilities away from others, leaving it out loses nothing.
+/// This finds errors that the overlap check and the token check each miss, such as two concurrent acquires whose
+/// holders ran in the opposite order to their tokens. A lease's deadline counts as a release. An acquire with an
+/// unknown outcome may have taken the mutex and released it at any later instant. That could only restrict the other
+/// operations, so such acquires are safely omitted.
 package struct FencedMutexChecker: Sendable {
     private let maximumStates: Int
     private let searchesAlways: Bool
 
     /// - Parameters:
-    ///   - maximumStates: after how many configurations the search for one name gives up.
-    ///   - searchesAlways: search even where the order of the tokens is an explanation: to test the search.
+    ///   - maximumStates: the number of configurations after which the search for one name gives up.
+    ///   - searchesAlways: searches even if the order of the tokens explains the history, in order to test the search.
     package init(maximumStates: Int = 1_000_000, searchesAlways: Bool = false) {
         self.maximumStates = maximumStates
         self.searchesAlways = searchesAlways
@@ -25,8 +25,8 @@ package struct FencedMutexChecker: Sendable {
         grantsByName.compactMap { name, grants in check(name, grants) }
     }
 
-    /// Whether each grant can have taken the mutex as soon as it was asked for and the one before was over: a witness for
-    /// nearly every correct history, without a search.
+    /// Whether each grant, in token order, could have taken the mutex as soon as it was requested and the previous hold
+    /// had ended. This proves nearly every correct history linearizable without a search.
     private func isExplainedByTokens(_ sorted: [LockHistory.Grant]) -> Bool {
         var free = Int64.min
         var fence = Int64.min
@@ -58,7 +58,7 @@ package struct FencedMutexChecker: Sendable {
     }
 }
 
-/// A mutex whose owners get growing tokens.
+/// A mutex whose owners get increasing tokens.
 package struct FencedMutex: LinearizabilityModel {
     package struct State: Hashable, Sendable {
         var owner: Int?
@@ -89,8 +89,8 @@ package struct FencedMutex: LinearizabilityModel {
         }
     }
 
-    /// An acquire and the end of the lease, for each grant. The end may come at any instant once the holder no longer
-    /// claims to hold: the key may outlive the lease.
+    /// Returns an acquire and a release for each grant. The release may take effect at any instant after the hold ends,
+    /// because the key may outlive the lease.
     static func calls(_ grants: [LockHistory.Grant]) -> [LinearizabilityCall<Operation>] {
         grants.flatMap { grant in
             [

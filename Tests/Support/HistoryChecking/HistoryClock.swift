@@ -1,13 +1,13 @@
 import Reactor
 
-/// The one clock of a history, in nanoseconds.
+/// The clock that all records of a history share, in nanoseconds.
 package struct HistoryClock: Sendable {
     private let currentInstant: @Sendable () -> Int64
     private let conversion: @Sendable (ContinuousClock.Instant) -> Int64
 
     /// - Parameters:
-    ///   - now: the time.
-    ///   - nanoseconds: the time at an instant of the clock that leases are measured on.
+    ///   - now: returns the current time.
+    ///   - nanoseconds: converts an instant of `ContinuousClock`, which leases use, to this clock.
     package init(
         now: @escaping @Sendable () -> Int64, nanoseconds: @escaping @Sendable (ContinuousClock.Instant) -> Int64
     ) {
@@ -15,7 +15,7 @@ package struct HistoryClock: Sendable {
         conversion = nanoseconds
     }
 
-    /// A clock that tells instants and counts from `origin`, such as one that is moved by hand.
+    /// Creates a clock that counts from `origin`, using a source of instants such as a manual clock.
     package init(origin: ContinuousClock.Instant, now: @escaping @Sendable () -> ContinuousClock.Instant) {
         self.init(now: { (now() - origin).nanoseconds }, nanoseconds: { ($0 - origin).nanoseconds })
     }
@@ -24,10 +24,10 @@ package struct HistoryClock: Sendable {
 
     package func nanoseconds(_ instant: ContinuousClock.Instant) -> Int64 { conversion(instant) }
 
-    /// The clock below `ContinuousClock`.
+    /// The system clock that underlies `ContinuousClock`.
     ///
-    /// It counts from the start of the machine, for all of its processes: what they record can be compared. (Not across
-    /// time namespaces.)
+    /// It counts from the machine's boot, so the records of all processes are comparable, unless the processes are in
+    /// different time namespaces.
     package static let system = HistoryClock(
         now: { Instant.now.nanoseconds }, nanoseconds: { Instant($0).nanoseconds })
 }

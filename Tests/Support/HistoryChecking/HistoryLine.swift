@@ -1,7 +1,7 @@
 /// A record as a line of plain text: `operation id=7 client=a names=x,y invoked=1 outcome=unknown .`
 ///
-/// Fields in any order, each at most once; strings percent-encoded; a lone dot at the end, so that a line which its
-/// writer did not finish is not taken for a shorter number.
+/// Fields may come in any order, each at most once. Strings are percent-encoded. A lone dot ends the line, so that a
+/// truncated number is detected.
 struct HistoryLine {
     let kind: String
     private(set) var fields: [String: String] = [:]
@@ -74,7 +74,7 @@ struct HistoryLine {
         return id
     }
 
-    /// A misspelt field would otherwise be a fact that no checker sees.
+    /// Rejects unknown fields, because the checkers would silently ignore a misspelt one.
     func allow(_ names: Set<String>) throws(HistoryError) {
         for name in order where !names.contains(name) { throw HistoryError("\(kind) has no field \(name)") }
     }
@@ -120,7 +120,7 @@ struct HistoryLine {
 
 /// Why a line of a history cannot be read.
 package struct HistoryError: Error, Sendable, Equatable, CustomStringConvertible {
-    /// Which line, from 1.
+    /// The line number, starting at 1.
     package var line: Int?
     package let reason: String
 

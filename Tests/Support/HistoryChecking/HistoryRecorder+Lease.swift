@@ -1,18 +1,19 @@
 import RedisLocks
 
 extension HistoryRecorder {
-    /// Records the grant of a lease of the real client, as soon as it has been returned.
+    /// Records the grant of a real client's lease. Call it as soon as the acquire returns.
     package func granted(_ id: Int, _ lease: Lease, leaseInvoked: Int64? = nil) {
         granted(id, token: lease.fencingToken, deadline: lease.deadline, leaseInvoked: leaseInvoked)
     }
 
-    /// Records renewals and the loss of a lease until it ends or the task is cancelled; run it beside the use of the lease.
+    /// Records a lease's renewals and its loss until the lease ends or the task is cancelled. Run it concurrently with
+    /// the work under the lease.
     ///
-    /// The last deadline is the lease's own, whether or not all events have been seen. A process that dies before it has
-    /// written a renewal down leaves the deadline before: a shorter interval, in which nothing false can be found.
+    /// The last deadline is read from the lease, even if events were missed. If a process dies before it records a
+    /// renewal, the earlier deadline remains. That only shortens the interval, so it cannot cause a false violation.
     package func observe(_ lease: Lease, as id: Int) async {
         let events = lease.events
-        // Renewals between the grant and the beginning of the events.
+        // Covers renewals between the grant and the subscription to the events.
         renewed(id, deadline: lease.deadline)
         for await event in events {
             switch event {
@@ -26,8 +27,8 @@ extension HistoryRecorder {
 
     /// Acquires, runs `body`, and releases, recording all of it.
     ///
-    /// - Returns: what `body` returns; `nil` when `acquire` does.
-    /// - Throws: what `acquire` and `body` throw. A release that fails is recorded as unconfirmed, and not thrown.
+    /// - Returns: the result of `body`, or `nil` if `acquire` returns `nil`.
+    /// - Throws: errors from `acquire` and `body`. A failed release is recorded as unconfirmed, and not thrown.
     package func withLease<Result: Sendable>(
         client: String, names: [String],
         acquire: () async throws -> Lease?,
@@ -58,10 +59,10 @@ extension HistoryRecorder {
             try await lease.release()
             releaseReturned(id)
         } catch {
-            // It expires by itself: the deadline stands in the record.
+            // The lease expires by itself, and its deadline is already recorded.
         }
         await observation
-        // The observation ends early with a cancelled task; renewals do not.
+        // If the task is cancelled, the observation ends early but renewals continue.
         renewed(id, deadline: lease.deadline)
         return try result.get()
     }

@@ -1,9 +1,9 @@
 import Synchronization
 
-/// Writes down what clients do while they do it. Any number of tasks may tell it.
+/// Records clients' operations as they happen. Any number of tasks may call it.
 ///
-/// Call it *before* what it says is invoked and *after* what it says has returned: then the recorded intervals contain
-/// the true ones, and what the checkers find has happened.
+/// Record an invocation *before* it happens, and a return *after* it happens. The recorded intervals then contain the
+/// true ones, so every violation that the checkers find is real.
 package final class HistoryRecorder: Sendable {
     private struct Fields {
         var history = LockHistory()
@@ -17,9 +17,9 @@ package final class HistoryRecorder: Sendable {
 
     /// - Parameters:
     ///   - clock: the clock of the whole history.
-    ///   - firstID: the first operation's id. Recorders whose lines are put together need ranges of their own.
-    ///   - sink: gets each record as a line, whenever something is added to it, in order and one at a time: what a process
-    ///     that may be killed appends to a file. It must not call the recorder.
+    ///   - firstID: the first operation's id. Recorders whose lines are merged need disjoint ranges of ids.
+    ///   - sink: receives a record's line whenever the record changes, in order and one at a time. A process that may
+    ///     be killed can append these lines to a file. The sink must not call the recorder.
     package init(clock: HistoryClock = .system, firstID: Int = 0, sink: (@Sendable (String) -> Void)? = nil) {
         self.clock = clock
         self.sink = sink
@@ -30,7 +30,7 @@ package final class HistoryRecorder: Sendable {
 
     // MARK: Operations
 
-    /// An acquire begins.
+    /// Records the start of an acquire, and returns the operation's id.
     package func begin(client: String, names: [String]) -> Int {
         fields.withLock { fields in
             let id = fields.nextID
@@ -43,7 +43,7 @@ package final class HistoryRecorder: Sendable {
         }
     }
 
-    /// - Parameter leaseInvoked: for a token that was handed on inside the process, see ``LockOperation/leaseInvoked``.
+    /// - Parameter leaseInvoked: set only after a hand-off. See ``LockOperation/leaseInvoked``.
     package func granted(
         _ id: Int, token: Int64, deadline: ContinuousClock.Instant, leaseInvoked: Int64? = nil
     ) {
@@ -74,7 +74,7 @@ package final class HistoryRecorder: Sendable {
         }
     }
 
-    /// It failed, and nobody knows what came of it.
+    /// Records that the acquire failed with an unknown outcome.
     package func unknown(_ id: Int) {
         change(id) { operation, now in operation.returned = now }
     }
@@ -83,12 +83,12 @@ package final class HistoryRecorder: Sendable {
         change(id) { operation, now in operation.releaseInvoked = now }
     }
 
-    /// The release was confirmed. One that failed is not told of.
+    /// Records a confirmed release. Do not call it for a failed one.
     package func releaseReturned(_ id: Int) {
         change(id) { operation, now in operation.releaseReturned = now }
     }
 
-    /// The holder was told of the loss. Only the first time counts.
+    /// Records that the holder has learned of the loss. Only the first call counts.
     package func lost(_ id: Int) {
         change(id) { operation, now in operation.ended = operation.ended ?? now }
     }
@@ -103,7 +103,8 @@ package final class HistoryRecorder: Sendable {
 
     // MARK: Store
 
-    /// A store that lives in this process calls this while it executes the request, so that the order is its own.
+    /// Records a request to an in-process store. The store calls this while it executes the request, so that the
+    /// recorded order is the order of execution.
     package func store(
         key: String, client: String, operation: Int, token: Int64, _ kind: StoreEvent.Kind, accepted: Bool
     ) {
@@ -113,7 +114,7 @@ package final class HistoryRecorder: Sendable {
         }
     }
 
-    /// What a store elsewhere reported, with its own number for the order of execution.
+    /// Records an event from an external store, which supplies its own number for the order of execution.
     package func store(_ event: StoreEvent) {
         store { _ in event }
     }

@@ -1,6 +1,7 @@
-/// What is left over when everybody has released or lost everything, the longest ttl has passed, and clients are shut down.
+/// Checks for leaks after all leases have been released or lost, the longest ttl has passed, and all clients have shut
+/// down.
 package struct LeakChecker: Sendable {
-    /// Lock keys that still exist. Fencing tokens and the boot record stay, and do not belong here.
+    /// Lock keys that still exist. Do not include fencing tokens or the boot record, which are meant to stay.
     package var remainingLockKeys: [String]
     package var connectionsBefore: Int
     package var connectionsAfter: Int

@@ -1,7 +1,7 @@
-/// At no instant do two holders believe that they hold one name. O(n log n).
+/// Checks that two holders never believe at the same instant that they hold the same name. O(n log n).
 ///
-/// A holder believes it from when it is told until its deadline, until it begins to release, or until it is told of the
-/// loss, whichever comes first; not at that instant itself, so intervals may touch.
+/// A hold lasts from the grant's return until the deadline, the start of the release, or the report of a loss,
+/// whichever comes first. The end is exclusive, so intervals may touch.
 package struct LeaseOverlapChecker: Sendable {
     package init() {}
 

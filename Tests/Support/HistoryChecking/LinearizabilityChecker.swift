@@ -1,22 +1,22 @@
-/// Whether a history can be explained by operations that took effect one after the other, each between its invocation
+/// Checks whether a history can be explained by operations that took effect one at a time, each between its invocation
 /// and its return.
 ///
-/// The search of Wing and Gong (1993) with the memory of Lowe (2017): extend the order by any call that no outstanding
-/// call must precede, go back where none fits, and never look twice at the same set of calls in the same state.
-/// Exponential in the number of calls that overlap, so it is bounded.
+/// This is the search of Wing and Gong (1993) with the memoization of Lowe (2017). It extends the order by any call
+/// that no outstanding call must precede, backtracks if none fits, and never revisits the same set of calls in the same
+/// state. The search is exponential in the number of overlapping calls, so it is bounded.
 package struct LinearizabilityChecker<Model: LinearizabilityModel>: Sendable {
     package typealias Call = LinearizabilityCall<Model.Operation>
 
     private let model: Model
     private let maximumStates: Int
 
-    /// - Parameter maximumStates: after how many configurations it gives up.
+    /// - Parameter maximumStates: the number of configurations after which the search gives up.
     package init(_ model: Model, maximumStates: Int = 1_000_000) {
         self.model = model
         self.maximumStates = maximumStates
     }
 
-    /// Where time leaves a choice, the call that stands first in `calls` is tried first: a good guess saves much.
+    /// Concurrent calls are tried in their order in `calls`, so passing them in a likely order speeds up the search.
     package func check(_ calls: [Call]) -> LinearizabilityVerdict {
         var search = LinearizabilitySearch(model, calls)
         while true {
@@ -29,7 +29,7 @@ package struct LinearizabilityChecker<Model: LinearizabilityModel>: Sendable {
     }
 }
 
-/// The state of one search. An explicit stack, since histories are longer than threads' stacks are deep.
+/// The state of one search. It uses an explicit stack, because recursion would overflow on long histories.
 private struct LinearizabilitySearch<Model: LinearizabilityModel> {
     private struct Frame {
         let state: Model.State
@@ -66,7 +66,7 @@ private struct LinearizabilitySearch<Model: LinearizabilityModel> {
     var isComplete: Bool { timeline.isComplete }
     var statesSeen: Int { seen.count }
 
-    /// Takes one more call, or takes the last one back; `false` when everything has been tried.
+    /// Adds one call to the order, or backtracks by one. Returns `false` when the search is exhausted.
     mutating func step() -> Bool {
         while let candidate = nextCandidate() {
             guard let state = model.apply(calls[candidate].operation, to: frames[frames.count - 1].state) else {

@@ -1,19 +1,19 @@
-/// An object as it would behave if its operations took effect one after the other.
+/// The sequential specification of an object.
 package protocol LinearizabilityModel: Sendable {
     associatedtype State: Hashable & Sendable
     associatedtype Operation: Sendable
 
     var initial: State { get }
 
-    /// The state after `operation`, with the outcome that it is known to have had; `nil` if it cannot have happened here.
+    /// Returns the state after `operation`, or `nil` if the operation's recorded outcome is impossible in `state`.
     func apply(_ operation: Operation, to state: State) -> State?
 }
 
-/// A history of calls to one object, each with the time within which it took effect.
+/// One call to the object, with the interval in which it took effect.
 package struct LinearizabilityCall<Operation: Sendable>: Sendable {
     package let operation: Operation
     package let invoked: Int64
-    /// `nil`: nobody knows whether it took effect, and if it did, then at any instant from `invoked` on.
+    /// `nil` if the outcome is unknown: the call took effect at any instant from `invoked` on, or not at all.
     package let returned: Int64?
 
     package init(_ operation: Operation, invoked: Int64, returned: Int64?) {
@@ -24,10 +24,11 @@ package struct LinearizabilityCall<Operation: Sendable>: Sendable {
 }
 
 package enum LinearizabilityVerdict: Sendable, Equatable {
-    /// There is such an order: the calls that took effect, by index.
+    /// A valid order exists. `order` has the indices of the calls that took effect.
     case linearizable(order: [Int])
-    /// There is none. The longest attempt, and the calls of which none could come next, though one had to.
+    /// No valid order exists. `longest` is the longest valid prefix, and `stuck` has the candidates for the next call,
+    /// none of which fits.
     case notLinearizable(longest: [Int], stuck: [Int])
-    /// The search came to its limit: neither is known.
+    /// The search reached its limit without a result.
     case undecided(states: Int)
 }

@@ -1,5 +1,5 @@
-/// The invocations and returns that are not yet explained, in order of time: a list from which a call is taken, and into
-/// which it is put back, in constant time. Calls are put back in the opposite order to that in which they were taken.
+/// A linked list of the invocations and returns that are not linearized yet, in order of time. Taking a call out and
+/// putting it back take constant time. Calls must be put back in reverse order.
 struct Timeline {
     private struct Entry {
         let call: Int
@@ -20,7 +20,7 @@ struct Timeline {
         returns = Array(repeating: nil, count: calls.count)
         positions = Array(repeating: 0, count: calls.count)
         outstanding = calls.count { $0.returned != nil }
-        // At one instant, invocations before returns: calls that touch are not ordered by time.
+        // At the same instant, invocations sort before returns, so that calls that touch count as concurrent.
         var events = calls.indices.map { (at: calls[$0].invoked, isReturn: 0, call: $0) }
         events += calls.indices.compactMap { call in calls[call].returned.map { (at: $0, isReturn: 1, call: call) } }
         var invoked = 0
@@ -45,7 +45,7 @@ struct Timeline {
     /// The call's number in the order of invocations.
     func position(of call: Int) -> Int { positions[call] }
 
-    /// The calls that began before the first outstanding one returned, by number.
+    /// The sorted indices of the calls that began before the first outstanding call returned.
     func candidates() -> [Int] {
         var calls: [Int] = []
         var index = entries[0].next

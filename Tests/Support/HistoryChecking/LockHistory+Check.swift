@@ -1,8 +1,8 @@
 extension LockHistory {
     /// Runs the checkers that apply.
     ///
-    /// - Parameter inside: whether everything that exclusion assumes held: clocks, quarantines, no data lost early. If it
-    ///   did not, tokens and the store must be right all the same; two may have held a lock at once.
+    /// - Parameter inside: whether the assumptions of mutual exclusion held: sound clocks, quarantines, and no early
+    ///   data loss. If not, two clients may have held a lock at once, so only the tokens and the store are checked.
     package func check(inside: Bool) -> [Violation] {
         let grants = grantsByName()
         var violations = TokenChecker().check(grants) + StoreChecker().check(self)

@@ -1,8 +1,8 @@
 extension LockHistory {
-    /// Reads the lines that any number of recorders wrote, in the order of each recorder.
+    /// Parses the lines of any number of recorders. Each recorder's lines must be in their original order.
     ///
-    /// A recorder writes an operation anew whenever it learns something: the last line of an operation counts, so what a
-    /// process knew is there even if it was killed. Empty lines are passed over.
+    /// A recorder writes a new line whenever an operation changes, and the last line counts. This preserves the records
+    /// of a process that was killed. Empty lines are skipped.
     ///
     /// - Throws: `HistoryError` with the number of the line.
     package init(lines: some Sequence<some StringProtocol>) throws(HistoryError) {
@@ -79,7 +79,7 @@ extension LockOperation {
         if let problem { throw HistoryError(problem) }
     }
 
-    /// What contradicts itself would make the checkers pass or fail for no reason.
+    /// Detects a contradictory record, which would make the checkers pass or fail spuriously.
     private var problem: String? {
         if names.isEmpty || names.contains("") { return "a name is empty" }
         if let returned, returned < invoked { return "it returned before it was invoked" }
@@ -97,7 +97,7 @@ extension LockOperation {
         return nil
     }
 
-    /// Whether this can be what became of `earlier`.
+    /// Whether this can be a later record of the same operation as `earlier`.
     fileprivate func continues(_ earlier: LockOperation) -> Bool {
         client == earlier.client && names == earlier.names && invoked == earlier.invoked
             && (earlier.token == nil || token == earlier.token)

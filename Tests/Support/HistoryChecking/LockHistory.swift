@@ -1,4 +1,4 @@
-/// What the clients of a lock did and were told, and what a store saw of them: the input of the checkers.
+/// The input of the checkers: the clients' lock operations, and their requests to a store.
 ///
 /// All instants are nanoseconds on one clock that every recorder shares: virtual time in a simulation, ``HistoryClock``
 /// for processes of one machine.
@@ -12,42 +12,42 @@ package struct LockHistory: Sendable, Equatable {
     }
 }
 
-/// One acquire, and what became of its lease.
+/// One acquire and the fate of its lease.
 package struct LockOperation: Sendable, Equatable {
     package enum Outcome: Sendable, Equatable {
         case granted(token: Int64)
-        /// The client was told that it has nothing.
+        /// The client was told that it did not get the lock.
         case refused
-        /// Nobody knows: the client broke down, or could not find out.
+        /// The client crashed, or could not determine the outcome.
         case unknown
     }
 
-    /// Unique in the history, and growing in the order in which one client begins its operations.
+    /// Unique in the history. A client's ids increase in the order in which it begins its operations.
     package var id: Int
-    /// A thread of control: does one thing after the other.
+    /// Identifies a thread of control, whose operations are sequential.
     package var client: String
     /// All names of the set, which share one token.
     package var names: [String]
     package var invoked: Int64
-    /// `nil`: never returned.
+    /// `nil` if the acquire never returned.
     package var returned: Int64?
     package var outcome: Outcome
-    /// Not part of a history's lines, which are of exclusive locks.
+    /// Not written to a history's lines, which only describe exclusive locks.
     package var share = LockShare.whole
 
-    // MARK: Of a grant
+    // MARK: Granted operations only
 
-    /// When the lease ends by itself; the last one after renewals. `nil`: never.
+    /// The lease's last deadline, after all renewals. `nil` if it never expires.
     package var deadline: Int64?
     package var releaseInvoked: Int64?
-    /// When the release was confirmed. `nil`: it was not, or not asked for.
+    /// When the release was confirmed. `nil` if it was not confirmed or never requested.
     package var releaseReturned: Int64?
     /// When the holder was told that the lease is lost.
     package var ended: Int64?
-    /// Set for a token that was handed on inside a process: when the acquire began that reserved it, as one of a block.
+    /// Set after a hand-off: the start of the acquire that reserved this token as part of a block.
     ///
-    /// Its place in the order of tokens was settled by that acquire, not when it was handed on: a key that vanished
-    /// early may have given a greater one to somebody else in between.
+    /// That acquire, not the hand-off, fixes the token's place in the order of tokens. If the key vanished early,
+    /// another client may have got a greater token in between.
     package var leaseInvoked: Int64?
 
     package init(
@@ -74,7 +74,7 @@ package struct LockOperation: Sendable, Equatable {
         if case .granted(let token) = outcome { token } else { nil }
     }
 
-    /// When its token began to come into being.
+    /// The start of the acquire that produced the token.
     package var tokenInvoked: Int64 { leaseInvoked ?? invoked }
 
     /// The first instant at which the holder no longer claims to hold the names.
@@ -88,14 +88,14 @@ package struct StoreEvent: Sendable, Equatable {
     package enum Kind: Sendable, Equatable {
         /// Raises the store's fence to the token, before anything is read.
         case claim
-        /// Of a key that does not exist: 0.
+        /// A key that does not exist reads as 0.
         case read(Int64)
         case write(Int64)
     }
 
-    /// When the *store* executed it: on its clock, or as a number that it counts up. Events of one key with the same `at`
-    /// stand in their order of execution. What a client measures around its request is not good enough, and a client that
-    /// lost the reply does not know; let the store keep a log in the same atomic step.
+    /// When the *store* executed the request, as a time on its clock or as a sequence number. Events of one key with
+    /// the same `at` must be listed in order of execution. The store should log this in the same atomic step as the
+    /// request, because a client's measurement is too imprecise, and a client that lost the reply has none.
     package var at: Int64
     package var key: String
     package var client: String

@@ -1,4 +1,4 @@
-/// How much of a name a lease takes, and beside how much weight, its own included, it may be held.
+/// A lease's weight on a name, and the greatest total weight, including its own, with which it may be held.
 package struct LockShare: Sendable, Equatable {
     package let weight: Int64
     package let limit: Int64

@@ -1,16 +1,17 @@
-/// Clients read a set, wait, and write it back with one element more, under the lock: how much does that lose?
+/// Finds lost updates in a workload in which clients hold the lock while they read a set, wait, and write it back with
+/// one more element.
 ///
-/// The workload is that of Jepsen's tests of etcd's locks. Without fencing, a client that was paused loses elements; with
-/// a store that checks tokens it never does.
+/// The workload is that of Jepsen's tests of etcd's locks. Without fencing, a paused client loses elements. With a
+/// store that checks tokens, no element is lost.
 package struct ProtectedSetChecker<Element: Hashable & Comparable & Sendable>: Sendable {
-    /// What was acknowledged and is gone.
+    /// Elements that were acknowledged but are missing.
     package let lost: [Element]
-    /// What is there and was never added.
+    /// Elements that are present but were never added.
     package let invented: [Element]
 
     /// - Parameters:
-    ///   - attempted: everything that anybody tried to add; `nil` when nobody kept it.
-    ///   - acknowledged: what was confirmed to a client.
+    ///   - attempted: all elements that clients tried to add, or `nil` if they were not recorded.
+    ///   - acknowledged: the elements whose addition was confirmed to a client.
     ///   - present: the set at the end.
     package init(attempted: [Element]? = nil, acknowledged: [Element], present: [Element]) {
         let there = Set(present)

@@ -1,9 +1,9 @@
-/// A store that checks fencing tokens lets no late holder in: what users of tokens rely on.
+/// Checks the guarantee that users of fencing tokens rely on: a store that checks tokens accepts no stale holder.
 ///
 /// Per key, in the store's own order:
 /// - accepted claims and writes never carry a smaller token than one accepted before;
-/// - keys that are also read hold a counter: a holder claims, reads v, then writes v + 1. What is read is what was written
-///   last, and no write overwrites one that its holder had not read. (A key's first read says what it began with.)
+/// - keys that are also read hold a counter: a holder claims, reads v, then writes v + 1. Each read returns the last
+///   write, and no write overwrites a value that its holder has not read. (A key's first read gives its initial value.)
 package struct StoreChecker: Sendable {
     package init() {}
 
@@ -51,7 +51,7 @@ private struct Counter {
     /// The last write, or the first read.
     private var value: Int64?
     private var writer: StoreEvent?
-    /// What each operation has read since its claim.
+    /// Each operation's last read since its claim.
     private var reads: [Int: StoreEvent] = [:]
 
     mutating func step(_ event: StoreEvent) -> Violation? {
@@ -60,7 +60,7 @@ private struct Counter {
             reads[event.operation] = nil
             return nil
         case .read(let read):
-            // One report for each rollback: what was read counts from now on.
+            // Continue from the value that was read, so that each rollback is reported only once.
             defer { value = read }
             reads[event.operation] = event
             guard let value, value != read else { return nil }

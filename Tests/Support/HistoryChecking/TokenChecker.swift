@@ -1,6 +1,6 @@
-/// Tokens are never given out twice, and grow: what must hold whatever clocks, networks and lock keys do.
+/// Checks that tokens are unique and increasing. This must hold regardless of clocks, networks and lost lock keys.
 ///
-/// If a grant was told before another acquire began, its token is smaller. O(n log n).
+/// If a grant returned before another acquire began, its token must be smaller. O(n log n).
 package struct TokenChecker: Sendable {
     package init() {}
 
@@ -24,7 +24,8 @@ package struct TokenChecker: Sendable {
         }
     }
 
-    /// A sweep by token that remembers the latest beginning so far: whoever was told earlier than that came too early.
+    /// Sweeps in token order and tracks the latest invocation so far. A grant that returned before that invocation is
+    /// an inversion.
     private func inversions(_ name: String, _ sorted: [LockHistory.Grant]) -> [Violation] {
         var latest: LockHistory.Grant?
         var violations: [Violation] = []
@@ -37,7 +38,7 @@ package struct TokenChecker: Sendable {
         return violations
     }
 
-    /// One client's operations follow each other even where the clock does not tell two instants apart.
+    /// One client's operations are ordered even if their timestamps are equal.
     private func inversionsByClient(_ name: String, _ sorted: [LockHistory.Grant]) -> [Violation] {
         var latestByClient: [String: LockHistory.Grant] = [:]
         var violations: [Violation] = []

@@ -5,7 +5,7 @@ package struct Violation: Error, Sendable, Hashable, CustomStringConvertible {
         case equalTokens, invertedTokens, invertedTokensOfClient
         // Exclusion
         case overlappingLeases, overCapacity, notLinearizable
-        /// The search gave up. It says nothing, and is no success.
+        /// The search gave up without a result, which does not count as a pass.
         case undecided
         // Store
         case storeTokenWentDown, staleWrite, lostUpdate, wrongValueRead, wrongValueWritten, writeWithoutRead
@@ -13,39 +13,39 @@ package struct Violation: Error, Sendable, Hashable, CustomStringConvertible {
         case lostElement, inventedElement
         // Leases, as their holders see them
         case lostLeaseHeld, renewedWithoutMajority
-        /// Its deadline is later than that of the keys at a majority of the nodes.
+        /// A lease's deadline is later than the expiry of its keys on a majority of the nodes.
         case outlivesKeys
         /// The handle of a detached lease has worked twice.
         case resumedTwice
-        /// Beyond the maximum hold.
+        /// A lease was held beyond the maximum hold.
         case heldTooLong
-        /// Less of it was left than the minimum validity when it was handed out.
+        /// A lease had less than the minimum validity left when it was returned.
         case grantedTooLate
-        /// Nothing was wrong, and nobody had taken it.
+        /// A lease was lost although there was no fault and nobody had taken the lock.
         case lostInVain
-        /// A majority of the nodes had denied it for long.
+        /// A holder learned of a loss long after a majority of the nodes had denied its lease.
         case lossToldLate
-        /// The release was confirmed, and nodes keep the name all the same.
+        /// Nodes still have the key after a confirmed release.
         case keyAfterRelease
-        /// Nothing is wrong any more, and yet nobody gets the lock.
+        /// Nobody gets the lock although all faults have ended.
         case stuck
-        /// A task was never told what came of its request.
+        /// A task's request never completed.
         case unanswered
-        /// Somebody waits for a name that is free.
+        /// A task keeps waiting for a name that is free.
         case sleeper
-        /// Others got the name again and again while somebody waited.
+        /// A task kept waiting while others got the name repeatedly.
         case starved
-        /// A task got the name before another one that had asked earlier: of its process, or in the same queue.
+        /// A task got the name before an earlier waiter of the same process or the same queue.
         case outOfOrder
-        /// A task gave up before its time was over, or long after.
+        /// A task gave up before its wait ended, or long after.
         case gaveUpAtWrongTime
-        /// The nodes are said to be the reason why a lock was not granted where its holder was, or the reverse.
+        /// An error blames the nodes although a holder was the cause, or the reverse.
         case blamedWrongly
-        /// A process passed a lease on among its tasks for longer than it may keep others waiting.
+        /// A process handed a lease off among its tasks for longer than it may keep other processes waiting.
         case handedOffTooLate
-        /// Somebody asks again and again, although it is told.
+        /// A waiter polls although it receives notifications.
         case polling
-        /// A vote was dropped although its node's clock is right, or counted although it is far off.
+        /// A vote was dropped although its node's clock is right, or counted although that clock is far off.
         case distrustedInVain, wrongClockTrusted
         // Leaks
         case leakedKey, leakedConnections, leakedTasks
@@ -90,7 +90,7 @@ extension LockHistory {
         }
 
         var id: Int { operation.id }
-        /// When somebody was told; a grant that nobody was told of precedes nothing.
+        /// When the acquire returned. A grant that never returned precedes no other operation.
         var returned: Int64 { operation.returned ?? .max }
     }
 }
@@ -100,7 +100,7 @@ extension LockHistory.Grant: CustomStringConvertible {
 }
 
 extension [LockHistory.Grant] {
-    /// Those that somebody believed to hold for some time, by when that began.
+    /// The grants that were held for a non-empty interval, sorted by the start of that interval.
     var heldInOrder: Self {
         filter { $0.returned < $0.operation.holdEnd }.sorted { ($0.returned, $0.id) < ($1.returned, $1.id) }
     }

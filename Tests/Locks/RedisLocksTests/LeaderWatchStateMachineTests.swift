@@ -47,37 +47,52 @@ struct LeaderWatchStateMachineTests {
     static let unchanged: [Event] = [.read(tracked: [0]), .answer(led(by: 1))]
 
     static let rows = [
-        Row("It tells the present leader", .now, [.read(), .answer(led(by: 1))], .finished, "leader 1"),
-        Row("Or that there is none", .now, [.read(), .answer(led(by: nil))], .finished, "nobody"),
-        Row("One node of three is not enough", nodes: 3, .now, [.read(), .answer(led(by: 1))], .reading, "none"),
+        Row("A query returns the current leader", .now, [.read(), .answer(led(by: 1))], .finished, "leader 1"),
+        Row("A query returns nil if there is no leader", .now, [.read(), .answer(led(by: nil))], .finished, "nobody"),
         Row(
-            "Two are", nodes: 3, .now, [.read(), .answer(led(by: 1)), .answer(led(by: 1), node: 2)], .finished,
+            "One node of three does not decide a query", nodes: 3, .now, [.read(), .answer(led(by: 1))], .reading,
+            "none"),
+        Row(
+            "Two agreeing nodes of three decide a query", nodes: 3, .now,
+            [.read(), .answer(led(by: 1)), .answer(led(by: 1), node: 2)], .finished,
             "leader 1"),
         Row(
-            "Nodes that disagree name nobody", nodes: 3, .now,
+            "A query returns nil if the nodes disagree", nodes: 3, .now,
             [.read(), .answer(led(by: 1)), .answer(led(by: 2), node: 1), .answer(led(by: 3), node: 2)], .finished,
             "nobody"),
         Row(
-            "A single question fails if the nodes are silent", .now, [.read(), .answer(silent)], .finished,
+            "A query fails if the nodes do not answer", .now, [.read(), .answer(silent)], .finished,
             "quorumUnreachable"),
-        Row("An observer tries again", next, [.read(), .answer(silent)], .waiting, "wait 500"),
-        Row("Unless they refuse for good", next, [.read(), .answer(refusal)], .finished, "misconfigured"),
-        Row("It tells a successor", next, [.read(), .answer(led(by: 2))], .finished, "leader 2"),
-        Row("Without one it waits to be told", next, unchanged, .waiting, "wait 10000"),
-        Row("Or polls, if nobody will tell", next, [.read(), .answer(led(by: 1))], .waiting, "wait 500"),
+        Row("An observer retries if the nodes do not answer", next, [.read(), .answer(silent)], .waiting, "wait 500"),
         Row(
-            "It looks when the leader's ticket expires", next, [.read(tracked: [0]), .answer(led(by: 1, for: 2))],
+            "An observer fails after a permanent refusal", next, [.read(), .answer(refusal)], .finished, "misconfigured"
+        ),
+        Row("An observer reports a new leader", next, [.read(), .answer(led(by: 2))], .finished, "leader 2"),
+        Row(
+            "An observer waits for a notification while the leader is unchanged", next, unchanged, .waiting,
+            "wait 10000"),
+        Row(
+            "An observer polls if there are no notifications", next, [.read(), .answer(led(by: 1))], .waiting,
+            "wait 500"),
+        Row(
+            "An observer reads again when the leader's ticket expires", next,
+            [.read(tracked: [0]), .answer(led(by: 1, for: 2))],
             .waiting, "wait 2001"),
-        Row("A change makes it read", next, unchanged + [change], .waiting, "read"),
-        Row("One of another name does not", next, unchanged + [.told(.changed([[1]]))], .waiting, "none"),
+        Row("A change of the name makes an observer read", next, unchanged + [change], .waiting, "read"),
+        Row(
+            "An observer ignores a change of another name", next, unchanged + [.told(.changed([[1]]))], .waiting, "none"
+        ),
         Row("A change during a read is noted", next, [.read(), change], .readingOutdated, "none"),
-        Row("And the read is repeated", next, [.read(), change, .answer(led(by: 1))], .waiting, "read"),
+        Row(
+            "A read is repeated if the name changed during it", next, [.read(), change, .answer(led(by: 1))], .waiting,
+            "read"),
         Row(
             "An answer to an earlier read is ignored", next, unchanged + [.read(), .answer(led(by: 2))], .reading,
             "none"),
-        Row("It can be cancelled", next, [.read(), .cancel], .finished, "cancelled"),
+        Row("A watch can be cancelled", next, [.read(), .cancel], .finished, "cancelled"),
         Row(
-            "Nothing follows the end", next, [.read(), .cancel, .answer(led(by: 2)), change, .cancel], .finished, "none"
+            "A finished watch ignores all events", next, [.read(), .cancel, .answer(led(by: 2)), change, .cancel],
+            .finished, "none"
         ),
     ]
 

@@ -43,32 +43,35 @@ struct LeaseStateMachineTests {
     /// In each row, nodes 0 and 1 of three granted the lease at 0 ms, and its deadline is at 9,898 ms.
     static let rows = [
         Row(
-            testDescription: "It is renewed after a third of the ttl", events: renewing, state: "renewing",
+            testDescription: "A lease is renewed after a third of the ttl", events: renewing, state: "renewing",
             actions: [.renew(renewal: 1, deadline: at(9898))]),
         Row(
-            testDescription: "One yes is no majority", events: renewing + [.extend(0, yes), .extend(0, yes)],
+            testDescription: "Confirmations from one node of three do not extend the lease",
+            events: renewing + [.extend(0, yes), .extend(0, yes)],
             state: "renewing", actions: []),
         Row(
-            testDescription: "Two are", events: renewed, state: "held",
+            testDescription: "Confirmations from two nodes of three extend the lease", events: renewed, state: "held",
             actions: [.extended(to: at(13_898), lag: .zero, took: .zero)]),
         Row(
-            testDescription: "A node that says no after that is repaired", events: renewed + [.extend(2, no)],
+            testDescription: "A node that denies a successful renewal is repaired", events: renewed + [.extend(2, no)],
             state: "held", actions: [.repair(2)]),
         Row(
-            testDescription: "Which is reported", events: renewed + [.extend(2, no), .repair(2, won)], state: "held",
+            testDescription: "A successful repair is reported", events: renewed + [.extend(2, no), .repair(2, won)],
+            state: "held",
             actions: [.repaired(2)]),
         Row(
             testDescription: "A repair that meets another client's key is soon sent again",
             events: contested + [.time(4050), .timer], state: "held", actions: [.repair(2)]),
         Row(
-            testDescription: "Up to three times", events: retriedTwice + [.time(4350), .timer], state: "held",
+            testDescription: "A refused repair is retried a third time", events: retriedTwice + [.time(4350), .timer],
+            state: "held",
             actions: [.repair(2)]),
         Row(
-            testDescription: "And no more",
+            testDescription: "A refused repair is not retried a fourth time",
             events: retriedTwice + [.time(4350), .timer, .repair(2, taken), .time(5000), .timer], state: "held",
             actions: []),
         Row(
-            testDescription: "Nor once the next renewal has begun",
+            testDescription: "A refused repair is not retried once the next renewal has begun",
             events: renewed + [.extend(2, no), .time(8000), .timer, .repair(2, taken), .time(8050), .timer],
             state: "renewing", actions: []),
         Row(
@@ -76,31 +79,33 @@ struct LeaseStateMachineTests {
             events: renewed + [.extend(2, no), .release, .repair(2, won)],
             state: "releasing", actions: [.releaseInBackground(2, mayGrantLater: false)]),
         Row(
-            testDescription: "Two noes are a loss", events: renewing + [.extend(0, no), .extend(2, no)], state: "lost",
+            testDescription: "Denials from two nodes of three end the lease as taken",
+            events: renewing + [.extend(0, no), .extend(2, no)], state: "lost",
             actions: [.lost(.taken)]),
         Row(
-            testDescription: "So are two clocks that jumped",
+            testDescription: "Clock jumps on two nodes of three end the lease",
             events: renewing + [.extend(0, yes, isSteady: false), .extend(1, yes, isSteady: false)],
             state: "lost", actions: [.lost(.clockStepped)]),
         Row(
-            testDescription: "Silence leaves it to its deadline",
+            testDescription: "An unanswered renewal fails, and the lease stays held until its deadline",
             events: renewing + [.extend(0, silence), .extend(1, silence)], state: "held",
             actions: [.renewalFailed([.timedOut, .timedOut, nil], times: 1)]),
         Row(
-            testDescription: "Answers to another renewal count for nothing",
+            testDescription: "Replies to another renewal are ignored",
             events: renewing + [.extend(0, yes, renewal: 0), .extend(1, yes, renewal: 0)],
             state: "renewing", actions: []),
         Row(
-            testDescription: "Nor do those after the deadline",
+            testDescription: "Replies after the deadline are ignored",
             events: renewing + [.time(9898), .extend(0, yes), .extend(1, yes)], state: "renewing", actions: []),
         Row(
-            testDescription: "Its holder is warned", events: renewing + [.time(7000), .timer], state: "renewing",
+            testDescription: "The holder is warned when the deadline is near",
+            events: renewing + [.time(7000), .timer], state: "renewing",
             actions: [.warn(remaining: .milliseconds(2898))]),
         Row(
-            testDescription: "It expires", events: renewing + [.time(9898), .timer], state: "lost",
+            testDescription: "A lease expires at its deadline", events: renewing + [.time(9898), .timer], state: "lost",
             actions: [.lost(.expired)]),
         Row(
-            testDescription: "Or has been held for too long", maximumHold: .seconds(10),
+            testDescription: "A lease ends at the maximum hold", maximumHold: .seconds(10),
             events: renewed + [.time(10_000), .timer], state: "lost",
             actions: [.lost(.maximumHold)]),
         Row(
@@ -114,17 +119,18 @@ struct LeaseStateMachineTests {
             testDescription: "All nodes are asked to release", events: [.release], state: "releasing",
             actions: [.invalidate, .release(0), .release(1), .release(2)]),
         Row(
-            testDescription: "A majority confirms it", events: [.release, .released(0), .released(2)],
+            testDescription: "A release is confirmed by a majority", events: [.release, .released(0), .released(2)],
             state: "releasing", actions: [.released(.released)]),
         Row(
-            testDescription: "A grant behind the release is released",
+            testDescription: "A grant that arrives after the release is released",
             events: [.release, .released(2), .lateAcquire(2, won)], state: "releasing",
             actions: [.releaseInBackground(2, mayGrantLater: false)]),
         Row(
             testDescription: "A lost lease is released in the background", events: [.shutdown, .release],
             state: "abandoned", actions: everywhere),
         Row(
-            testDescription: "Also before its timer has fired", events: [.time(9898), .release], state: "abandoned",
+            testDescription: "An expired lease is released in the background even before its timer fires",
+            events: [.time(9898), .release], state: "abandoned",
             actions: everywhere + [.lost(.expired)]),
     ]
 

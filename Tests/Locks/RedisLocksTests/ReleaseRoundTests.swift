@@ -20,16 +20,16 @@ struct ReleaseRoundTests {
 
     static let rows = [
         Row(
-            testDescription: "A majority decides, and the rest is still seen to",
+            testDescription: "A majority confirms a release, and a failed node is retried in the background",
             steps: [(0, deleted, []), (1, deleted, [.finish(.released)]), (2, lost, [.retryInBackground(at: 2)])]),
         Row(
             testDescription: "A majority without the key means a loss",
             steps: [(0, nothing, []), (2, nothing, [.finish(.taken)])]),
         Row(
-            testDescription: "After a lost answer, nothing to delete means released", nodes: 1,
+            testDescription: "After a lost reply, a missing key counts as released", nodes: 1,
             steps: [(0, lost, [.send(to: 0)]), (0, nothing, [.finish(.released)])]),
         Row(
-            testDescription: "A node is asked three times", nodes: 1,
+            testDescription: "A silent node is asked three times, and then retried in the background", nodes: 1,
             steps: [
                 (0, lost, [.send(to: 0)]), (0, lost, [.send(to: 0)]),
                 (0, lost, [.retryInBackground(at: 0), .finish(.unknown([.timedOut]))]),
@@ -44,7 +44,8 @@ struct ReleaseRoundTests {
             testDescription: "A node that never had the lease denies it without being asked", unreached: [2],
             steps: [(0, nothing, [.finish(.taken)])]),
         Row(
-            testDescription: "One that is away is asked only if it can show a loss", unreached: [2], away: [2],
+            testDescription: "A node that is down is asked only if its reply can prove a loss", unreached: [2],
+            away: [2],
             steps: [(0, nothing, [.send(to: 2)]), (2, nothing, [.finish(.taken)])]),
     ]
 

@@ -39,28 +39,36 @@ struct TermStateMachineTests {
     static let failure: [Event] = [.inquire, .failed()]
 
     static let rows = [
-        Row("An unknown term is inquired", [.inquire], .inquiring(nil), .inquire),
-        Row("One inquiry serves all who ask meanwhile", [.inquire, .inquire], .inquiring(nil)),
+        Row("An unknown term starts an inquiry", [.inquire], .inquiring(nil), .inquire),
+        Row("Concurrent callers share one inquiry", [.inquire, .inquire], .inquiring(nil)),
         Row("A known term needs no timer", known + [.time(9), .used], .known(open)),
-        Row("While it is used, replicas are counted again", known + [.time(10), .used], .inquiring(open), .inquire),
+        Row(
+            "Replicas are counted again periodically while a term is in use", known + [.time(10), .used],
+            .inquiring(open), .inquire),
         Row(
             "A pause is read again each second", [.inquire, .found(paused)], .pausing(paused),
             .inquireAfter(.seconds(1))),
-        Row("Until it has ended", [.inquire, .found(paused)] + known, .known(open)),
-        Row("A script that meets another term ends it", known + [.forget("a")], .unknown),
-        Row("Also during an inquiry", known + [.inquire, .forget("a")], .inquiring(nil)),
-        Row("A late answer about an earlier term does not", known + [.forget("earlier")], .known(open)),
+        Row("A term becomes known when its pause has ended", [.inquire, .found(paused)] + known, .known(open)),
+        Row("A known term is forgotten when a script finds another term", known + [.forget("a")], .unknown),
+        Row("A known term can be forgotten during an inquiry", known + [.inquire, .forget("a")], .inquiring(nil)),
+        Row("A late reply about an earlier term keeps the known term", known + [.forget("earlier")], .known(open)),
         Row("A failed inquiry is repeated", failure, .retrying, .inquireAfter(.milliseconds(50))),
-        Row("Later each time", failure + failure, .retrying, .inquireAfter(.milliseconds(100))),
-        Row("Up to a second", Array(repeatElement(failure, count: 9).joined()), .retrying, .inquireAfter(.seconds(1))),
-        Row("But not for an idle client", [.inquire, .failed(isWanted: false)], .unknown),
-        Row("Nor after a refusal for good", known + [.inquire, .failed(.permanent)], .unknown),
+        Row(
+            "The retry delay doubles after a second failed inquiry", failure + failure, .retrying,
+            .inquireAfter(.milliseconds(100))),
+        Row(
+            "The retry delay is capped at one second", Array(repeatElement(failure, count: 9).joined()), .retrying,
+            .inquireAfter(.seconds(1))),
+        Row("An idle client does not repeat a failed inquiry", [.inquire, .failed(isWanted: false)], .unknown),
+        Row("An inquiry is not repeated after a permanent refusal", known + [.inquire, .failed(.permanent)], .unknown),
         Row("A failure keeps a known term", known + [.inquire, .failed(read: "a")], .known(open)),
         Row(
-            "Unless the master has another", known + [.inquire, .failed(read: "b")], .retrying,
+            "A failed inquiry that read another term drops the known term", known + [.inquire, .failed(read: "b")],
+            .retrying,
             .inquireAfter(.milliseconds(50))),
         Row(
-            "Or too many replicas", known + [.inquire, .failed(read: "a", replicas: 3)], .retrying,
+            "A failed inquiry that found too many replicas drops the known term",
+            known + [.inquire, .failed(read: "a", replicas: 3)], .retrying,
             .inquireAfter(.milliseconds(50))),
     ]
 

@@ -68,58 +68,71 @@ struct TicketStateMachineTests {
 
     /// The wait is 5 s, and the ttl 10 s.
     static let rows = [
-        Row("Before the first attempt, news change nothing", [.news(.woken)], "connecting", .exactly(.none)),
-        Row("Nor do they during an attempt", [.begin, place()], "attempting", .exactly(.none)),
-        Row("In the queue, it keeps its ticket alive", queued, "queued", asks(at: 3333)),
-        Row("It asks a last time when its wait ends", [.time(4000)] + queued, "queued", asks(at: 5000)),
-        Row("A wake-up makes it ask at once", queued + [.time(10), .news(.woken)], "queued", asks(at: 10)),
+        Row("A wake-up before the first attempt changes nothing", [.news(.woken)], "connecting", .exactly(.none)),
+        Row("A vote during an attempt causes no action", [.begin, place()], "attempting", .exactly(.none)),
+        Row("A queued ticket is refreshed after a third of the ttl", queued, "queued", asks(at: 3333)),
+        Row("A ticket asks a last time when its wait ends", [.time(4000)] + queued, "queued", asks(at: 5000)),
+        Row("A wake-up makes a ticket ask at once", queued + [.time(10), .news(.woken)], "queued", asks(at: 10)),
         Row(
-            "So does one that overtook the refusal", [.begin, .news(.woken), place(), contended], "queued", asks(at: 0)),
+            "A wake-up that arrives before the refusal makes a ticket ask at once",
+            [.begin, .news(.woken), place(), contended], "queued", asks(at: 0)),
         Row(
-            "It looks at an expiry, later if further back", [.begin, place(3, expiry: 50), contended], "queued",
+            "A ticket asks after the next expiry, with a delay that grows with its position",
+            [.begin, place(3, expiry: 50), contended], "queued",
             asks(at: 54)),
         Row(
-            "It goes on with a script's unfinished work", [.begin, place(expiry: 0), contended], "queued", asks(at: 0)),
+            "A ticket asks again at once if the script left work unfinished", [.begin, place(expiry: 0), contended],
+            "queued", asks(at: 0)),
         Row(
-            "Without a channel it polls", [.begin, place(isAnnounced: false), contended], "queued", .asksWithin(0...100)
+            "A ticket without a wake-up channel polls", [.begin, place(isAnnounced: false), contended], "queued",
+            .asksWithin(0...100)
         ),
-        Row("So it does behind a plain lock that nobody watches", shutOut, "queued", .asksWithin(0...100)),
-        Row("If the node can watch, it registers at once", [.watching([0])] + shutOut, "queued", asks(at: 0)),
-        Row("Then it waits to be told", tracking, "queued", asks(at: 3333)),
+        Row("A ticket polls behind a plain lock that is not watched", shutOut, "queued", .asksWithin(0...100)),
         Row(
-            "A change of the name makes it ask", tracking + [.time(20), .news(.changed(node: 0))], "queued",
+            "A ticket behind a plain lock registers at once if the node can watch", [.watching([0])] + shutOut,
+            "queued", asks(at: 0)),
+        Row("A registered ticket waits for a notification", tracking, "queued", asks(at: 3333)),
+        Row(
+            "A change of the name makes a ticket ask", tracking + [.time(20), .news(.changed(node: 0))], "queued",
             asks(at: 20)),
         Row(
-            "After a renewal it leaves the holder time to repair a node, even one that it has changed itself", nodes: 3,
+            "After a renewal, a ticket gives the holder time to repair a node, even one that the ticket changed",
+            nodes: 3,
             [.watching([0, 1, 2])] + split + split + [.time(900), .news(.changed(node: 1))], "queued",
             .asksWithin(901...950)),
         Row(
-            "When the node stops watching, it polls again",
+            "A ticket polls again when the node stops watching",
             tracking + [.watching([]), .news(.stoppedWatching(node: 0))],
             "queued", .asksWithin(0...100)),
         Row(
-            "One silent node of three is no reason to poll", nodes: 3,
+            "A ticket does not poll if only one node of three sends no wake-ups", nodes: 3,
             [.begin, place(), place(node: 1), place(isAnnounced: false, node: 2), contended], "queued", asks(at: 3333)),
-        Row("After a failure it backs off", failed, "backingOff", .asksWithin(0...100)),
+        Row("A ticket backs off after a failure", failed, "backingOff", .asksWithin(0...100)),
         Row(
-            "A wake-up does not change that", failed + [.time(900), .news(.woken)], "backingOff", .asksWithin(0...100)),
-        Row("It gives up when its time is over", [.time(5000)] + queued, "leaving", .exactly(.giveUp)),
+            "A wake-up does not change a ticket's back-off", failed + [.time(900), .news(.woken)], "backingOff",
+            .asksWithin(0...100)),
+        Row("A ticket gives up when its wait is over", [.time(5000)] + queued, "leaving", .exactly(.giveUp)),
         Row(
-            "Unless expired tickets are in its way", [.time(5000), .begin, place(expiry: 0), contended], "retrying",
+            "A ticket retries after its wait if expired tickets are in its way",
+            [.time(5000), .begin, place(expiry: 0), contended], "retrying",
             asks(at: 5000)),
         Row(
-            "Or the vote was split", nodes: 3,
+            "A ticket retries after its wait if the vote was split", nodes: 3,
             [.time(5000), .begin, .refused(.contended(hint: nil), [.won, nil, nil])],
             "retrying", .asksWithin(5000...5500)),
-        Row("A refusal for good ends it", [.begin, .refused(.misconfigured)], "leaving", .exactly(.giveUp)),
         Row(
-            "So does a full queue", [.begin, .news(.vote(.reply(.queueIsFull), node: 0)), contended], "leaving",
+            "A ticket gives up after a permanent refusal", [.begin, .refused(.misconfigured)], "leaving",
+            .exactly(.giveUp)),
+        Row(
+            "A ticket gives up if the queue is full", [.begin, .news(.vote(.reply(.queueIsFull), node: 0)), contended],
+            "leaving",
             .exactly(.queueIsFull)),
         Row(
-            "A plain lock that may not queue goes back", role: .plain, [.begin, .refused(.misconfigured)], "leaving",
+            "A plain lock declines its ticket if it is not allowed to queue", role: .plain,
+            [.begin, .refused(.misconfigured)], "leaving",
             .exactly(.decline)),
         Row(
-            "So does one that finds no queue any more", role: .plain, [.begin, held, contended], "leaving",
+            "A plain lock declines its ticket if the queue is gone", role: .plain, [.begin, held, contended], "leaving",
             .exactly(.decline)),
     ]
 

@@ -35,48 +35,52 @@ struct TrackingStateMachineTests {
 
     static let setUp: [Transition] = [
         .init("a connection alone starts nothing", [], on: .connected, to: .off),
-        .init("demand subscribes", [], on: .wanted, to: .subscribing(afterRefusal: false), [.subscribe]),
+        .init("demand starts a subscription", [], on: .wanted, to: .subscribing(afterRefusal: false), [.subscribe]),
         .init("a subscription waits for the connection", [.wanted], on: .subscribed, to: .subscribed),
         .init("a subscription waits for demand", subscribing + [.unwanted], on: .subscribed, to: .subscribed),
         .init(
-            "the subscription comes last", subscribing, on: .subscribed,
+            "tracking is enabled when the subscription arrives last", subscribing, on: .subscribed,
             to: .enabling(attempt: 1, sawProbe: false), [.enable(attempt: 1)]),
         .init(
-            "the connection comes last", [.wanted, .subscribed], on: .connected,
+            "tracking is enabled when the connection arrives last", [.wanted, .subscribed], on: .connected,
             to: .enabling(attempt: 1, sawProbe: false), [.enable(attempt: 1)]),
         .init(
-            "demand comes last", subscribing + [.unwanted, .subscribed], on: .wanted,
+            "tracking is enabled when demand arrives last", subscribing + [.unwanted, .subscribed], on: .wanted,
             to: .enabling(attempt: 1, sawProbe: false), [.cancelTimer(.linger), .enable(attempt: 1)]),
         .init(
-            "an acceptance is verified", enabling, on: .enableAnswered(attempt: 1, .accepted), to: .verifying,
+            "verification starts when the server accepts tracking", enabling,
+            on: .enableAnswered(attempt: 1, .accepted), to: .verifying,
             [.startTimer(.verification)]),
         .init(
-            "the probe verifies", verifying, on: .probeInvalidated, to: .active,
+            "the probe's invalidation activates tracking", verifying, on: .probeInvalidated, to: .active,
             [.cancelTimer(.verification), .notify(.began)]),
         .init(
             "the probe may overtake the replies", enabling + [.probeInvalidated],
             on: .enableAnswered(attempt: 1, .accepted), to: .active, [.notify(.began)]),
         .init(
-            "a server that cannot write is believed", enabling, on: .enableAnswered(attempt: 1, .acceptedWithoutProbe),
+            "tracking is active without a probe if the server cannot write", enabling,
+            on: .enableAnswered(attempt: 1, .acceptedWithoutProbe),
             to: .active, [.notify(.began)]),
     ]
 
     static let demand: [Transition] = [
         .init("tracking lingers without demand", active, on: .unwanted, to: .active, [.startTimer(.linger)]),
-        .init("new demand finds it there", active + [.unwanted], on: .wanted, to: .active, [.cancelTimer(.linger)]),
+        .init(
+            "new demand keeps lingering tracking active", active + [.unwanted], on: .wanted, to: .active,
+            [.cancelTimer(.linger)]),
         .init(
             "new demand does not repeat a set-up", verifying + [.unwanted], on: .wanted, to: .verifying,
             [.cancelTimer(.linger)]),
         .init(
-            "lingering ends", active + [.unwanted], on: .timerFired(.linger), to: .off,
+            "tracking stops when the linger timer fires", active + [.unwanted], on: .timerFired(.linger), to: .off,
             [.unsubscribe, .notify(.ended)]),
         .init(
-            "lingering ends a refusal", refused + [.unwanted], on: .timerFired(.linger), to: .off,
+            "the linger timer clears a refusal", refused + [.unwanted], on: .timerFired(.linger), to: .off,
             [.unsubscribe, .cancelTimer(.retry)]),
         .init(
             "closing cancels the timers", verifying + [.unwanted], on: .close, to: .closed,
             [.cancelTimer(.verification), .cancelTimer(.linger)]),
-        .init("closing is silent", active, on: .close, to: .closed),
+        .init("closing notifies no listener", active, on: .close, to: .closed),
         .init("closed is final", [.close], on: .wanted, to: .closed),
     ]
 
@@ -107,7 +111,8 @@ struct TrackingStateMachineTests {
 
     static let refusals: [Transition] = [
         .init(
-            "a refusal pauses", enabling, on: .enableAnswered(attempt: 1, .refused("no")),
+            "a refusal starts the retry timer and is reported", enabling,
+            on: .enableAnswered(attempt: 1, .refused("no")),
             to: .refused(awaitsProbe: false), [.startTimer(.retry), .report(.watchFailed("no"))]),
         .init(
             "a missing probe is a refusal", verifying, on: .timerFired(.verification), to: .refused(awaitsProbe: true),
@@ -143,19 +148,20 @@ struct TrackingStateMachineTests {
 
     static let lateAnswers: [Transition] = [
         .init(
-            "a late probe still verifies", unverified, on: .probeInvalidated, to: .active,
+            "a late probe still activates tracking", unverified, on: .probeInvalidated, to: .active,
             [.cancelTimer(.retry), .report(.watchRecovered), .notify(.began)]),
         .init(
-            "the probe of a lost connection does not", unverified + [.disconnected], on: .probeInvalidated,
+            "a late probe from a lost connection does not activate tracking", unverified + [.disconnected],
+            on: .probeInvalidated,
             to: .refused(awaitsProbe: false)),
         .init("a probe does not undo a refusal", refused, on: .probeInvalidated, to: .refused(awaitsProbe: false)),
-        .init("a repeated probe", active, on: .probeInvalidated, to: .active),
-        .init("a repeated confirmation", active, on: .subscribed, to: .active),
-        .init("a repeated answer", active, on: .enableAnswered(attempt: 1, .refused("no")), to: .active),
+        .init("a repeated probe is ignored", active, on: .probeInvalidated, to: .active),
+        .init("a repeated confirmation is ignored", active, on: .subscribed, to: .active),
+        .init("a repeated answer is ignored", active, on: .enableAnswered(attempt: 1, .refused("no")), to: .active),
         .init(
-            "the answer to an earlier attempt", enabling + [.disconnected, .connected],
+            "the answer to an earlier attempt is ignored", enabling + [.disconnected, .connected],
             on: .enableAnswered(attempt: 1, .refused("no")), to: .enabling(attempt: 2, sawProbe: false)),
-        .init("a revocation before tracking is on", verifying, on: .trackingRevoked("no"), to: .verifying),
+        .init("a revocation before tracking is on is ignored", verifying, on: .trackingRevoked("no"), to: .verifying),
     ]
 
     @Test(

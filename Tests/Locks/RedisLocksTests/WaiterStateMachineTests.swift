@@ -50,13 +50,14 @@ struct WaiterStateMachineTests {
     /// The wait is 5 s, and a node may take 500 ms.
     static let rows = [
         Row(
-            testDescription: "The first in line asks", events: [.first()], state: .attempting,
+            testDescription: "The first waiter in the queue makes an attempt", events: [.first()], state: .attempting,
             action: .attempt(query(1), isTracked: false)),
         Row(
-            testDescription: "Behind others, its timer ends the wait", events: [.timer], state: .givingUp,
+            testDescription: "A waiter behind others gives up when its timer fires", events: [.timer], state: .givingUp,
             action: .giveUp),
         Row(
-            testDescription: "It yields to other processes", events: [.first(pause: 3)], state: .yielding,
+            testDescription: "A waiter yields to other processes during a pause", events: [.first(pause: 3)],
+            state: .yielding,
             action: .wait(until: at(3))),
         Row(
             testDescription: "A pause does not outlast the wait", events: [.first(pause: 9000)], state: .yielding,
@@ -65,37 +66,42 @@ struct WaiterStateMachineTests {
             testDescription: "The first request connects", events: [.isConnected(false), .first()], state: .connecting,
             action: .connect),
         Row(
-            testDescription: "Then it asks", events: [.isConnected(false), .first(), .isConnected(true), .connected],
+            testDescription: "A waiter makes an attempt once it is connected",
+            events: [.isConnected(false), .first(), .isConnected(true), .connected],
             state: .attempting,
             action: .attempt(query(1), isTracked: false)),
         Row(
-            testDescription: "A connection does not concern others", events: [.connected], state: .queued,
+            testDescription: "A queued waiter ignores a new connection", events: [.connected], state: .queued,
             action: Action.none),
         Row(
             testDescription: "Nodes that are too far are pinged", events: [.distance(far), .first()], state: .measuring,
             action: .ping([0])),
         Row(
-            testDescription: "While they are, it backs off", events: [.distance(far), .first(), .measured],
+            testDescription: "A waiter backs off while the nodes are too far",
+            events: [.distance(far), .first(), .measured],
             state: .backingOff, action: nil),
         Row(
-            testDescription: "Or gives up", events: [.distance(far), .first(), .time(5000), .measured],
+            testDescription: "A waiter gives up if the nodes are still too far when its wait ends",
+            events: [.distance(far), .first(), .time(5000), .measured],
             state: .givingUp, action: .giveUp),
         Row(
             testDescription: "A name that others had lately is tracked at once",
             events: [.contended, .watching([0]), .first()],
             state: .attempting, action: .attempt(query(1), isTracked: true)),
         Row(
-            testDescription: "Without notifications, it backs off", events: [.first(), held], state: .backingOff,
+            testDescription: "Without notifications, a refused waiter backs off", events: [.first(), held],
+            state: .backingOff,
             action: nil),
         Row(
-            testDescription: "With them, it registers the name", events: registering,
+            testDescription: "With notifications, a refused waiter registers the name", events: registering,
             state: .registering(until: at(500)),
             action: .register(query(2), deadline: at(500), parkUntil: at(501))),
         Row(
-            testDescription: "And parks until the expiry", events: parked, state: .parked(until: at(2000)),
+            testDescription: "A registered waiter parks until the lock expires", events: parked,
+            state: .parked(until: at(2000)),
             action: .park(until: at(2001))),
         Row(
-            testDescription: "A name that is free by then is asked for",
+            testDescription: "A waiter makes an attempt if the registration finds the name free",
             events: registering + [.news(.registration(.reply(.free), query(2)))],
             state: .attempting, action: .attempt(query(3), isTracked: true)),
         Row(
@@ -107,43 +113,49 @@ struct WaiterStateMachineTests {
             events: parked + [.news(.registration(heldReply, query(2)))],
             state: .parked(until: at(2000)), action: Action.none),
         Row(
-            testDescription: "Nor does a late one",
+            testDescription: "A late answer to an earlier attempt changes nothing",
             events: parked + [.news(.vote(.reply(.granted(top: 1)), node: 0, query(1)))],
             state: .parked(until: at(2000)), action: Action.none),
         Row(
-            testDescription: "A change wakes it", events: parked + [.news(.changed(node: 0))], state: .attempting,
+            testDescription: "A change wakes a parked waiter", events: parked + [.news(.changed(node: 0))],
+            state: .attempting,
             action: .attempt(query(3), isTracked: true)),
         Row(
-            testDescription: "When notifications end, it backs off",
+            testDescription: "A parked waiter backs off when notifications end",
             events: parked + [.news(.stoppedWatching(node: 0))], state: .backingOff, action: nil),
         Row(
-            testDescription: "At the end of the wait it asks once more, untracked",
+            testDescription: "A waiter makes a last, untracked attempt when its wait ends",
             events: parked + [.time(5000), .timer], state: .attempting,
             action: .attempt(query(3), isTracked: false)),
         Row(
-            testDescription: "And gives up if that is refused", events: [.first(), .time(5000), held], state: .givingUp,
+            testDescription: "A waiter gives up if its last attempt is refused", events: [.first(), .time(5000), held],
+            state: .givingUp,
             action: .giveUp),
         Row(
-            testDescription: "But not after a split vote", nodes: 3, events: [.first(), .time(5000), split],
+            testDescription: "A waiter retries if its last attempt ends in a split vote", nodes: 3,
+            events: [.first(), .time(5000), split],
             state: .retrying, action: nil),
         Row(
-            testDescription: "Unless there were five of those", nodes: 3,
+            testDescription: "A waiter gives up after five retries that end in split votes", nodes: 3,
             events: [.first(), .time(5000), split] + Array(repeating: [.timer, split], count: 5).joined(),
             state: .givingUp, action: .giveUp),
         Row(
             testDescription: "With claims, a refused waiter asks again with its age", events: claiming,
             state: .attempting, action: .attempt(query(2), isTracked: true, claimAge: .milliseconds(7))),
         Row(
-            testDescription: "Without notifications, it leaves no claim", events: [.claims, .first(), held, .timer],
+            testDescription: "Without notifications, a waiter leaves no claim",
+            events: [.claims, .first(), held, .timer],
             state: .attempting, action: .attempt(query(2), isTracked: false)),
         Row(
-            testDescription: "Far back in the order, it does not ask by itself", events: quiet,
+            testDescription: "A waiter in a quiet period parks until the lock expires", events: quiet,
             state: .parked(until: at(2007)), action: .park(until: at(2008))),
         Row(
-            testDescription: "And it lets a change wait", events: quiet + [.news(.changed(node: 0))], state: .retrying,
+            testDescription: "A waiter defers a change until its quiet period ends",
+            events: quiet + [.news(.changed(node: 0))], state: .retrying,
             action: .wait(until: at(37))),
         Row(
-            testDescription: "But only until its turn is near", events: quiet + [.time(37), .news(.changed(node: 0))],
+            testDescription: "A waiter reacts to a change at once after its quiet period",
+            events: quiet + [.time(37), .news(.changed(node: 0))],
             state: .attempting, action: .attempt(query(3), isTracked: true, claimAge: .milliseconds(37))),
         Row(
             testDescription: "A quiet period ends with the wait",
@@ -156,7 +168,7 @@ struct WaiterStateMachineTests {
             testDescription: "Silent nodes mean back-off", events: [.first(), .refused(.unreachable, [.timedOut])],
             state: .backingOff, action: nil),
         Row(
-            testDescription: "A refusal for good ends the wait", events: [.first(), .refused(.misconfigured, [nil])],
+            testDescription: "A permanent refusal ends the wait", events: [.first(), .refused(.misconfigured, [nil])],
             state: .givingUp, action: .giveUp),
     ]
 

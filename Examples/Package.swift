@@ -44,7 +44,7 @@ let package = Package(
                 .product(name: "RedisLocks", package: "swift-redis-locks"),
             ]
         ),
-        // Comes with libpq-dev. On macOS CryptoKit is there.
+        // OpenSSL is installed with libpq-dev. macOS uses CryptoKit instead.
         .systemLibrary(name: "COpenSSL", providers: [.apt(["libssl-dev"])]),
         .target(name: "ReservationPage", exclude: ["Page"]),
         .target(
@@ -86,7 +86,8 @@ let package = Package(
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
             ]
         ),
-        // Starter/Package.swift declares these two again, for those who copy the folder. Here they share this build.
+        // Starter/Package.swift declares these two targets again, for users who copy that folder. Declaring them here
+        // lets them share this build.
         .executableTarget(
             name: "Starter",
             dependencies: [
@@ -115,7 +116,7 @@ let package = Package(
             name: "SuiteSupport", dependencies: [.product(name: "RedisLocks", package: "swift-redis-locks")],
             path: "Tests/SuiteSupport"),
         .target(name: "CTestDefaults", path: "Tests/CTestDefaults", publicHeadersPath: "."),
-        // Kills and stops processes of the service. Not a product.
+        // A chaos test that kills and suspends processes of the service. It is not a product.
         .executableTarget(
             name: "service-chaos",
             dependencies: [

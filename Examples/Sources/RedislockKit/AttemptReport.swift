@@ -1,6 +1,6 @@
 import RedisLocks
 
-/// What `redislock status` says of the last run of a periodic job that has really started.
+/// The part of `redislock status` that describes the last run of a periodic job that actually started.
 struct AttemptReport: Encodable, Sendable {
     let attempt: RunAttempt
 

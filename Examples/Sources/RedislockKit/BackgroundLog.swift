@@ -3,13 +3,13 @@ import Foundation
 import Logging
 import RedisLocks
 
-/// Writes the log to stderr from a queue of its own.
+/// Writes the log to stderr from its own queue.
 ///
-/// Whoever reads it may stand still: a pager, a terminal after Ctrl-S, a collector that hangs. Then a write waits, and with
-/// it would wait whoever is to end the command of a lost lock, or to answer a request.
+/// The log's reader may stall: a pager, a terminal after Ctrl-S, or a collector that hangs. A direct write would then
+/// block the task that must terminate the command after its lock is lost, or that must answer a request.
 package struct BackgroundLog: LogHandler {
     private static let queue = DispatchQueue(label: "redislock.log")
-    /// How many entries may wait to be written; others are left out.
+    /// Limits the number of entries that wait to be written. Further entries are dropped.
     private static let room = DispatchSemaphore(value: 10_000)
 
     private var writer: StreamLogHandler
@@ -46,7 +46,7 @@ package struct BackgroundLog: LogHandler {
         }
     }
 
-    /// Writes one line after what the log has so far, as ``Console/complain(_:)`` does.
+    /// Writes one line as ``Console/complain(_:)`` does, after the log entries that are already queued.
     package static func complain(_ sentence: String) {
         queue.async { Console.complain(sentence) }
     }
@@ -55,8 +55,8 @@ package struct BackgroundLog: LogHandler {
         complain("waiting for the servers' pause to end. \(Failure.namingFlags(in: error.message))")
     }
 
-    /// Returns when all is written. If nobody reads it for a second, ends the process with this status: `exit` would wait for the
-    /// reader, too.
+    /// Returns when the whole log has been written. If that takes more than a second, ends the process immediately with
+    /// `status`, because `exit` would also wait for the log's reader.
     package static func finish(orEndWith status: ExitStatus) {
         let isWritten = DispatchSemaphore(value: 0)
         queue.async { isWritten.signal() }

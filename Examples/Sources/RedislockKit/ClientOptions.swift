@@ -1,6 +1,6 @@
 import ArgumentParser
 
-/// What a process may choose for itself about its nodes.
+/// The connection options that may differ between the processes of a fleet.
 package struct ClientOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(

@@ -4,20 +4,20 @@
     import Glibc
 #endif
 
-/// Where the tool writes: whole lines, unbuffered, never an escape code into a pipe.
+/// The tool's output. It is written in whole lines, unbuffered, and without escape codes if it goes to a pipe.
 package enum Console {
-    /// Writes one line that says why, with the tool's name in front.
+    /// Writes one line to stderr, prefixed with the tool's name.
     package static func complain(_ sentence: String) {
         write("redislock: \(sentence)\n", to: STDERR_FILENO)
     }
 
-    /// Writes lines to stdout. Answers `errno` if that fails.
+    /// Writes lines to stdout. Returns `errno` if that fails, and 0 otherwise.
     @discardableResult
     package static func print(_ text: String) -> Int32 {
         write(text + "\n", to: STDOUT_FILENO)
     }
 
-    /// Whether colours would be seen.
+    /// Whether the output should be coloured.
     package static var isTerminal: Bool {
         isatty(STDOUT_FILENO) == 1 && getenv("NO_COLOR") == nil
     }
@@ -34,12 +34,12 @@ package enum Console {
         return 0
     }
 
-    /// What a parser of arguments says, which repeats those that it has no use for, such as B in `--node A B`. It is for logs, so without
-    /// the passwords in their URLs.
+    /// Removes URL passwords from an error message of the argument parser, which may end up in a log. The parser quotes
+    /// unexpected arguments, such as B in `--node A B`.
     package static func hidingPasswords(in message: String) -> String {
         CommandLine.arguments.reduce(message) { text, argument in
             guard let scheme = argument.firstRange(of: "://") else { return text }
-            // Nobody knows where a password among the parameters ends, if it is not percent-encoded.
+            // A password in the query may not be percent-encoded, so its end is unknown. Hide the whole URL.
             if argument.lowercased().contains("password=") {
                 return text.replacing(argument[scheme.lowerBound...], with: "://***")
             }
@@ -48,7 +48,7 @@ package enum Console {
         }
     }
 
-    /// The value of an environment variable. `nil` also when it is empty, for then nobody has filled it in.
+    /// The value of an environment variable. An empty value counts as unset and returns `nil`.
     package static func environment(_ name: String) -> String? {
         getenv(name).map { String(cString: $0) }.flatMap { $0.isEmpty ? nil : $0 }
     }

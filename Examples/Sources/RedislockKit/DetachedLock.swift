@@ -10,7 +10,7 @@ import RedisLocks
 /// `redislock acquire` and `release`: a lock that stays held between processes.
 package struct DetachedLock: Sendable {
     private static let variable: String = "REDISLOCK_HANDLE"
-    /// How long a lease is written to the Redlock nodes that lack it.
+    /// How long to keep trying to write a lease to the Redlock nodes that lack it.
     private static let repairTime: Wait = .seconds(2)
 
     private let shot: OneShot
@@ -72,7 +72,7 @@ package struct DetachedLock: Sendable {
             return (answer.status, answer.sentence ?? warning)
         }
         return await shot.withLocks(configuration) { locks in
-            // The failover guard adds the clocks' skew to each key.
+            // The failover guard adds the maximum clock skew to each key's lifetime.
             let skew: Duration = shot.nodes.hasFailoverGuard ? configuration.maximumClockSkew : .zero
             let left: Duration = min(try await locks.remainingTime(of: key, handle: handle) - skew, .seconds(86_400))
             guard left > configuration.ttl else { return try await takeOver(on: locks) }
@@ -80,7 +80,7 @@ package struct DetachedLock: Sendable {
                 let change: String = "from \(left.forPeople) to \(configuration.ttl.forPeople)"
                 return try await takeOver(on: locks, warning: "--ttl has shortened the lock on \(key) \(change)")
             }
-            // The step that took the lock had at least this maximum.
+            // The step that took the lock must have had a maximum ttl of at least the remaining time.
             var longer: RedisLocks.Configuration = configuration
             longer.maximumTTL = left
             longer.ttl = left

@@ -1,23 +1,23 @@
 /// A duration as people type it: seconds, or numbers with units.
 package enum DurationArgument {
-    /// Why a text is not a duration.
+    /// The reason why a text is not a valid duration.
     package struct Failure: Error, CustomStringConvertible {
         package let description: String
     }
 
-    /// Longer ones are mistakes; nothing below can overflow within it.
+    /// Longer durations are assumed to be mistakes. Within this limit, the arithmetic below cannot overflow.
     package static let maximumHours = 10_000
 
-    /// The greatest first, as they must be written.
+    /// The units from largest to smallest, which is the order in which they must be written.
     private static let units: [(names: [String], milliseconds: Int128)] = [
         (["w", "week", "weeks"], 604_800_000), (["d", "day", "days"], 86_400_000), (["h", "hour", "hours"], 3_600_000),
         (["m", "min"], 60_000), (["s", "sec"], 1000), (["ms"], 1),
     ]
 
-    /// Reads `5`, `0.5s`, `500 ms`, `1m30s`, in either case; a fraction may have up to nine digits.
+    /// Parses `5`, `0.5s`, `500 ms` or `1m30s`, ignoring case. A fraction may have up to nine digits.
     package static func parse(_ text: String) throws(Failure) -> Duration {
         var rest = text.lowercased()[...].trimmed
-        // As flock and sleep have it.
+        // A bare number means seconds, as in flock and sleep.
         if rest.wholeMatch(of: #/[0-9.]+/#) != nil { rest += "s" }
         var nanoseconds: Int128 = 0
         var allowed = units[...]
@@ -49,7 +49,7 @@ extension Duration {
         return seconds * 1000 + attoseconds / 1_000_000_000_000_000
     }
 
-    /// `12 ms`, `1.25 s`, `3 min 20 s`: for people.
+    /// A human-readable form, such as `12 ms`, `1.25 s` or `3 min 20 s`.
     package var forPeople: String {
         let milliseconds = wholeMilliseconds
         if milliseconds < 1000 { return "\(milliseconds) ms" }

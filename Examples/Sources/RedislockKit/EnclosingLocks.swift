@@ -6,7 +6,7 @@ import RedisLocks
     import Foundation
 #endif
 
-/// How much of a lock a process takes: as many permits as fit in the limit may be held together.
+/// The share of a lock that a process takes. Shares can be held together if the sum of their permits fits in the limit.
 package struct LockShare: Codable, Sendable {
     package static let whole: LockShare = LockShare(permits: 1, limit: 1)
 
@@ -20,7 +20,8 @@ package struct LockShare: Codable, Sendable {
     }
 }
 
-/// The locks of the `redislock run` processes from which this one descends. Each passes them on in its command's environment.
+/// The locks held by the `redislock run` processes that are ancestors of this one. Each passes them on in its command's
+/// environment.
 struct EnclosingLocks: Sendable {
     private struct Lock: Codable {
         let key: String
@@ -45,7 +46,7 @@ struct EnclosingLocks: Sendable {
         return "\(Self.variable)=\((try? Printable.json(all, onOneLine: true)) ?? "")"
     }
 
-    /// Says so on stderr if these locks keep this process from that share.
+    /// Prints a warning to stderr if the enclosing locks keep this process from getting `share`.
     func warnOfDeadlock(on key: String, share: LockShare, asking client: RedisLocks) async {
         let same = locks.filter { $0.key == keyPrefix + key }
         guard Self.exclude(share, same) else { return }

@@ -1,10 +1,10 @@
 import CSpawn
 
-/// What the process answers to whoever started it. The numbers are sysexits(3) where that has one, and a shell's elsewhere.
+/// The exit status of the process. The codes follow sysexits(3) where it has one, and shell conventions otherwise.
 package struct ExitStatus: Hashable, Sendable {
-    /// As a shell has it in `$?`.
+    /// The value that a shell shows in `$?`.
     package let code: Int32
-    /// The signal that this process ends by, if any.
+    /// The signal with which this process terminates itself, if any.
     private let signal: Int32?
 
     package init(code: Int32) { (self.code, signal) = (code, nil) }
@@ -12,30 +12,30 @@ package struct ExitStatus: Hashable, Sendable {
     private init(signal: Int32) { (code, self.signal) = (128 + signal, signal) }
 
     package static let success = ExitStatus(code: 0)
-    /// EX_USAGE: bad arguments, a bad URL among them.
+    /// EX_USAGE: invalid arguments, including an invalid URL.
     package static let usage = ExitStatus(code: 64)
     /// EX_UNAVAILABLE: too few nodes answered.
     package static let unreachable = ExitStatus(code: 69)
-    /// EX_SOFTWARE: a mistake of ours.
+    /// EX_SOFTWARE: an internal error.
     package static let software = ExitStatus(code: 70)
     /// EX_IOERR: the lease was lost while the command ran.
     package static let leaseLost = ExitStatus(code: 74)
     /// EX_TEMPFAIL: somebody else held the lock for the whole wait, its queue is full, or the job has run already.
     package static let notObtained = ExitStatus(code: 75)
-    /// EX_CONFIG: the server, or its answer to our credentials, cannot work.
+    /// EX_CONFIG: the server's configuration is unusable, or the server rejects our credentials.
     package static let configuration = ExitStatus(code: 78)
     package static let notExecutable = ExitStatus(code: 126)
     package static let notFound = ExitStatus(code: 127)
 
-    /// For a process that `signal` has ended.
+    /// The status of a process that was terminated by `signal`.
     package static func signalled(_ signal: Int32) -> ExitStatus { ExitStatus(signal: signal) }
 
-    /// Ends this process by the signal that has ended the command, if one has.
+    /// Terminates this process with the signal that terminated the command, if any.
     ///
-    /// After Ctrl-C a shell script goes on with its next step if the program that it waits for exits, whatever the status:
-    /// then the key press counts as handled.
+    /// If we exited normally after Ctrl-C, with any status, a calling shell script would consider the key press handled
+    /// and continue with its next step.
     package func raiseSignal() {
-        // Returns in the first process of a container, which its own signals do not end.
+        // This call returns in the first process of a container, which cannot be terminated by its own signals.
         if let signal { cspawn_end_by(signal) }
     }
 }

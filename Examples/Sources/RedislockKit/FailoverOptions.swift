@@ -1,7 +1,7 @@
 import ArgumentParser
 import RedisLocks
 
-/// The options of the failover guard, which every process of a fleet must say alike.
+/// The options of the failover guard, which must be the same in every process of a fleet.
 struct FailoverOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(

@@ -1,20 +1,20 @@
 import RedisLocks
 
-/// Why the tool ends without what it was asked for: one line for stderr and the exit status that goes with it.
+/// The reason why the tool failed: a one-line message for stderr, and the exit status.
 package struct Failure: Error, Sendable, Equatable {
     package let status: ExitStatus
     package let sentence: String
-    /// Whether somebody else holds the lock, whose name the refusal did not tell.
+    /// Whether the lock is held by another client whose name is missing from the refusal.
     var lacksHolder: Bool = false
 
     package init(_ status: ExitStatus, _ sentence: String) {
         self.status = status
-        // One line, whatever a server or a path contains.
+        // Keep the message on one line, even if a server's reply or a path contains line breaks.
         let line = String(sentence.map { $0.isNewline ? " " : $0 })
         self.sentence = Self.namingFlags(in: line)
     }
 
-    /// The library names its own settings, which nobody can set from here.
+    /// Replaces the names of the library's settings in a message with the corresponding command-line flags.
     static func namingFlags(in text: String) -> String {
         guard text.contains("`") else { return text }
         let text = text.replacing(/`failoverGuard` to `\.on\(replicas: (\d+)\)`/) { "--replicas \($0.1)" }
@@ -33,13 +33,13 @@ package struct Failure: Error, Sendable, Equatable {
         "failoverGuard": "--replicas", "holderName": "--holder", "expiryGrace": "--grace", "keyPrefix": "--key-prefix",
     ]
 
-    /// What a failed lock operation means for the exit status.
+    /// Chooses the exit status for a failed lock operation.
     package init(_ error: LockError) {
         let status: ExitStatus =
             switch error.code {
             case .waitTimedOut, .overloaded: .notObtained
             case .quorumUnreachable, .fencingUnavailable, .releaseUnconfirmed: .unreachable
-            // No node was asked: what is wrong was typed.
+            // If no node was contacted, the mistake is in the arguments.
             case .misconfigured: error.nodes.isEmpty ? .usage : .configuration
             case let code where code.leaseLossReason != nil: .leaseLost
             default: .software

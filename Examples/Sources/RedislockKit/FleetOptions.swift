@@ -1,7 +1,7 @@
 import ArgumentParser
 import RedisLocks
 
-/// What every process of a fleet must say alike.
+/// The options that must be the same in every process of a fleet.
 package struct FleetOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
@@ -106,7 +106,7 @@ package struct FleetOptions: ParsableArguments {
         return hasRestartGuard ? .on : .automatic
     }
 
-    /// Whether nothing was said.
+    /// Whether all options have their default values.
     package var isDefault: Bool {
         maximumTTL == .seconds(60) && !durable && restartGuard == .automatic && driftFactor == nil
             && maximumClockSkew == nil && keyPrefix == nil
@@ -114,7 +114,7 @@ package struct FleetOptions: ParsableArguments {
     }
 }
 
-/// For options that are durations.
+/// Parses the value of a duration option.
 package func duration(_ text: String) throws -> Duration {
     do {
         return try DurationArgument.parse(text)

@@ -1,6 +1,6 @@
 import RedisLocks
 
-/// What `redislock status` says of one who holds a lock by a ticket.
+/// The part of `redislock status` that describes a holder in a queued mode.
 struct HolderReport: Encodable, Sendable {
     static let header = ["TOKEN", "MODE", "PERMITS", "EXPIRES IN", "HOLDER", "METADATA"]
 

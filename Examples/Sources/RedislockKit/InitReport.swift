@@ -4,11 +4,11 @@ import RedisLocks
 struct InitReport {
     enum Outcome: Equatable {
         case initialized
-        /// It, or another node, has fencing tokens under this key: none was changed.
+        /// This node or another one has fencing tokens under this key, so no node was changed.
         case holdsTokens(String)
-        /// Not changed, for another node could not be asked.
+        /// The node was not changed, because another node could not be checked.
         case skipped
-        /// It is there, and refuses this client whatever it asks: a password, a permission, a setting.
+        /// The node is reachable but refuses this client, because of a password, a permission or a setting.
         case refused(String)
         case failed(String)
     }
@@ -67,7 +67,7 @@ struct InitReport {
         return status
     }
 
-    /// For stderr; `nil` when all is well.
+    /// The message for stderr, or `nil` if all nodes were initialized.
     var sentence: String? {
         let missing = nodes.count { $0.outcome != .initialized }
         guard missing > 0 else { return nil }

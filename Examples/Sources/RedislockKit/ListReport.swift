@@ -1,6 +1,6 @@
 import RedisLocks
 
-/// What `redislock list` answers, for people and for programs.
+/// The output of `redislock list`, as text or JSON.
 struct ListReport: Encodable, Sendable {
     struct Lock: Encodable, Sendable {
         let key: String
@@ -45,7 +45,7 @@ struct ListReport: Encodable, Sendable {
         return Table(header: ["KEY", "MODE", "EXPIRES IN", "WAITING", "HOLDER"], rows: locks.map(\.row)).text
     }
 
-    /// For stderr, if locks may be missing.
+    /// A warning for stderr if the list may be incomplete.
     func caveat(limit: Int) -> String? {
         var reasons = problems
         if truncated, locks.count == limit {

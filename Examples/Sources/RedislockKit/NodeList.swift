@@ -1,4 +1,4 @@
-/// Where the lock lives, from the command line or the environment.
+/// Reads the nodes' URLs from the command line or the environment.
 package enum NodeList {
     package static let variable = "REDISLOCK_NODES"
 
@@ -11,10 +11,10 @@ package enum NodeList {
         return urls
     }
 
-    /// The same, where there may be none.
+    /// Like `resolve`, but returns an empty list instead of throwing.
     package static func given(options: [String], environment: String?) -> [String] {
         guard !options.isEmpty else { return list(environment) }
-        // An empty option is a mistake that the URL's parser reports.
+        // Keep an empty option, so that the URL parser reports it.
         return options.flatMap { list($0).isEmpty ? [$0] : list($0) }
     }
 
@@ -24,7 +24,7 @@ package enum NodeList {
         return urls.map { String($0.replacing(/^[,\s]+|[,\s]+$/, with: "")) }.filter { !$0.isEmpty }
     }
 
-    /// Removes what a file of variables may leave around a value: a byte order mark, white space and quotes.
+    /// Removes what an environment file may leave around a value: a byte order mark, white space and quotes.
     static func unquoted(_ value: String?) -> Substring {
         let text: Substring = (value ?? "").drop { $0 == "\u{FEFF}" }.trimmed
         guard let quoted = text.wholeMatch(of: #/"([^"]*)"|'([^']*)'/#) else { return text }

@@ -1,13 +1,13 @@
 import RedisLocks
 
-/// The nodes that a lock lives on, and what the whole fleet must have agreed on about them.
+/// The Redis nodes, and the client settings for them, on most of which the whole fleet must agree.
 package struct NodeSet: Sendable {
     package var urls: [String]
     package var keyPrefix: String = ""
     package var allowsPlaintextPassword = false
     /// Every node writes with `appendfsync always`.
     package var areDurable = false
-    /// Places in the list, from 1, of those that do, if not all.
+    /// The positions of the durable nodes in `urls`, counting from 1, if only some are durable.
     package var durableNodes: Set<Int> = []
     package var passwordFile: PasswordFile?
     package var maximumTTL: Duration = .seconds(60)
@@ -26,14 +26,14 @@ package struct NodeSet: Sendable {
         self.urls = urls
     }
 
-    /// What is unwise about them, though it works.
+    /// A warning about a set of nodes that works but is unwise.
     package var advice: String? {
         guard urls.count.isMultiple(of: 2) else { return nil }
         return "\(urls.count) nodes tolerate no more failures than \(urls.count - 1) would, and make a split vote "
             + "more likely. Use an odd number of nodes."
     }
 
-    /// Whether replicas must confirm, or be counted.
+    /// Whether the failover guard counts replicas and waits for their confirmations.
     var countsReplicas: Bool {
         if case .replicas = failoverGuard { return true }
         return failoverGuard == .automatic && urls.contains { NodeList.isDiscovered($0[...]) }
@@ -41,11 +41,12 @@ package struct NodeSet: Sendable {
 
     package var hasFailoverGuard: Bool { countsReplicas || failoverGuard == .pauseOnly }
 
-    /// A default wait. Under the failover guard keys last longer, so it is extended to outlast the key of a holder that was killed.
+    /// Returns a default wait. Under the failover guard keys last longer, so the wait is extended to outlast the key of
+    /// a holder that was killed.
     ///
     /// - Parameters:
-    ///   - usual: the wait without the guard.
-    ///   - lifetime: that holder's ttl plus its grace.
+    ///   - usual: The wait without the guard.
+    ///   - lifetime: The killed holder's ttl plus its grace period.
     package func defaultWait(_ usual: Duration, outlasting lifetime: Duration) -> Duration {
         guard hasFailoverGuard else { return usual }
         return max(usual, min(lifetime, maximumTTL) + configuration().maximumClockSkew + .seconds(1))
@@ -60,7 +61,7 @@ package struct NodeSet: Sendable {
         return .redlock(zip(urls, 1...).map { LockNodes.Node($0, isDurable: isDurable($1)) })
     }
 
-    /// What all clients on these nodes have in common.
+    /// The configuration that all clients of these nodes share.
     package func configuration(ttl: Duration = .seconds(10)) -> RedisLocks.Configuration {
         var configuration = RedisLocks.Configuration()
         configuration.ttl = min(ttl, maximumTTL)
@@ -81,10 +82,10 @@ package struct NodeSet: Sendable {
         return configuration
     }
 
-    /// The value of REDISLOCK_NODES that stands for them: no argument, for that would show a password to everybody.
+    /// The nodes as a value of REDISLOCK_NODES. Passing them as arguments would expose passwords in the process list.
     package var environmentValue: String { urls.joined(separator: ",") }
 
-    /// The options that another process of either program needs to be of the same fleet.
+    /// The options that another `redislock` or `reservation-service` process needs in order to join the same fleet.
     package var arguments: [String] {
         var arguments = ["--maximum-ttl", "\(maximumTTL.wholeMilliseconds)ms"]
         // An empty prefix is passed too, or that process would take the one in its environment.
@@ -97,7 +98,7 @@ package struct NodeSet: Sendable {
         if let maximumClockSkew { arguments += ["--maximum-clock-skew", "\(maximumClockSkew.wholeMilliseconds)ms"] }
         if let driftFactor { arguments += ["--drift-factor", "\(driftFactor)"] }
         if let connectTimeout { arguments += ["--connect-timeout", "\(connectTimeout.wholeMilliseconds)ms"] }
-        // Not the node timeout: that process has a ttl of its own, which it may not fit.
+        // The node timeout is not passed on, because it may not suit the other process's ttl.
         switch restartGuard {
         case .automatic: break
         case .on: arguments.append("--restart-guard")

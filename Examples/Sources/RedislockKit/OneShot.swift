@@ -7,7 +7,7 @@ import RedisLocks
     import Glibc
 #endif
 
-/// Connects, asks one thing, disconnects.
+/// The commands that connect, perform one operation, and disconnect.
 package struct OneShot: Sendable {
     package typealias Answer = (status: ExitStatus, sentence: String?)
 
@@ -24,7 +24,7 @@ package struct OneShot: Sendable {
         await withLocks(configuration(takesLocks: false)) { locks in
             let status: LockStatus = try await locks.status(of: key)
             let report = StatusReport(status)
-            // Prints what it knows even if that is only why it knows nothing.
+            // Print the report even if it contains only the reasons why the state is unknown.
             try answer(asJSON ? try report.json() : report.text)
             guard report.exitStatus != .success else { return (.success, nil) }
             try await throwIfRefused(by: locks)
@@ -38,7 +38,7 @@ package struct OneShot: Sendable {
         }
     }
 
-    /// Prints who leads, and with `follow` each change, for as long as somebody reads it.
+    /// Prints the leader. With `follow`, it also prints each change, until stdout is closed.
     package func leader(of key: String, follow: Bool, asJSON: Bool) async -> Answer {
         await withLocks(configuration(takesLocks: false)) { locks in
             for try await leader in locks.leaders(of: key) {
@@ -62,7 +62,7 @@ package struct OneShot: Sendable {
         }
     }
 
-    /// Makes a periodic job's last run due again, or says what that would do.
+    /// Makes a periodic job's last run due again. Without `confirmed`, it only shows the last run.
     package func forgetLastRun(of key: String, confirmed: Bool) async -> Answer {
         await withLocks(configuration(takesLocks: true)) { locks in
             guard confirmed else {
@@ -79,7 +79,7 @@ package struct OneShot: Sendable {
             let wait: Duration = nodes.defaultWait(.seconds(30), outlasting: nodes.maximumTTL)
             var status: LockStatus = try await locks.status(of: key)
             if status.lastAttempt?.result == .unfinished {
-                // If that run is still under way, its end decides what there is to forget.
+                // The run may still be in progress. Wait for it, because its result decides which run to forget.
                 status = try await locks.withLock(key, wait: .upTo(wait)) { _ in try await locks.status(of: key) }
             }
             var due = status.lastAttempt?.occurrence ?? status.lastRun?.occurrence
@@ -97,7 +97,7 @@ package struct OneShot: Sendable {
         }
     }
 
-    /// Removes a lock, or says what that would do.
+    /// Removes a lock. Without `confirmed`, it only shows the lock's status.
     package func breakLock(_ key: String, confirmed: Bool) async -> Answer {
         await withLocks(configuration(takesLocks: true)) { locks in
             guard confirmed else {
@@ -115,10 +115,10 @@ package struct OneShot: Sendable {
         }
     }
 
-    /// Makes new nodes vote, and prints what became of each.
+    /// Lets new nodes vote, and prints the result for each node.
     package func initialize(force: Bool) async -> Answer {
         await withLocks(configuration(takesLocks: true)) { locks in
-            // Its error says what to do about replicas that are missing.
+            // Connect first, because that error explains what to do about missing replicas.
             if nodes.countsReplicas { try await locks.connect() }
             let report = InitReport(nodes: try await locks.initializeNodes(force: force).map { .init($0) })
             try answer(report.text)
@@ -126,7 +126,8 @@ package struct OneShot: Sendable {
         }
     }
 
-    /// A script that keeps the answer must learn that it has none. A reader that has gone away is no error: `false`.
+    /// Prints the output, and throws if it cannot be written, so that a script that saves it notices. A closed pipe is
+    /// not an error, and returns `false`.
     @discardableResult
     private func answer(_ text: String) throws(Unwritten) -> Bool {
         let error = Console.print(text)
@@ -139,14 +140,14 @@ package struct OneShot: Sendable {
         var description: String { "the output could not be written: \(String(cString: strerror(errno)))" }
     }
 
-    /// Throws if the nodes refuse this client, and not if they are only silent.
+    /// Throws if the nodes refuse this client, but not if they are only unreachable.
     private func throwIfRefused(by locks: RedisLocks) async throws(LockError) {
         do {
             try await locks.connect()
         } catch  where error.code == .misconfigured {
             throw error
         } catch {
-            // Silence.
+            // The caller reports unreachable nodes.
         }
     }
 

@@ -7,14 +7,14 @@ import Synchronization
     import Glibc
 #endif
 
-/// A password that somebody else keeps fresh in a file.
+/// A password in a file that another program keeps up to date.
 package final class PasswordFile: Sendable {
     let path: String
-    /// A pipe gives its text only once.
+    /// Only a regular file is read again, because a pipe can be read only once.
     let isRegular: Bool
     private let last: Mutex<String>
 
-    /// The tokens of clouds have a few thousand bytes.
+    /// The access tokens of cloud providers are a few thousand bytes long.
     private static let limit = 65_536
 
     package init(_ path: String) throws(Failure) {
@@ -24,7 +24,7 @@ package final class PasswordFile: Sendable {
         last = Mutex(try Self.read(path))
     }
 
-    /// Reads it anew. While it is being rewritten, the last password is the best there is.
+    /// Reads the file again. If that fails, as it may while the file is being rewritten, returns the previous password.
     package var password: String {
         last.withLock { last in
             if isRegular, let new = try? Self.read(path) { last = new }

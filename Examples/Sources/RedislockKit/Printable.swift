@@ -4,7 +4,7 @@
     import Foundation
 #endif
 
-/// What other clients have stored, in a form that neither steers a terminal nor begins a new line.
+/// Escapes text that other clients have stored, so that it can neither control a terminal nor start a new line.
 enum Printable {
     static func text(_ text: String) -> String { escaping(text, from: "\0") }
 
@@ -17,7 +17,8 @@ enum Printable {
     static func json(_ value: some Encodable, onOneLine: Bool) throws -> String {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes, onOneLine ? [] : .prettyPrinted]
-        // The encoder escapes only what is below the space, and its own line ends must stay.
+        // The encoder escapes only characters below U+0020. Escape the other controls, but keep the encoder's line
+        // breaks.
         return escaping(String(decoding: try encoder.encode(value), as: UTF8.self), from: " ")
     }
 

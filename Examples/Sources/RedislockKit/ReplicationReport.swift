@@ -1,6 +1,6 @@
 import RedisLocks
 
-/// What `redislock status` says of a master under the failover guard.
+/// The part of `redislock status` that describes a master under the failover guard.
 struct ReplicationReport: Encodable, Sendable {
     let master: String
     let term: String
@@ -21,7 +21,7 @@ struct ReplicationReport: Encodable, Sendable {
 
     var lacksReplicas: Bool { replicas < neededConfirmations }
 
-    /// - Parameter pause: what is left of it, in milliseconds.
+    /// - Parameter pause: The remaining pause, in milliseconds.
     func text(pause: Int64?) -> String {
         let row = [
             master, String(term.prefix(8)), "\(replicas)", "\(neededConfirmations)",
@@ -33,7 +33,7 @@ struct ReplicationReport: Encodable, Sendable {
             + "\n\nWith one replica, nothing is granted or renewed while either server is down, so add a second replica."
     }
 
-    /// Why it grants nothing, and what to do.
+    /// Explains why the master grants no locks, and what to do about it.
     func obstacle(pause: Int64?) -> String? {
         if lacksReplicas {
             return

@@ -6,7 +6,7 @@ import RedisLocks
     import Foundation
 #endif
 
-/// What `redislock status` says of a periodic job's last run.
+/// The part of `redislock status` that describes a periodic job's last run.
 struct RunReport: Encodable, Sendable {
     let occurrence: Int64
     let forgotten: Bool
@@ -20,10 +20,10 @@ struct RunReport: Encodable, Sendable {
         "last run: \(Self.describe(occurrence))\(forgotten ? ", forgotten, so it may run again" : "")"
     }
 
-    /// As `--occurrence` takes it, and as a time.
+    /// Formats an occurrence both as a value for `--occurrence` and as a time.
     static func describe(_ occurrence: Int64) -> String { "occurrence \(occurrence) (\(time(occurrence)))" }
 
-    /// Adds the time to each occurrence that a sentence of the library names.
+    /// Adds the time to each occurrence in a message from the library.
     static func describeOccurrences(in sentence: String) -> String {
         sentence.replacing(/occurrence (\d+)/) { match in Int64(match.1).map(describe) ?? String(match.0) }
     }

@@ -1,6 +1,6 @@
 import RedisLocks
 
-/// What `redislock status` answers, for people and for programs.
+/// The output of `redislock status`, as text or JSON.
 package struct StatusReport: Encodable, Sendable {
     package struct Node: Encodable, Sendable {
         package var node: String
@@ -10,7 +10,7 @@ package struct StatusReport: Encodable, Sendable {
         package var remainingMilliseconds: Int64?
         /// The greatest fencing token this node has granted for the key; `null` when it remembers none.
         package var fence: Int64?
-        /// For how long it does not vote yet; `null` when it votes, or could not be asked.
+        /// The remaining time until the node votes. It is `null` if the node votes or could not be asked.
         package var quarantineMilliseconds: Int64?
         /// Why the node could not be asked.
         package var problem: String?
@@ -24,7 +24,7 @@ package struct StatusReport: Encodable, Sendable {
         }
 
         package func encode(to encoder: any Encoder) throws {
-            // Every key is always there, so that a reader needs no case for "missing".
+            // Encode every key, even if it is null, so that readers need not handle missing keys.
             var container = encoder.container(keyedBy: CodingKeys.self)
             try container.encode(node, forKey: .node)
             try container.encode(state, forKey: .state)
@@ -36,7 +36,7 @@ package struct StatusReport: Encodable, Sendable {
         }
     }
 
-    /// The tickets, at the node that has the most.
+    /// The numbers of tickets, from the node that has the most.
     struct Queue: Encodable, Sendable {
         let admitted: Int
         let waiting: Int
@@ -46,10 +46,10 @@ package struct StatusReport: Encodable, Sendable {
     /// `held`, `free` or `unknown`: what a majority of nodes says.
     package var state: String
     package var nodes: [Node]
-    /// Up to 100 of those who hold it by a ticket.
+    /// Up to 100 holders in the queued modes.
     let holders: [HolderReport]
     let queue: Queue
-    /// Of all holders that have one, in any mode.
+    /// The names of all holders that have a name, in any mode.
     let holderNames: [String]
     let lastRun: RunReport?
     let lastAttempt: AttemptReport?
@@ -98,14 +98,15 @@ package struct StatusReport: Encodable, Sendable {
         }
     }
 
-    /// What a majority says. "Free" is worth nothing from a node that may have forgotten who holds it.
+    /// The state according to a majority. A node in quarantine does not count as free, because it may have lost the
+    /// lock.
     private static func verdict(_ status: LockStatus) -> String {
         guard status.isHeld == false else { return status.isHeld == nil ? "unknown" : "held" }
         let free = status.nodes.count { $0.state == .free && $0.quarantine == nil }
         return free > (status.nodes.count - 1) / 2 ? "free" : "unknown"
     }
 
-    /// 0 when the question was answered, 69 when too few nodes could be asked.
+    /// 0 if the state is known, and 69 if too few nodes could be asked.
     package var exitStatus: ExitStatus { state == "unknown" ? .unreachable : .success }
 
     package func json() throws -> String { try Printable.json(self, onOneLine: false) }
@@ -115,7 +116,7 @@ package struct StatusReport: Encodable, Sendable {
         let columns = ["NODE", "STATE", "EXPIRES IN", "FENCE", "VOTES", "PROBLEM"]
         let table = Table(header: columns, rows: nodes.map(Self.row)).text
         let masters = nodes.compactMap { $0.replication?.text(pause: $0.quarantineMilliseconds) }
-        // The table of tickets has the names of all other holders.
+        // The table of tickets already names the holders in the queued modes.
         let holder = holders.isEmpty ? holderNames.map { "holder: \(Printable.text($0))" } : []
         let run = runs.isEmpty ? [] : [runs.joined(separator: "\n")]
         return "\(key): \(state)\(nodes.count == 1 ? "" : " (\(count))")\n\n"
@@ -148,7 +149,7 @@ package struct StatusReport: Encodable, Sendable {
         ]
     }
 
-    /// Why too little is known, if so.
+    /// The reasons why nodes could not be asked or do not vote.
     package var silence: String {
         nodes.compactMap { node in
             if let problem = node.problem { return "\(node.node): \(problem)" }

@@ -6,7 +6,7 @@ import CSpawn
     import Glibc
 #endif
 
-/// This process, as others see it while it holds a lock.
+/// The signal handling and the holder name of this process.
 package enum ThisProcess {
     /// The kernel drops a signal that a container's first process does not handle, so that process would ignore TERM and INT.
     package static func stopOnSignals() {
@@ -20,7 +20,8 @@ package enum ThisProcess {
 
     /// The host's name and the process id, as in `web-3/4711`.
     package static var holderName: String {
-        // Short enough for a holder's name. The last byte stays zero, even if the host's name is cut off.
+        // 241 bytes keep the result within the limit for holder names. The last byte stays zero, even if the host name
+        // is truncated.
         var buffer = [UInt8](repeating: 0, count: 241)
         _ = gethostname(&buffer, buffer.count - 1)
         return "\(String(decoding: buffer.prefix { $0 != 0 }, as: UTF8.self))/\(getpid())"

@@ -1,6 +1,6 @@
 import Reservations
 
-/// What is on offer: which items there are, how they are called, and which strategy each is claimed with.
+/// The items on offer, with their names and their strategies.
 package struct Catalogue: Sendable {
     package struct Item: Sendable {
         package let id: String
@@ -9,9 +9,9 @@ package struct Catalogue: Sendable {
         package let korean: String
         /// `nil` for the service's default.
         package var strategy: StrategyName?
-        /// What the item is stocked with when nobody has stocked it yet.
+        /// The initial stock, which is used if the item has never been stocked.
         package let stock: [(bucket: Bucket, capacity: Int)]
-        /// `false` for what was imported, whatever its name.
+        /// `false` for an imported item, even if it has the id of a demo item.
         package fileprivate(set) var isDemo = true
         package fileprivate(set) var isClosed = false
         /// How many units one buyer may have.
@@ -32,7 +32,7 @@ package struct Catalogue: Sendable {
             self.stock = stock
         }
 
-        /// `nil` for terms that no import has written.
+        /// Fails for terms that were not written by an import.
         fileprivate init?(imported terms: ItemTerms) {
             guard let kind = terms.kind else { return nil }
             let name = terms.attributes["name"] ?? terms.item
@@ -66,9 +66,9 @@ package struct Catalogue: Sendable {
         }
     }
 
-    /// What was imported into a store, or else the demonstration.
+    /// The items that were imported into a store, or the demo's items if there are none.
     ///
-    /// - Parameter strategies: by item; they go before the items' own.
+    /// - Parameter strategies: Strategies by item id, which override the items' own.
     init(stored: [ItemState], strategies: [String: StrategyName]) {
         let imported = stored.compactMap { Item(imported: $0.terms) }
         self.init(items: imported.isEmpty ? Self.demo.items : imported)
@@ -88,7 +88,7 @@ package struct Catalogue: Sendable {
 
     package func item(_ id: String) -> Item? { indices[id].map { items[$0] } }
 
-    /// How buyers know an item; `nil` when there is none.
+    /// The title that buyers see, or `nil` for an unknown item.
     package func title(of id: String, in language: ReservationError.Language) -> String? {
         item(id)?.label(in: language)
     }
@@ -118,7 +118,8 @@ package struct Catalogue: Sendable {
         return Catalogue(items: shown + drops)
     }()
 
-    /// Stocks what has never been stocked. Any number of processes may do it: the key makes it happen once.
+    /// Stocks the demo's buckets that have never been stocked. Several processes may call this, because it uses
+    /// idempotency keys.
     package func stock(_ service: ReservationService) async throws {
         for item in items where item.isDemo {
             let known = Set(try await service.allBuckets(of: item.id).map(\.bucket))

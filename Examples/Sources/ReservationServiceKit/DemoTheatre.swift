@@ -37,7 +37,7 @@ package struct DemoTheatre: Sendable {
         try await service.inventory.set(levels, actor: "catalogue")
     }
 
-    /// Lets parties of 2 to 5 ask for the best seats, all at once, and buy them. Returns the seats of each.
+    /// Lets concurrent parties of 2 to 5 ask for the best seats and buy them. Returns each party's seats.
     package func sell(parties: Int) async throws -> [[String]] {
         try await withThrowingTaskGroup(of: [String].self) { group in
             for party in 0..<parties {

@@ -13,7 +13,7 @@ struct ItemSnapshot: Sendable {
         ] + totals.members
     }
 
-    /// An import may change a name or a limit and leave the version as it is.
+    /// The tag includes the terms, because an import may change a name or a limit without changing the version.
     func entityTag(in language: ReservationError.Language) -> String {
         let isBuiltIn = item.isDemo && !item.isClosed && item.limit == nil && item.window == SaleWindow()
         let terms = isBuiltIn ? "" : "-" + shortDigest(of: JSON.members(members(in: language)).text)
@@ -42,7 +42,7 @@ extension Catalogue.Item {
 }
 
 extension Reservation {
-    /// - Parameter now: by the store's clock, as the reservation's own times are.
+    /// - Parameter now: The time by the store's clock, which the reservation's own times also use.
     func json(strategy: StrategyName, now: Date, showsHolder: Bool) -> JSON {
         .members([
             ("id", .string("\(id)")), ("state", .string(state.rawValue)),

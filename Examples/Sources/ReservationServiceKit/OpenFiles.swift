@@ -1,13 +1,13 @@
 import Foundation
 
-/// How many files this process may have open: each connection is one.
+/// The limit on this process's open files, which include its connections.
 ///
-/// It must never come to the last. Dispatch reads every second what its threads do, and ends the process if it has no file
-/// left for that.
+/// The process must never reach the limit. Dispatch opens a file every second to check on its threads, and terminates
+/// the process if that fails.
 package enum OpenFiles {
-    /// More than all connections and `reserve` together, and no more than macOS allows.
+    /// This is enough for all connections plus `reserve`, and no more than macOS allows.
     private static let most: rlim_t = 10_240
-    /// For the store, the lock servers and the buyers of a rush.
+    /// The files that are reserved for the store, the lock servers and the buyers of a load test.
     static let reserve = 512
 
     #if canImport(Darwin)
@@ -18,7 +18,7 @@ package enum OpenFiles {
 
     package static var limit: Int { Int(clamping: current.rlim_cur) }
 
-    /// Raises the limit as far as this process may. Most systems let programs begin with 1024, and ask for more.
+    /// Raises the limit as far as this process may. Most systems start programs with 1024, and let them ask for more.
     package static func raiseLimit() {
         var limit = current
         guard limit.rlim_cur < most else { return }

@@ -9,14 +9,14 @@ import Reservations
 import ServiceLifecycle
 import UnixSignals
 
-/// The service, from its stores and servers to its last answer.
+/// Runs the whole service, from opening its store and servers to its last response.
 package struct Server: Sendable {
     package var settings: ServiceSettings
     package let registry: PrometheusRegistry
     package let logger: Logger
-    /// Signals that make it end in order.
+    /// The signals that start a graceful shutdown.
     package var signals: [UnixSignal] = []
-    /// Whether the store is a new SQLite file that is gone with this process, whatever ends that.
+    /// Whether the store is a temporary SQLite file, which is removed when this process ends for any reason.
     package var keepsNothing = false
 
     package init(settings: ServiceSettings, registry: PrometheusRegistry, logger: Logger) {
@@ -25,26 +25,26 @@ package struct Server: Sendable {
         self.logger = logger
     }
 
-    /// A service that answers at an address.
+    /// A service that is listening at a URL.
     package struct Running: Sendable {
         package let shop: Shop
         package let url: String
     }
 
-    /// Serves until a signal comes, or until `body` is over. `body` runs once the service answers; without one it is only told
-    /// so by `onReady`.
+    /// Serves until a signal arrives or `body` returns. `onReady` is called when the service is listening, and `body`,
+    /// if there is one, runs after that.
     package func run(
         onReady: @escaping @Sendable (Running) -> Void = { _ in },
         while body: (@Sendable (Running) async throws -> Void)? = nil
     ) async throws {
         let needsNode = settings.nodes.urls.isEmpty
         guard needsNode || keepsNothing else { return try await serve(settings, onReady, body) }
-        // Embedded: a server and a folder of our own, gone with this process.
+        // Use a private Redis server or a private folder, which are removed when this process ends.
         try await PrivateServers.with(needsNode ? 1 : 0) { servers in
             var settings = settings
             if needsNode {
                 settings.nodes = NodeSet(await servers.servers.map(\.url))
-                // The other options describe the user's own servers.
+                // Copy only these options, because the others describe the user's own servers.
                 settings.nodes.keyPrefix = self.settings.nodes.keyPrefix
                 settings.nodes.nodeTimeout = self.settings.nodes.nodeTimeout
                 settings.nodes.connectTimeout = self.settings.nodes.connectTimeout
@@ -63,7 +63,7 @@ package struct Server: Sendable {
         let open = settings.migrates ? StoreChoice.openAndMigrate : StoreChoice.openAndVerify
         let store = try await open(settings.store, settings.schema, settings.poolSize)
         do {
-            // The store keeps the number that it got first.
+            // A store keeps the number of partitions with which it was first used.
             let partitions = try await store.lag().count
             if partitions > 0 { settings.linePartitions = partitions }
             var configuration = settings.nodes.configuration(ttl: settings.lockTTL)
@@ -103,8 +103,8 @@ package struct Server: Sendable {
             readiness.yield(running)
             readiness.finish()
         }
-        // Services stop in reverse order: event streams end, then requests under way are answered, and only then do the
-        // services stop that they need. Requests that wait in a line stay in the store.
+        // Services stop in reverse order: event streams end, then requests in progress are answered, and only then do
+        // the services stop that those requests need. Requests in a waiting line stay in the store.
         let services: [any Service] = [
             shop.locks, shop.line, shop.lineCheck, shop.service, shop.catalogueWatch, application, shop.lineHub,
             shop.hub, shop.rushDesk,
@@ -139,7 +139,7 @@ package struct Server: Sendable {
             defer { readiness.finish() }
             do {
                 while let part = try await tasks.next() {
-                    // A signal ends the services, and with them whatever else goes on.
+                    // When a signal has ended the services, cancel the other tasks too.
                     if part == .services { tasks.cancelAll() }
                 }
             } catch {
@@ -149,18 +149,19 @@ package struct Server: Sendable {
         }
     }
 
-    /// Tells the new private servers that there are no earlier locks: else they would wait until those had expired.
+    /// Tells the new private servers that there are no earlier locks. Otherwise they would wait for such locks to
+    /// expire.
     private static func initializeNodes(of locks: RedisLocks) async throws(LockError) {
         do {
             _ = try await locks.initializeNodes()
         } catch {
-            // Closed with the other services: the one that ended them says why.
+            // The client was closed with the other services, and the service that failed reports the cause.
             guard error.code == .closed else { throw error }
         }
     }
 
-    /// Waits until the line is open, since services start together. Not for long: without it, other requests can be
-    /// served.
+    /// Waits until the waiting line is open, because the services start concurrently. The wait is short, because other
+    /// requests can be served without the line.
     private static func lineOpens(_ line: WaitingLine) async {
         let end = ContinuousClock.now + .seconds(5)
         while !line.isRunning, ContinuousClock.now < end, !Task.isCancelled {

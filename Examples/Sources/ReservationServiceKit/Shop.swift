@@ -23,7 +23,7 @@ package final class Shop: Sendable {
     let lineCheck: LineCheck
     package let admission: Admissions
     package let backlog: Backlog
-    /// The audit reads everything, and PostgreSQL sells more slowly meanwhile. So it runs on request only.
+    /// The audit runs only on request, because it reads everything and slows down sales on PostgreSQL.
     let auditor: SharedReading<(report: AuditReport, at: Date)>
     let rushDesk: RushDesk
     let logger: Logger
@@ -61,7 +61,7 @@ package final class Shop: Sendable {
     package var service: ReservationService { offer.service }
     package var catalogue: Catalogue { offer.catalogue }
 
-    /// Reads the catalogue, and stocks the demonstration if that is what is on offer.
+    /// Reads the catalogue, and adds the demo's stock if the store has no import.
     func prepare() async throws {
         try await catalogueWatch.refresh()
         if let unknown = settings.itemStrategies.keys.sorted().first(where: { catalogue.item($0) == nil }) {
@@ -79,14 +79,14 @@ package final class Shop: Sendable {
         configuration.keyPrefix = settings.nodes.keyPrefix
         configuration.prefix = settings.queuePrefix
         configuration.unsafeAllowPlaintextPasswords = settings.nodes.allowsPlaintextPassword
-        // Another server gets the lock nodes' password only if its URL names a user who lacks one.
+        // A separate queue server gets the lock nodes' password only if its URL names a user without a password.
         if settings.nodes.urls.contains(url) || url.contains(#/://[^/@:]+@/#) {
             configuration.credentials = settings.nodes.passwordFile?.provider
         }
         do throws(QueueError) {
             return try RedisStreamQueue(url, configuration: configuration, logger: logger)
         } catch {
-            // No server was asked: what is wrong was typed.
+            // No server was contacted, so the mistake is in the arguments.
             throw Failure(.usage, error.message)
         }
     }
@@ -112,7 +112,7 @@ package final class Shop: Sendable {
         offer.strategy(of: catalogue.item(item))
     }
 
-    /// A rush on this service from its own process.
+    /// Plans a load test that runs in this service's own process.
     package func rushPlan(url: String, item: String) -> RushPlan {
         var plan = RushPlan(url: url, item: item)
         plan.connections = settings.limits.rushConnections(openFiles: OpenFiles.limit)
@@ -127,14 +127,15 @@ package final class Shop: Sendable {
     /// Whether such a cart may have to wait in a line.
     func isQueued(_ lines: [Line]) -> Bool { lines.contains { strategyName(of: $0.bucket.item) == .queued } }
 
-    /// - Parameter caller: `nil` for those who see everybody's. Only buyers are not told the holder.
+    /// - Parameter caller: `nil` for an operator or a backend that sees all reservations. The holder is shown to
+    ///   everybody except buyers.
     func json(_ reservation: Reservation, for caller: Caller?) -> JSON {
         reservation.json(
             strategy: strategyName(of: reservation.lines.first?.bucket.item ?? ""), now: observer.clock.now,
             showsHolder: caller?.isBackend ?? true)
     }
 
-    /// An item of the catalogue, open or closed; a problem when there is none.
+    /// Returns an item of the catalogue, whether it is open or closed. Throws a 404 problem if there is none.
     func item(_ id: String) async throws -> Catalogue.Item {
         guard let item = await catalogueWatch.catalogue(for: [id]).item(id) else { throw Problem(.noSuchResource) }
         return item

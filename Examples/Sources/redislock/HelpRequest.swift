@@ -1,10 +1,10 @@
 import ArgumentParser
 import RedislockKit
 
-/// The parser answers `-h` and `--version` wherever they stand, with status 0. A job that has them among its own arguments would be
-/// skipped in silence.
+/// The parser accepts `-h` and `--version` anywhere, and exits with status 0. Without this check, a job that has them
+/// among its own arguments would be skipped silently.
 enum HelpRequest {
-    /// Why these arguments are not just a request for help; `nil` if they are.
+    /// Returns an error message if the arguments are more than a request for help, and `nil` otherwise.
     static func flaw(in arguments: [String], of subcommand: (any ParsableCommand.Type)?) -> String? {
         if arguments.first == "help" { return nil }
         var optionsWithValue = subcommand.map(options) ?? []
@@ -25,7 +25,7 @@ enum HelpRequest {
         return nil
     }
 
-    /// The parser has no public list of the options, except for the help.
+    /// Extracts the options from the help text, because the parser has no public list of them.
     private static func options(of command: any ParsableCommand.Type) -> Set<String> {
         let lines = command.helpMessage(columns: 200).matches(of: /\n  ((?:-[\w-]+, )*-[\w-]+) </)
         return Set(lines.flatMap { $0.1.split(separator: ", ").map(String.init) })

@@ -2,7 +2,8 @@ import ArgumentParser
 import RedisLocks
 import RedislockKit
 
-/// Who may run together, in which order, and how often. The library's limits are checked here to be told in terms of flags.
+/// The options that choose the lock's mode or a periodic schedule. The library's limits are checked here too, so that
+/// errors name the flags.
 struct ModeOptions: ParsableArguments {
     @Flag(name: [.customShort("x"), .long], help: "Hold the lock exclusively. This is the default.")
     var exclusive = false
@@ -104,7 +105,7 @@ struct ModeOptions: ParsableArguments {
         let flags: [(name: String, isGiven: Bool)] = [
             ("--shared", shared), ("--limit", limit != nil), (fair ? "--fair" : "--metadata", fair || metadata != nil),
             ("--once-per", oncePer != nil), ("--occurrence", occurrence != nil), ("--resume", resume),
-            // The other modes are exclusive.
+            // The other modes are exclusive anyway, so `--exclusive` does not conflict with them.
             ("--exclusive", exclusive && (shared || limit != nil)),
         ]
         let given = flags.filter(\.isGiven).map(\.name)
@@ -118,7 +119,7 @@ struct ModeOptions: ParsableArguments {
         guard condition else { throw ValidationError(sentence) }
     }
 
-    /// Whoever stands by to take over must outlast the holder.
+    /// A process that stands by to take over must wait longer than the holder runs.
     var defaultWait: Duration {
         let year = Duration.seconds(365 * 86_400)
         if untilDone { return min(oncePer ?? .seconds(86_400), year) }
@@ -150,7 +151,7 @@ struct ModeOptions: ParsableArguments {
     }
 }
 
-/// A period is the one duration in which a capital M may well mean months.
+/// Refuses a capital M, because in a period it could well mean months.
 private func period(_ text: String) throws -> Duration {
     guard !text.lowercased().contains("mo"), !text.contains(#/M(?![A-Za-z])/#) else {
         throw ValidationError(

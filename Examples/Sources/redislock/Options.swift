@@ -2,7 +2,7 @@ import ArgumentParser
 import Logging
 import RedislockKit
 
-/// Where the lock lives: the same for every subcommand.
+/// The options that name the nodes, which are the same for every subcommand.
 struct NodeOptions: ParsableArguments {
     @Option(
         name: .customLong("node"),
@@ -41,7 +41,8 @@ struct NodeOptions: ParsableArguments {
 }
 
 struct KeyOption: ParsableArguments {
-    /// A list only to notice a second one: the parser would take the last, and the others would not be locked.
+    /// This is an array only to detect a repeated `--key`. The parser would keep the last, and leave the others
+    /// unlocked.
     @Option(
         name: .customLong("key"),
         help: "The lock's name. It must have 1 to 512 bytes of UTF-8, and at most one {hash tag}.")
@@ -70,7 +71,7 @@ struct VerboseFlag: ParsableArguments {
         return logger
     }
 
-    /// The logger, which has told what is unwise about the nodes.
+    /// Returns the logger, after logging any warning about the nodes.
     func logger(for nodes: NodeSet) -> Logger {
         let logger = self.logger
         if let advice = nodes.advice { logger.warning("\(advice)") }

@@ -28,7 +28,7 @@ struct Redislock: ParsableCommand {
         ]
     )
 
-    /// Everything that concerns the whole process happens here, on the main thread, while there is no other.
+    /// All process-wide setup happens here, on the main thread, before any other thread exists.
     static func main() {
         ThisProcess.stopOnSignals()
         do {
@@ -50,7 +50,7 @@ struct Redislock: ParsableCommand {
             guard let flaw = isHelp ? HelpRequest.flaw(in: arguments, of: subcommand) : message(for: error) else {
                 exit(withError: error)
             }
-            // One line, as for every other failure; the parser would print the usage, too.
+            // Print one line, as for every other failure. The parser would also print the usage.
             let help = ["redislock", subcommand?.configuration.commandName, "--help"].compactMap(\.self).joined(
                 separator: " ")
             let failure = Failure(.usage, Console.hidingPasswords(in: flaw))
@@ -60,19 +60,19 @@ struct Redislock: ParsableCommand {
     }
 }
 
-/// A subcommand of ours.
+/// A subcommand of `redislock`.
 protocol Operation: ParsableCommand {
-    /// Checks what was asked for.
+    /// Validates the arguments, and returns the job to run.
     func prepare() throws -> Job
 }
 
-/// What a subcommand does, once checked.
+/// The work of a subcommand whose arguments have been validated.
 struct Job {
-    /// Does it. The sentence, if any, is for stderr.
+    /// Returns the exit status and an optional message for stderr.
     let run: @Sendable () async -> (status: ExitStatus, sentence: String?)
-    /// Takes the signals that would otherwise end the process; `nil` to let them.
+    /// Handles the signals that would otherwise end the process. With `nil`, they end it.
     var receive: ((_ signal: Int32, _ fromTerminal: Bool) -> Void)?
-    /// Whether it is done on a thread of its own, and not by Swift's pool.
+    /// Whether the job runs on a dedicated thread instead of Swift's thread pool.
     var hasOwnThread = false
 
     /// A job that cleans up before a signal ends the process. If it succeeds in spite of the signal, so does the process.
@@ -94,7 +94,7 @@ struct Job {
 
     func perform() -> Never {
         let relay = receive.map { _ in SignalRelay.install() }
-        // Not before: the thread is to inherit what the relay has blocked.
+        // Start the task only now, so that its thread inherits the relay's signal mask.
         Task(executorPreference: hasOwnThread ? OwnThread.shared : nil) { [run] in
             let (status, sentence) = await run()
             if let sentence { BackgroundLog.complain(sentence) }

@@ -131,7 +131,8 @@ struct RunCommand: Operation {
     /// The shortest default.
     private static let usualTTL: Duration = .seconds(10)
 
-    /// After a planned failover with one replica, no renewal is confirmed for over 10 s. A lease survives half of its ttl.
+    /// After a planned failover with one replica, no renewal is confirmed for over 10 s, and a lease survives an outage
+    /// of only half its ttl. So the default is longer under the failover guard.
     private func defaultTTL(on nodes: NodeSet) -> Duration {
         guard nodes.hasFailoverGuard else { return Self.usualTTL }
         let room = fleet.maximumTTL - min(grace, fleet.maximumTTL / 2)
@@ -252,7 +253,7 @@ struct RunCommand: Operation {
         guard mode.oncePer == nil && mode.occurrence == nil || shellLine?.allSatisfy(\.isWhitespace) != true else {
             throw ValidationError("the command line after -c is empty, and would count as the job's run")
         }
-        // The parser has replaced the bytes that are no UTF-8.
+        // The parser has replaced invalid UTF-8 with U+FFFD.
         guard shellLine?.unicodeScalars.contains("\u{FFFD}") != true else {
             throw ValidationError("the command line after -c is not valid UTF-8; pass it as -- sh -c LINE instead")
         }
@@ -269,7 +270,7 @@ struct RunCommand: Operation {
     }
 
     func prepare() throws -> Job {
-        // The parser's strings are UTF-8; the command gets the bytes that were typed.
+        // The parser converts arguments to UTF-8, but the command must get the original bytes.
         let typed = CommandLineBytes(afterTerminatorOf: CommandLine.unsafeArgv, count: CommandLine.argc)
         let shell = Console.environment("SHELL").flatMap { $0.isEmpty ? nil : $0 } ?? "/bin/sh"
         guard let line = shellLine.map({ CommandLineBytes(shell, "-c", $0) }) ?? typed else {

@@ -187,7 +187,7 @@ struct RushCommand: AsyncParsableCommand {
     }
 }
 
-/// A rush with a line that moves, where there is a terminal, and a table.
+/// Runs a load test, with a progress line if stdout is a terminal, and prints the table of results.
 struct RushOnTerminal {
     let plan: RushPlan
 
@@ -237,10 +237,10 @@ struct DemoCommand: AsyncParsableCommand {
 
     func run() async throws {
         var server = try options.server(logLevel: .warning)
-        // Nothing is left of a demonstration.
+        // The demo leaves no data behind, unless the user has named a store.
         server.keepsNothing = !options.store.isGiven
         server.signals = [.sigterm, .sigint]
-        // Browsers keep addresses: only a token that ends with the demonstration may be in one.
+        // Browsers keep URLs in their history, so a URL may contain only a token that ends with the demo.
         let isLasting = server.settings.adminToken != nil
         let token = server.settings.adminToken ?? Caller.makeSecret()
         server.settings.adminToken = token

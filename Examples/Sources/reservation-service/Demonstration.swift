@@ -2,7 +2,7 @@ import ArgumentParser
 import RedislockKit
 import ReservationServiceKit
 
-/// What the demonstration shows before it goes on serving.
+/// The scenes that the demo shows before it continues to serve.
 struct Demonstration: Sendable {
     let token: String
     let buyers: Int
@@ -21,7 +21,7 @@ struct Demonstration: Sendable {
         (plan.units, plan.buyers, plan.seconds, plan.adminToken) = (units, buyers, 5, token)
         let result = try await RushOnTerminal(plan).run()
         guard result.isClean else { throw ExitCode(1) }
-        // Under the lock alone there is a holder who can be paused.
+        // Only the `locked` strategy has a lock holder that can be paused.
         if running.shop.strategyName(of: "poster") == .locked { try await pauseHolder(running) }
         if running.shop.strategyName(of: DemoTheatre.id) != .queued { try await seatParties(running) }
         if isOver {

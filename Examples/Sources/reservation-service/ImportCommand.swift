@@ -6,7 +6,7 @@ import Reservations
 
 extension DateOrder: ExpressibleByArgument {}
 
-/// `on_hand=Stock`
+/// A value of `--column`, such as `on_hand=Stock`.
 struct ColumnTitle {
     let column: StockColumn
     let title: String
@@ -170,7 +170,7 @@ struct ImportCommand: AsyncParsableCommand {
         }
         guard descriptor >= 0 else { throw unreadable(String(cString: strerror(errno))) }
         do {
-            // One byte more shows that it is too large.
+            // Read one extra byte, to detect a file that is too large.
             let handle = FileHandle(fileDescriptor: descriptor, closeOnDealloc: file != "-")
             return Array(try handle.read(upToCount: StockFile.maximumBytes + 1) ?? Data())
         } catch {
@@ -184,7 +184,7 @@ struct ImportCommand: AsyncParsableCommand {
             if noMigrate {
                 try await StoreChoice.openAndVerify(store.value, schema: store.schema).close()
             } else if try await isStoreNew() {
-                // Before the store is made, so that a refused file leaves none behind.
+                // Check the file before the store is created, so that a refused file leaves no store behind.
                 let rehearsal = try StockImport(stock, into: InMemoryReservationStore(), options: options)
                 if dryRun {
                     tell("The store does not exist yet: an import would create it.")
@@ -197,17 +197,17 @@ struct ImportCommand: AsyncParsableCommand {
                 return try await StockImport(stock, into: target, options: options).run(dryRun: dryRun, progress: tell)
             }
         } catch  where !(error is ImportRefusal) {
-            // The file's own mistakes can be mended while the store is away.
+            // Report the file's own mistakes first, because the user can fix them while the store is unavailable.
             try stock.refusal.throwIfAny()
             throw error
         }
     }
 
-    /// Whether it has no file or no tables, neither of which a dry run may make.
+    /// Whether the store lacks its file or its tables, neither of which a dry run may create.
     private func isStoreNew() async throws -> Bool {
         let path = String(store.value.trimmingPrefix("sqlite:"))
         if path != store.value, !FileManager.default.fileExists(atPath: path) {
-            // An import makes no folder.
+            // An import does not create a missing folder.
             return FileManager.default.fileExists(atPath: URL(fileURLWithPath: path).deletingLastPathComponent().path)
         }
         do {

@@ -60,13 +60,13 @@ struct SaleOptions: ParsableArguments {
             throw ValidationError(
                 "--hold must be from 1 s to \(longest.forPeople). To allow longer holds, raise --maximum-hold")
         }
-        // One lock covers no more names.
+        // One lock can cover at most 128 names.
         guard (1...128).contains(cartLines) else { throw ValidationError("--cart-lines must be from 1 to 128") }
         guard let checkoutUrl else { return }
         guard backendConfirms else { throw ValidationError("--checkout-url needs --backend-confirms") }
         let parts = URLComponents(string: checkoutUrl)
         let isWeb = ["http", "https"].contains(parts?.scheme?.lowercased()) && parts?.host?.isEmpty == false
-        // Every visitor of the page can read it, so it must not have a login.
+        // Every visitor of the page can read the URL, so it must not contain credentials.
         guard isWeb || parts?.scheme == nil && parts?.host == nil && checkoutUrl.hasPrefix("/"), parts?.user == nil
         else {
             throw ValidationError(
@@ -75,7 +75,7 @@ struct SaleOptions: ParsableArguments {
         }
     }
 
-    /// The settings have the operator's token already.
+    /// Call this after the operator's token has been put in the settings.
     func apply(to settings: inout ServiceSettings) throws(Failure) {
         settings.hold = hold ?? min(settings.hold, longest)
         settings.limits.longestHold = maximumHold

@@ -13,7 +13,7 @@ import Subprocess
 #endif
 
 extension DemoStage {
-    /// A contestant that is a process: `redislock run -- sh -c ...`, again and again.
+    /// A contestant that repeatedly runs `redislock run -- sh -c ...` as a separate process.
     func contestantProcess(_ name: String) async throws {
         while !isOver.isSet, !Task.isCancelled {
             let script = ledger.script(hold: hold.lowerBound, ignoresTermination: false)
@@ -22,7 +22,7 @@ extension DemoStage {
         }
     }
 
-    /// A process that stands still past its lease, `redislock` and command alike, and then goes on as if nothing had been.
+    /// A contestant whose `redislock` and command are both suspended until the lease has expired, and then continue.
     func frozenProcess(_ name: String) async throws {
         let script = ledger.script(hold: .milliseconds(600), ignoresTermination: true)
         let end = try await runOnce(name, script: script) { child in
@@ -34,9 +34,9 @@ extension DemoStage {
                 while ledger.tokens.last == mine { try await Task.sleep(for: .milliseconds(20)) }
                 narrator.say(name, "is resumed (SIGCONT), unaware that someone else has taken the lock meanwhile")
             } catch {
-                // Interrupted: it must not stay frozen.
+                // The demo was interrupted. The process must still be resumed.
             }
-            // The command goes on first, for `redislock` would kill it before its late write.
+            // Resume the command first, because `redislock` would kill it before its late write.
             let command = ProcessTree.now().descendants(of: child.pid)
             if command.count(where: { $0.send(SIGCONT) }) == 0 || Task.isCancelled { try child.send(.resume) }
         }
@@ -48,8 +48,8 @@ extension DemoStage {
         narrator.lostLease(name, "stops with exit status 74: redislock noticed that the lease had expired")
     }
 
-    /// Runs its arguments, and takes the whole process group along when the pipe at its standard input closes: a process that
-    /// was killed cannot do it itself. `$$` stays the number of what is run.
+    /// A script that runs its arguments, and kills the whole process group when the pipe on its standard input closes,
+    /// because the demo cannot clean up if it is killed. `exec` keeps `$$` as the id of the process that is run.
     private static let lifeline = """
         exec 3<&0 </dev/null
         {
@@ -74,7 +74,7 @@ extension DemoStage {
         defer { narrator.waitsNoMore(name) }
         let start = ContinuousClock.now
         var options = PlatformOptions()
-        // A group of its own: so it can be frozen as a whole, and Ctrl-C reaches it through us alone.
+        // In its own process group, the child can be suspended as a whole, and Ctrl-C reaches it only through us.
         options.processGroupID = 0
         options.teardownSequence = [.gracefulShutDown(allowedDurationToNextStep: .seconds(2))]
         let run =
@@ -82,7 +82,7 @@ extension DemoStage {
         let result = try await Subprocess.run(
             .path("/bin/sh"),
             arguments: Arguments(["-c", Self.lifeline, "sh"] + run + ["--", "sh", "-c", script]),
-            // Not as an argument: a password would be in the list of processes.
+            // The URLs are not passed as arguments, because a password would show in the process list.
             environment: .inherit.updating(["REDISLOCK_NODES": nodes.environmentValue]),
             platformOptions: options,
             input: .inputWriter, output: .sequence, error: .combinedWithOutput
@@ -101,18 +101,19 @@ extension DemoStage {
                     try await whenHeld(child)
                 case ("wrote", .some(let value)): narrator.wrote(name, Int(value))
                 case ("refused", .some(let value)): narrator.wasRefused(name, token: token, last: value)
-                // Told by its exit status.
+                // The loss is reported later, based on the exit status.
                 case _ where line.hasPrefix("redislock: the lease on"): break
                 default: narrator.say(name, line)
                 }
-                // After the command's last word, a frozen `redislock` goes on, too. Any other may have ended.
+                // After the command's last line, resume a suspended `redislock`. One that was not suspended may already
+                // have exited.
                 if words.first == "wrote" || words.first == "refused" { try? child.send(.resume) }
             }
         }
         return result.terminationStatus
     }
 
-    /// Where this program lies.
+    /// The path of this executable.
     private static var ownPath: String {
         #if os(Linux)
             var buffer = [CChar](repeating: 0, count: Int(PATH_MAX))

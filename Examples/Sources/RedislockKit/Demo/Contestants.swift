@@ -1,7 +1,7 @@
 import RedisLocks
 
 extension DemoStage {
-    /// A task that wants the lock again and again, and adds one to the number each time.
+    /// A task that repeatedly takes the lock, and increments the number each time.
     func contestant(_ name: String) async throws {
         let locks = try makeClient()
         while !isOver.isSet, !Task.isCancelled {
@@ -55,7 +55,7 @@ extension DemoStage {
             let delay = ContinuousClock.now - broken
             narrator.lostLease(name, "loses its lease after \(delay.forPeople) and does not write: \(reason)")
         }
-        // Tells the client that nobody needs the lease any more; that it is lost is known.
+        // The loss is already known. The release only tells the client that the lease is no longer needed.
         try? await lease.release()
     }
 }

@@ -1,11 +1,11 @@
 import RedisLocks
 
-/// `redislock demo`: contention that explains itself.
+/// `redislock demo`: a narrated demonstration of contention for a lock.
 package final class Demo: Sendable {
     package enum Nodes: Sendable {
-        /// Somebody's: nothing is ever done to them.
+        /// The user's servers, which the demo never kills or restarts.
         case given(NodeSet)
-        /// So many servers of its own, 3 to 9, which it kills and starts again.
+        /// The number of private servers, 3 to 9, that the demo starts, kills and restarts.
         case started(Int)
     }
 
@@ -22,12 +22,12 @@ package final class Demo: Sendable {
         (interrupts, inbox) = AsyncStream.makeStream()
     }
 
-    /// Ends it early, from any thread.
+    /// Ends the demo early. You can call it from any thread.
     package func interrupt(_ signal: Int32) {
         inbox.yield(signal)
     }
 
-    /// Runs to the end. The sentence, if any, is for stderr.
+    /// Runs the whole demo. Returns the exit status and an optional message for stderr.
     package func run() async -> OneShot.Answer {
         do {
             switch nodes {
@@ -49,10 +49,11 @@ package final class Demo: Sendable {
         let ttl = min(isLong ? .seconds(3) : .seconds(2), nodes.maximumTTL)
         let stage = DemoStage(nodes: nodes, ttl: ttl, isLong: isLong, folder: try Files.makeTemporaryFolder())
         defer { stage.ledger.remove() }
-        // Says at once what would make everybody wait: a bad password, a node that is down, a quarantine.
+        // Report problems now that would block every contestant, such as a bad password, a node that is down, or a
+        // quarantine.
         try await stage.withClient { locks in
             try await locks.connect()
-            // The longer the lease may be, the longer a slow node may take to answer.
+            // Use the maximum ttl, because a longer lease gives a slow node more time to answer.
             try await locks.acquire(stage.key, ttl: nodes.maximumTTL, wait: .upTo(.zero)).release()
         }
         return await play(stage, scenes: nil)
@@ -60,7 +61,7 @@ package final class Demo: Sendable {
 
     private func playOnPrivateServers(_ servers: PrivateServers) async throws -> OneShot.Answer {
         var nodes = NodeSet(await servers.servers.map(\.url))
-        // The quarantine is a little longer than the longest ttl: short enough to be seen.
+        // The quarantine lasts a little longer than the maximum ttl, so keep that short enough to watch it end.
         nodes.maximumTTL = isLong ? .seconds(3) : .seconds(2)
         let folder = servers.folder + "/ledger"
         try Files.makeFolder(folder)
@@ -99,7 +100,7 @@ package final class Demo: Sendable {
         narrator.heading("Contention: the contestants wait for the lock and take turns")
     }
 
-    /// Answers the signal that interrupted it, if one did.
+    /// Returns the signal that interrupted the demo, if any.
     private func perform(_ stage: DemoStage, _ scenes: NodeScenes?) async -> Int32? {
         await withTaskGroup(of: Int32?.self) { group in
             for name in ["ann", "ben", "cho"] {
@@ -134,7 +135,7 @@ package final class Demo: Sendable {
 
     private typealias Scene = (title: String, play: () async throws -> Void)
 
-    /// The accidents, one after the other, spread over the time there is; and the end.
+    /// Plays the failure scenes in order, spread over the demo's duration, and then ends the demo.
     private func direct(_ stage: DemoStage, _ scenes: NodeScenes?) async throws {
         defer { stage.isOver.set() }
         let narrator = stage.narrator

@@ -2,14 +2,14 @@ import Logging
 import RedisLocks
 import Synchronization
 
-/// What all contestants of the demonstration share.
+/// The state that all contestants of the demo share.
 struct DemoStage: Sendable {
     let nodes: NodeSet
     let key: String
-    /// One that no contestant uses.
+    /// A key that no contestant uses.
     var otherKey: String { key + ":other" }
     let ttl: Duration
-    /// How long a contestant thinks before it writes, at least and at most.
+    /// The range of times for which a contestant waits between its read and its write.
     let hold: ClosedRange<Duration>
     let ledger: Ledger
     let narrator: Narrator
@@ -25,14 +25,14 @@ struct DemoStage: Sendable {
         narrator = Narrator(colours: Console.isTerminal)
     }
 
-    /// A client with connections of its own, as another machine would have it.
+    /// Creates a client with its own connections, as on a separate machine.
     func makeClient() throws(LockError) -> RedisLocks {
         var configuration = nodes.configuration(ttl: ttl)
         configuration.clientName = "redislock-demo"
         return try RedisLocks(nodes.lockNodes, configuration: configuration)
     }
 
-    /// Makes a client, and shuts it down whatever happens.
+    /// Runs `body` with a new client, and shuts the client down even if `body` throws.
     func withClient<Result: Sendable>(_ body: (RedisLocks) async throws -> Result) async throws -> Result {
         let locks = try makeClient()
         let result: Swift.Result<Result, any Error>
@@ -50,7 +50,7 @@ struct DemoStage: Sendable {
         try await Task.sleep(for: .milliseconds(Int64.random(in: milliseconds)), clock: .continuous)
     }
 
-    /// Waits until somebody else has been granted the lock, and answers with the last token; `nil` when that takes too long.
+    /// Waits until there have been more than `count` grants, and returns the last token, or `nil` after `limit`.
     func nextGrant(after count: Int, within limit: Duration) async throws -> Int64? {
         let end = ContinuousClock.now + limit
         while ledger.tokens.count <= count {

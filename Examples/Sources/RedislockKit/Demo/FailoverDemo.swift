@@ -1,6 +1,6 @@
 import RedisLocks
 
-/// `redislock demo --failover`: a master dies under a holder, without the failover guard and with it.
+/// `redislock demo --failover`: kills a master while a lock is held, first without the failover guard and then with it.
 package struct FailoverDemo: Sendable {
     private struct Scene: Sendable {
         let title: String
@@ -29,7 +29,7 @@ package struct FailoverDemo: Sendable {
 
     package init() {}
 
-    /// Runs to the end. The sentence, if any, is for stderr.
+    /// Runs the whole demo. Returns the exit status and an optional message for stderr.
     package func run() async -> OneShot.Answer {
         narrator.text("Each scene has a private master, two replicas and a Sentinel. ann and ben want the same lock.")
         do {

@@ -4,9 +4,9 @@
     import Glibc
 #endif
 
-/// The few things that the demonstration does with files.
+/// The file operations that the demo needs.
 enum Files {
-    /// A new folder of our own under TMPDIR.
+    /// Creates a private folder under TMPDIR.
     static func makeTemporaryFolder() throws(Failure) -> String {
         let base = Console.environment("TMPDIR") ?? "/tmp"
         var template = Array("\(base)/redislock-demo.XXXXXX".utf8CString)
@@ -22,7 +22,7 @@ enum Files {
         }
     }
 
-    /// Removes files and then the folder that they are in, as far as they are there.
+    /// Removes the files and then their folder, ignoring any that do not exist.
     static func remove(folder: String, with files: [String]) {
         for file in files { unlink(file) }
         rmdir(folder)
@@ -42,7 +42,8 @@ enum Files {
         guard descriptor >= 0 else { return }
         defer { close(descriptor) }
         let bytes = Array(text.utf8)
-        // A short write of a few bytes to a local file means a full disk: the summary then tells of a lost update.
+        // The result is ignored. A short write here means that the disk is full, and the summary then reports a lost
+        // update.
         _ = bytes.withUnsafeBytes { Libc.write(descriptor, $0.baseAddress, $0.count) }
     }
 
@@ -59,7 +60,7 @@ enum Files {
         }
     }
 
-    /// The C functions that methods of the same names hide.
+    /// The C functions that are shadowed by the methods of the same names.
     private enum Libc {
         #if canImport(Darwin)
             static func open(_ path: String, _ flags: Int32, _ mode: mode_t) -> Int32 { Darwin.open(path, flags, mode) }

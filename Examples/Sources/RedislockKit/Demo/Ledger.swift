@@ -4,36 +4,36 @@
     import Glibc
 #endif
 
-/// The thing that the lock protects in the demonstration: a number in a file, which tasks and processes alike read, think
-/// about and write back. Without a lock, updates would be lost all the time.
+/// The resource that the lock protects in the demo: a number in a file. Tasks and processes read it, wait, and write it
+/// back, so without a lock they would constantly lose updates.
 ///
-/// Beside it lies the list of fencing tokens that it has seen, in order. It takes a write only from the last of them.
-/// (A store of your own does both in one statement: `UPDATE ... WHERE fence <= :token`.)
+/// A second file lists the fencing tokens that the ledger has seen, in order. A write is accepted only with the last
+/// token. (A real store checks and writes in one statement: `UPDATE ... WHERE fence <= :token`.)
 struct Ledger: Sendable {
     let folder: String
 
     private var numberFile: String { folder + "/number" }
     private var tokensFile: String { folder + "/tokens" }
 
-    /// - Parameter folder: an empty one.
+    /// - Parameter folder: An empty folder.
     init(in folder: String) {
         self.folder = folder
         Files.write("0\n", to: numberFile, flags: O_CREAT | O_TRUNC)
         Files.write("", to: tokensFile, flags: O_CREAT | O_TRUNC)
     }
 
-    /// Removes it, and its folder.
+    /// Removes the ledger's files and its folder.
     func remove() {
         Files.remove(folder: folder, with: [numberFile, tokensFile])
     }
 
-    /// Shows the token and reads the number. To be called by the holder of the lock.
+    /// Records the token and reads the number. Only the holder of the lock may call this.
     func open(token: Int64) -> Int {
         Files.write("\(token)\n", to: tokensFile, flags: O_APPEND)
         return number
     }
 
-    /// Whether the number was taken: not from a holder whose token is not the last one shown.
+    /// Writes the number if `token` is the last recorded token. Returns whether the write was accepted.
     func write(_ number: Int, token: Int64) -> Bool {
         guard tokens.last == token else { return false }
         let draft = numberFile + ".\(token)"
@@ -46,9 +46,10 @@ struct Ledger: Sendable {
 
     var tokens: [Int64] { Files.read(tokensFile).split(separator: "\n").compactMap { Int64($0) } }
 
-    /// What a separate process does under the lock: the same as `open`, `hold` seconds of thought and `write`, in sh.
+    /// The shell script that a separate process runs under the lock. It does the same as `open`, a pause of `hold`, and
+    /// `write`.
     ///
-    /// - Parameter ignoresTermination: whether it goes on although it is told that the lease is lost.
+    /// - Parameter ignoresTermination: Whether the script ignores the SIGTERM that it gets when the lease is lost.
     func script(hold: Duration, ignoresTermination: Bool) -> String {
         """
         \(ignoresTermination ? "trap '' TERM" : ":")

@@ -1,6 +1,6 @@
 import Synchronization
 
-/// Tells what happens, one line each, and keeps count.
+/// Prints one line for each event of the demo, and counts the events.
 final class Narrator: Sendable {
     struct Tally: Sendable {
         var accepted = 0
@@ -37,18 +37,18 @@ final class Narrator: Sendable {
         Console.print("\(time)  \(coloured(name))  \(what)")
     }
 
-    /// More about what was just said.
+    /// Prints an indented detail of the previous line.
     func detail(_ text: String) {
         Console.print("                   \(text)")
     }
 
-    /// Something did not go as promised.
+    /// Reports that a guarantee of the lock was violated.
     func broken(_ what: String) {
         tally.withLock { $0.isBroken = true }
         say("director", "PROMISE BROKEN: \(what)")
     }
 
-    /// A part could not be played to its end.
+    /// Reports that a scene failed with an error.
     func failed(_ error: any Error) {
         tally.withLock { $0.failures += 1 }
         say("director", "\(error)")
@@ -58,12 +58,12 @@ final class Narrator: Sendable {
         tally.withLock { $0.nodesKilled += 1 }
     }
 
-    @inline(never)  // Both around an `await`: see scripts/check-thread-ids.
+    @inline(never)  // `waits` and `waitsNoMore` surround an `await`: see scripts/check-thread-ids.
     func waits(_ name: String) {
         tally.withLock { _ = $0.waiting.insert(name) }
     }
 
-    /// To be called whether or not the wait had success.
+    /// Call this whether or not the wait succeeded.
     @inline(never)
     func waitsNoMore(_ name: String) {
         tally.withLock { _ = $0.waiting.remove(name) }
@@ -94,7 +94,7 @@ final class Narrator: Sendable {
     private func coloured(_ name: String) -> String {
         let width = padded(name, to: 8, right: false)
         guard colours else { return width }
-        // One of the six colours that are legible on light and dark.
+        // Pick one of the six colours that are legible on both light and dark backgrounds.
         let colour = 31 + name.utf8.reduce(0) { $0 + Int($1) } % 6
         return "\u{1B}[\(colour)m\(width)\u{1B}[0m"
     }

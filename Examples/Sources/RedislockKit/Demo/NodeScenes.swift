@@ -1,6 +1,6 @@
 import RedisLocks
 
-/// What happens to a lock when its nodes die and come back. Only with private servers: nobody else's are ever killed.
+/// The scenes in which nodes are killed and restarted. They run only on private servers, never on the user's.
 struct NodeScenes: Sendable {
     let stage: DemoStage
     let servers: PrivateServers
@@ -8,7 +8,7 @@ struct NodeScenes: Sendable {
     private var narrator: Narrator { stage.narrator }
     private var count: Int { stage.nodes.urls.count }
 
-    // MARK: A minority
+    // MARK: A minority of the nodes dies
 
     /// A node is killed while a lease is held.
     func minorityDies(_ name: String) async throws {
@@ -29,11 +29,11 @@ struct NodeScenes: Sendable {
         narrator.say("director", "the lock is still available: the next holder has token \(token)")
     }
 
-    /// Waits until all nodes have the lease. A majority is enough for a grant, and the other nodes get it a little
-    /// later: until then no node of that majority can be spared.
+    /// Waits until all nodes have the lease. A grant needs only a majority, and the other nodes get the lease a little
+    /// later. Until then, killing a node of that majority could lose the lease.
     ///
-    /// A node may also be held by a failed attempt that is just being taken back: so the lease must end at the same
-    /// time everywhere, in two looks.
+    /// A node's key may also belong to a failed attempt that is being rolled back. So the key must expire at about the
+    /// same time on all nodes, in two consecutive checks.
     private func waitUntilEverywhere(_ locks: RedisLocks) async throws {
         var looks = 0
         for _ in 0..<100 where looks < 2 {
@@ -67,9 +67,9 @@ struct NodeScenes: Sendable {
         try Task.checkCancellation()
     }
 
-    // MARK: A majority
+    // MARK: A majority of the nodes dies
 
-    /// So many nodes are killed that none of the lock's users can go on; they lose it in time.
+    /// A majority of the nodes is killed. The holder loses its lease in time, and nobody can get a lock.
     func majorityDies(_ name: String) async throws {
         try await stage.withClient { locks in
             let (lease, _) = try await hold(name, locks)
@@ -91,9 +91,9 @@ struct NodeScenes: Sendable {
         }
     }
 
-    // MARK: They come back
+    // MARK: The nodes restart
 
-    /// What was killed starts again, empty, and must not vote until what it forgot has expired.
+    /// The killed nodes restart empty, and must not vote until the locks that they lost have expired.
     func nodesComeBack() async throws {
         let start = ContinuousClock.now
         let grants = stage.ledger.tokens.count
@@ -103,11 +103,11 @@ struct NodeScenes: Sendable {
         }
         try await stage.withClient { locks in
             narrator.say("gus", "asks for that other lock again")
-            // For a while: the first try may meet nodes that are only just being connected to, and tell nothing.
+            // Retry for a while, because the first attempt may fail only because the connections are not open yet.
             try await refused("gus", locks, wait: .upTo(.seconds(1)))
             tell(StatusReport(try await locks.status(of: stage.key)))
         }
-        // The quarantine, and some time for the back-off of those who wait.
+        // Allow for the quarantine and for the waiters' back-off.
         let limit = stage.ttl * 2 + .seconds(15)
         guard let token = try await stage.nextGrant(after: grants, within: limit) else {
             return narrator.broken("nobody was granted the lock in \(limit.forPeople), although all nodes are up")
@@ -116,7 +116,7 @@ struct NodeScenes: Sendable {
         narrator.say("director", "\(delay) later, all nodes vote again automatically; the first new token is \(token)")
     }
 
-    // MARK: Parts
+    // MARK: Shared steps
 
     private func hold(_ name: String, _ locks: RedisLocks) async throws -> (lease: Lease, number: Int) {
         narrator.waits(name)
@@ -138,7 +138,8 @@ struct NodeScenes: Sendable {
         await servers.servers.filter { $0.process != 0 }
     }
 
-    /// Asks for a lock of its own, so that nobody's grant but the nodes' state decides, and tells what each of them said.
+    /// Asks for an uncontended lock, so that only the nodes' state can cause the refusal, and prints each node's
+    /// answer.
     private func refused(_ name: String, _ locks: RedisLocks, wait: Wait) async throws {
         do {
             let lease = try await locks.acquire(stage.otherKey, wait: wait)

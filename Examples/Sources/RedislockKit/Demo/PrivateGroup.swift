@@ -9,13 +9,13 @@ struct PrivateGroup: Sendable {
 
     var url: String { "redis+sentinel://127.0.0.1:\(sentinel.port)/demo" }
 
-    /// Returns when the replicas follow, and the Sentinel knows them.
+    /// Returns when the replicas are online and the Sentinel has discovered them.
     init(on servers: PrivateServers) async throws {
         guard Files.isProgram("redis-server"), Files.isProgram("redis-cli") else {
             throw Failure(.notFound, "the demo needs redis-server and redis-cli; install them, or add them to PATH")
         }
         self.servers = servers
-        // Without a file, a master waits five seconds for more replicas.
+        // With diskless sync, a master would wait five seconds for more replicas.
         let quick = "repl-diskless-sync no"
         master = try await servers.add([quick])
         let follows = "replicaof 127.0.0.1 \(master.port)"
@@ -27,12 +27,13 @@ struct PrivateGroup: Sendable {
                 "sentinel monitor demo 127.0.0.1 \(master.port) 1", "sentinel down-after-milliseconds demo 2000",
                 "sentinel failover-timeout demo 5000",
             ], isSentinel: true)
-        // On a busy machine it would distrust its clock for 30 s. Servers before 7 refuse this, which does no harm.
+        // On a busy machine, the Sentinel would enter TILT mode for 30 s. Versions before 7 refuse this command, which
+        // is harmless.
         try await Self.ask(sentinel, "SENTINEL DEBUG INFO-PERIOD 500 TILT-TRIGGER 600000")
         try await Self.wait(until: sentinel, answers: "SENTINEL REPLICAS demo", with: "link-status\nok", times: 2)
     }
 
-    /// With a wrong password it cannot connect again.
+    /// Disconnects the successor from its master. The wrong password keeps it from reconnecting.
     func cutOffSuccessor() async throws {
         try await Self.ask(successor, "CONFIG SET masterauth wrong")
         try await Self.ask(successor, "CLIENT KILL TYPE master")

@@ -11,22 +11,22 @@ import Subprocess
     import SystemPackage
 #endif
 
-/// Redis servers that belong to whoever started them: on free loopback ports, in a folder under TMPDIR, gone with this process.
+/// Private Redis servers that run on free loopback ports, keep their files under TMPDIR, and end with this process.
 ///
-/// They are children of a small shell that reads its orders from a pipe of ours. When this process ends, also by SIGKILL, the
-/// kernel closes the pipe; the shell then kills its children and removes the folder. It signals nothing but its own children
-/// that it has not waited for, so no process of somebody else can be hit.
+/// They are children of a small shell script that reads commands from a pipe. When this process ends, even by SIGKILL,
+/// the kernel closes the pipe, and the shell kills its children and removes the folder. The shell signals only children
+/// that it has not yet waited for, so it cannot hit an unrelated process.
 package actor PrivateServers {
     package struct Server: Sendable {
         let number: Int
         var port: Int
-        /// 0 while it is dead.
+        /// The process id, or 0 while the server is not running.
         var process: Int
 
         package var url: String { "redis://127.0.0.1:\(port)" }
     }
 
-    /// Everything that is written goes here; it is removed in the end.
+    /// The folder for all files. It is removed at the end.
     package nonisolated let folder: String
     package private(set) var servers: [Server] = []
     private let orders: StandardInputWriter
@@ -34,7 +34,8 @@ package actor PrivateServers {
     private var waiting: CheckedContinuation<Void, Never>?
     private var isOver = false
 
-    /// Only builtins between `&` and `wait`: an external command would let the shell reap a child, whose number is then free.
+    /// The script uses only builtins between `&` and `wait`. An external command would let the shell reap a child,
+    /// whose process id could then be reused.
     private static let script = """
         trap '' INT HUP TERM QUIT
         folder=$1
@@ -64,7 +65,7 @@ package actor PrivateServers {
         rm -rf "$folder"
         """
 
-    /// Starts `count` servers, at most 9, runs `body` and takes them away. With 0 there is only the folder.
+    /// Starts `count` servers, at most 9, runs `body`, and removes them. With a count of 0, it creates only the folder.
     package static func with<Result: Sendable>(
         _ count: Int, _ body: @Sendable (PrivateServers) async throws -> Result
     ) async throws -> Result {
@@ -74,7 +75,7 @@ package actor PrivateServers {
         }
         let folder = try Files.makeTemporaryFolder()
         var options = PlatformOptions()
-        // A group of its own: Ctrl-C is for us, and the servers are needed until everything is in order.
+        // A separate process group keeps Ctrl-C from the servers, which we need until we have cleaned up.
         options.processGroupID = 0
         options.teardownSequence = [.gracefulShutDown(allowedDurationToNextStep: .seconds(10))]
         return try await Subprocess.run(
@@ -101,9 +102,9 @@ package actor PrivateServers {
         self.orders = orders
     }
 
-    // MARK: Orders
+    // MARK: Commands to the shell
 
-    /// Starts one more, with these lines of configuration.
+    /// Starts another server with these configuration lines.
     @discardableResult
     func add(_ configuration: [String] = [], isSentinel: Bool = false) async throws -> Server {
         let number = servers.count + 1
@@ -111,7 +112,7 @@ package actor PrivateServers {
         let lines = ["save ''", "appendonly no"] + configuration + [""]
         Files.write(lines.joined(separator: "\n"), to: "\(folder)/\(number)/conf", flags: O_CREAT)
         for _ in 0..<20 {
-            // Below the range that Linux gives to outgoing connections.
+            // These ports are below the range that Linux uses for outgoing connections.
             let port = Int.random(in: 10_000..<32_000)
             if let process = try await start(number, port: port, isSentinel: isSentinel) {
                 servers.append(Server(number: number, port: port, process: process))
@@ -121,14 +122,14 @@ package actor PrivateServers {
         throw Failure(.software, "no free port was found for a private redis-server")
     }
 
-    /// SIGKILL. What the server knew is gone, for it writes nothing down.
+    /// Kills a server with SIGKILL. It loses its data, because persistence is off.
     func kill(_ number: Int) async throws {
         guard servers[number - 1].process != 0 else { return }
         servers[number - 1].process = 0
         _ = try await order("KILL \(number)")
     }
 
-    /// Starts a killed server again where it was, with nothing in it.
+    /// Restarts a killed server on the same port, without its data.
     func restart(_ number: Int) async throws {
         guard let process = try await start(number, port: servers[number - 1].port) else {
             throw Failure(.software, "node \(number) cannot restart, because another process has taken its port")
@@ -136,7 +137,7 @@ package actor PrivateServers {
         servers[number - 1].process = process
     }
 
-    /// `nil` when somebody else has the port.
+    /// Returns the process id, or `nil` if another process has the port.
     private func start(_ number: Int, port: Int, isSentinel: Bool = false) async throws -> Int? {
         guard let process = Int(try await order("START \(number) \(port) \(isSentinel ? "--sentinel" : "")")) else {
             throw Failure(.software, "the shell that starts the private servers returned no process id")
@@ -144,7 +145,7 @@ package actor PrivateServers {
         let limit = ContinuousClock.now + .seconds(10)
         var log = ""
         while ContinuousClock.now < limit {
-            // Its log, for a stranger on the same port would answer as well.
+            // Read the log instead of connecting, because an unrelated server on this port would answer too.
             log = Files.read("\(folder)/\(number)/log")
             if log.contains(isSentinel ? "+monitor" : "Ready to accept connections") { return process }
             if log.contains("Address already in use") {
@@ -157,7 +158,8 @@ package actor PrivateServers {
         throw Failure(.software, "the private redis-server did not start: \(last)")
     }
 
-    /// Sends one order and waits for the shell's answer. One at a time: nobody but the director gives any.
+    /// Sends one command and waits for the shell's answer. Calls never overlap, because only the director task makes
+    /// them.
     private func order(_ line: String) async throws -> String {
         _ = try await orders.write(line + "\n")
         if answers.isEmpty, !isOver {
@@ -175,7 +177,7 @@ package actor PrivateServers {
                 waiting = nil
             }
         } catch {
-            // Its end, however it came.
+            // Treat a read error as the end of the output.
         }
         isOver = true
         waiting?.resume()

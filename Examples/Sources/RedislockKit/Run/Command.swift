@@ -11,10 +11,10 @@ import Synchronization
 package enum CommandEnd: Sendable, Hashable, CustomStringConvertible {
     case exited(Int32)
     case signalled(Int32)
-    /// Somebody else reaped it.
+    /// The command was reaped elsewhere, so its status is unknown.
     case unseen
 
-    /// From the status that `waitpid` answers.
+    /// Decodes a status from `waitpid`.
     init(waitStatus: Int32) {
         let signal = waitStatus & 0x7F
         self = signal == 0 ? .exited((waitStatus >> 8) & 0xFF) : .signalled(signal)
@@ -37,12 +37,13 @@ package enum CommandEnd: Sendable, Hashable, CustomStringConvertible {
     }
 }
 
-/// The one child process that `redislock run` supervises, and what descends from it.
+/// The child process that `redislock run` supervises, together with its descendants.
 ///
-/// This process must have no other use for its children: all that end are reaped.
+/// This process must not wait for any other children, because this class reaps every child that exits.
 ///
-/// swift-subprocess, which the demonstration and the tests use, cannot start it: it closes every descriptor but the first
-/// three (a make job server's among them), resets a SIGHUP that nohup has ignored, and has no parent-death signal.
+/// swift-subprocess, which the demo and the tests use, cannot start the command. It closes all descriptors except the
+/// first three (including those of a make job server), resets a SIGHUP that nohup has ignored, and has no parent-death
+/// signal.
 package final class Command: Sendable {
     private enum Phase {
         case starting(pending: [Int32])
@@ -52,11 +53,11 @@ package final class Command: Sendable {
 
     private struct State {
         var phase = Phase.starting(pending: [])
-        /// Children that this process had before, from the shell that became it by exec: none of the command's.
+        /// Children inherited from a shell that started this process with exec. They do not belong to the command.
         var strangers: Set<ProcessTree.Member> = []
         var requests = RequestsToEnd()
 
-        /// What the command has started, whether or not it still runs itself.
+        /// The processes that the command has started, whether or not the command is still running.
         var others: [ProcessTree.Member] { others(in: .now()) }
 
         func others(in tree: ProcessTree) -> [ProcessTree.Member] {
@@ -73,7 +74,7 @@ package final class Command: Sendable {
     private let variables: [String]
     private let state = Mutex(State())
 
-    /// - Parameter variables: `NAME=value` each, in place of what this process's environment has under these names.
+    /// - Parameter variables: Entries of the form `NAME=value`, which override this process's environment.
     package init(_ line: CommandLineBytes, variables: [String]) {
         self.line = line
         self.variables = variables
@@ -84,12 +85,12 @@ package final class Command: Sendable {
         cspawn_adopt_orphans()
     }
 
-    /// Starts the command and reports its end from a thread of its own, which outlives it: on Linux, the command gets
-    /// SIGTERM when that thread ends before it, that is, when this process is killed.
+    /// Starts the command and reports its end from a dedicated thread. The thread outlives the command, because on
+    /// Linux the command gets SIGTERM if the thread ends first, which happens when this process is killed.
     ///
     /// `onEnd` must not call this object.
     ///
-    /// - Parameter remaining: how much longer it makes sense to start it. When that is nothing, `onFailure` gets ETIMEDOUT.
+    /// - Parameter remaining: The time left for starting the command. If none is left, `onFailure` gets ETIMEDOUT.
     package func start(
         remaining: @escaping @Sendable () -> Duration = { .seconds(86_400) },
         onEnd: @escaping @Sendable (CommandEnd) -> Void,
@@ -104,15 +105,15 @@ package final class Command: Sendable {
         if error != 0 { onFailure(error) }
     }
 
-    /// Sends a signal to the command alone, at once or as soon as it has started. Does nothing when it has ended.
+    /// Sends a signal to the command only, now or as soon as it has started. Does nothing if it has ended.
     ///
-    /// Answers `false` when it runs as another user, and may not be told anything.
+    /// Returns `false` if the command runs as another user and cannot be signalled.
     @discardableResult
     package func send(_ signal: Int32) -> Bool {
         state.withLock { state in
             switch state.phase {
             case .starting(let pending): state.phase = .starting(pending: pending + [signal])
-            // The process is not reaped while the lock is held, so the number is still its own.
+            // The process is not reaped while the mutex is held, so its id cannot have been reused.
             case .running(let pid): return kill(pid, signal) == 0 || errno != EPERM
             case .reaped: break
             }
@@ -120,7 +121,7 @@ package final class Command: Sendable {
         }
     }
 
-    /// Asks the command alone to end. `false` when it runs as another user.
+    /// Sends SIGTERM to the command only. Returns `false` if it runs as another user.
     package func askToEnd() -> Bool {
         let isAllowed = send(SIGTERM)
         // A stopped process handles SIGTERM only after SIGCONT.
@@ -128,35 +129,35 @@ package final class Command: Sendable {
         return isAllowed
     }
 
-    /// Notes that the terminal has just sent a signal to the command, and to what descends from it.
+    /// Records that the terminal has just sent a signal to the command and its descendants.
     package func noteKeyPress(_ signal: Int32) {
-        // It tells our process group alone: not what `timeout` or `setsid` has put into another.
+        // The terminal signals only our process group, not processes that `timeout` or `setsid` has moved to another.
         let group = getpgrp()
         state.withLock { state in
             switch state.phase {
-            // When the key was pressed, it was not there yet, or in a group of its own: `timeout` makes one for itself.
+            // Forward the signal if the command had not started yet, or is in its own group, as `timeout` is.
             case .starting(let pending): state.phase = .starting(pending: pending + [signal])
             case .running(let pid) where getpgid(pid) != group: kill(pid, signal)
             case .running, .reaped: break
             }
             let others = state.others
             let heard = others.filter { getpgid($0.pid) == group }
-            // In another group there may also be the first step of a clean-up, such as `timeout 60 undo`: whoever got the
-            // key press may have been quicker than we are. So what has just been started counts as started afterwards.
+            // A process in another group may also be a clean-up step, such as `timeout 60 undo`, that a signalled
+            // process started before we got here. So a very young process counts as started after the key press.
             let missed = Set(others).subtracting(heard).filter { $0.age > .seconds(1) }
             state.requests.noteKeyPress(heardBy: heard, missedBy: missed)
         }
     }
 
-    /// No longer spares who got a key press, if that is longer ago than this.
+    /// Stops sparing the processes that got the last key press, if it is older than `age`.
     package func forgetKeyPress(olderThan age: Duration) {
         state.withLock { $0.requests.forgetKeyPress(olderThan: age) }
     }
 
-    /// Asks all that descends from the command to end, nobody twice.
+    /// Sends SIGTERM to the command's descendants, at most once to each.
     ///
-    /// - Parameter patience: how long after a key press to spare the processes that got it, and what they have started
-    ///   since to clean up; `nil`: do not ask them.
+    /// - Parameter patience: How long after a key press to spare the processes that got it, and any clean-up processes
+    ///   that they have started since. With `nil`, they are always spared.
     package func askOthersToEnd(patience: Duration? = .zero) {
         let others = state.withLock { state in
             let tree = ProcessTree.now()
@@ -167,18 +168,18 @@ package final class Command: Sendable {
         }
     }
 
-    /// Kills the command and all that descends from it. Answers how many of the latter could be killed.
+    /// Kills the command and its descendants. Returns the number of descendants that could be killed.
     package func killAll() -> Int {
         send(SIGKILL)
         return state.withLock { $0.others }.count { $0.send(SIGKILL) }
     }
 
-    /// Whether the command, or anything that descends from it, is still there.
+    /// Whether the command or any of its descendants still exists.
     package var isAnythingLeft: Bool {
         isRunning || !state.withLock { $0.others }.isEmpty
     }
 
-    /// Also while it is being started.
+    /// Also true while the command is being started.
     package var isRunning: Bool {
         state.withLock { if case .reaped = $0.phase { false } else { true } }
     }
@@ -188,12 +189,12 @@ package final class Command: Sendable {
     private func spawn(_ remaining: () -> Duration) -> Result<pid_t, SpawnError> {
         var pid: pid_t = 0
         var info = siginfo_t()
-        // Succeeds when there is any child, which is rare.
+        // This succeeds if this process has any child, which is rare.
         if waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) == 0 {
             let strangers = ProcessTree.now().descendants(of: getpid())
             state.withLock { $0.strangers = Set(strangers) }
         }
-        // Before `remaining` is asked: a pause in between then makes it end earlier, not later.
+        // Read the clock before calling `remaining`, so that a pause in between makes the deadline earlier, not later.
         let now = cspawn_now()
         let latest = now + remaining().wholeMilliseconds * 1_000_000
         let error = withCStrings(line.words) { argv in
@@ -215,14 +216,15 @@ package final class Command: Sendable {
     private func reap(_ command: pid_t, _ onEnd: (CommandEnd) -> Void) {
         while true {
             let child = cspawn_ended_child()
-            // What ended it may have been for our whole group, and then more than the command is to end.
+            // The signal that ended the command may have gone to our whole group. Handle it first, because the
+            // command's descendants must then end too.
             if child == command { SignalRelay.catchUp() }
             let isOver = state.withLock { state in
                 var status: Int32 = 0
                 let isSeen = child > 0 && waitpid(child, &status, 0) == child
                 if child == command || child < 0, case .running = state.phase {
                     state.phase = .reaped
-                    // Under the lock: when `isAnythingLeft` is false, the end must have been reported.
+                    // Report while holding the mutex, so that the end has been reported once `isAnythingLeft` is false.
                     onEnd(isSeen ? CommandEnd(waitStatus: status) : .unseen)
                 }
                 return child < 0
@@ -232,12 +234,12 @@ package final class Command: Sendable {
     }
 }
 
-/// A program and its arguments as the bytes they were given in: file names need not be UTF-8.
+/// A program and its arguments as raw bytes, because file names need not be UTF-8.
 package struct CommandLineBytes: Sendable {
-    /// Each ends with a zero.
+    /// Each word is null-terminated.
     let words: [[CChar]]
 
-    /// What follows the first `--` of this process's own command line; `nil` when that is nothing.
+    /// Takes the words after the first `--` of this process's command line. Fails if there are none.
     package init?(afterTerminatorOf argv: UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>, count: Int32) {
         let words = (0..<Int(count)).compactMap { argv[$0] }.map { word in
             Array(UnsafeBufferPointer(start: word, count: strlen(word) + 1))
@@ -251,13 +253,13 @@ package struct CommandLineBytes: Sendable {
         words = ([program] + arguments).map { Array($0.utf8CString) }
     }
 
-    /// The program's name or path, for sentences.
+    /// The program's name or path, for messages.
     package var program: String {
         String(decoding: words[0].dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }
 }
 
-/// Calls `body` with a C array of C strings that ends with a null pointer, as exec wants it. It owns the copies.
+/// Calls `body` with a null-terminated array of C strings, as exec expects. The strings are freed afterwards.
 private func withCStrings<Result>(
     _ strings: [[CChar]],
     _ body: (UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>) -> Result

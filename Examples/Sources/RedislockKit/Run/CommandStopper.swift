@@ -1,22 +1,23 @@
 import RedisLocks
 
-/// Waits until a command that was asked to end is gone with all that it has started, and kills them when the grace is over.
+/// Waits for a command that was asked to end, and for its descendants, and kills them when the grace period is over.
 struct CommandStopper {
     let command: Command
     let lease: Lease
     let grace: GracePeriod
 
-    /// What the command has started is asked to end after half of the grace. It polls, because nobody tells about the end of
-    /// processes that are not our children. Returns whether all have ended.
+    /// Returns whether all processes have ended. The descendants are asked to end after half of the grace period. This
+    /// method polls, because we are not notified when a process ends that is not our child.
     func waitForEnd() async throws(CancellationError) -> Bool {
         let start = ContinuousClock.now
         var areOthersAsked = false
         var pause = Duration.milliseconds(50)
         var refusals = 0
-        // What runs as another user (sudo) may refuse: the command itself is waited for all the same, the rest is not.
+        // A process of another user (sudo) cannot be killed. Keep waiting if it is the command, but give up on
+        // descendants.
         while command.isRunning || (refusals < 5 && command.isAnythingLeft) {
             let now = ContinuousClock.now
-            // The lease may run out meanwhile.
+            // Compute the end again each time, because the lease may expire meanwhile.
             let end = grace.end(from: start, under: lease)
             if now >= start + (end - start) / 2, !areOthersAsked {
                 command.askOthersToEnd()

@@ -2,10 +2,10 @@ import RedisLocks
 
 /// How long a command has between TERM and KILL. If its lease has run out, it must be gone before the lock's key expires.
 package struct GracePeriod: Sendable {
-    /// For KILL to be sent and to take effect.
+    /// The time allowed for KILL to be sent and to take effect.
     private static let killMargin: Duration = .milliseconds(50)
 
-    /// What `--grace` asks for.
+    /// The value of `--grace`.
     let requested: Duration
     /// By how much the key outlives the lease.
     let afterExpiry: Duration
@@ -19,7 +19,7 @@ package struct GracePeriod: Sendable {
         driftFactor = configuration.driftFactor
     }
 
-    /// For stderr, if the grace does not fit.
+    /// A warning for stderr if the grace period does not fit within the maximum ttl.
     var warning: String? {
         guard afterExpiry < requested else { return nil }
         return
@@ -30,7 +30,7 @@ package struct GracePeriod: Sendable {
 
     /// When to kill a command that was asked to end at `start`.
     func end(from start: ContinuousClock.Instant, under lease: Lease) -> ContinuousClock.Instant {
-        // A lease that is still renewed gives all the time that is needed.
+        // While the lease is being renewed, the command gets the full grace period.
         lease.isValid ? start + requested : min(start + requested, latestKill(after: lease.deadline))
     }
 
@@ -40,7 +40,7 @@ package struct GracePeriod: Sendable {
 }
 
 extension Lease {
-    /// Why it is not valid; `nil` while it is.
+    /// The reason why the lease is invalid, or `nil` while it is valid.
     var loss: LockError? {
         do {
             try checkValid()

@@ -1,11 +1,11 @@
 import Dispatch
 import Synchronization
 
-/// One thread for all that `redislock run` decides.
+/// A dedicated thread for all the tasks that supervise the command of `redislock run`.
 ///
-/// The threads of Swift's own pool come and go. When the command has used up the processes that its user or its container
-/// may have, none can be started, and whoever wakes a task stands still until one can: that may be who renews the lease, or
-/// who is to end that very command.
+/// Swift's thread pool starts threads on demand. If the command has exhausted the process limit of its user or
+/// container, no thread can be started, and any thread that wakes a task blocks until one can. That could stall the
+/// renewal of the lease, or the termination of that very command.
 package final class OwnThread: TaskExecutor {
     private struct Sleeper {
         let end: DispatchTime
@@ -32,7 +32,7 @@ package final class OwnThread: TaskExecutor {
         wakeUp.signal()
     }
 
-    /// Like `Task.sleep`, whose end needs a thread of the pool; but a cancelled task sleeps on.
+    /// Replaces `Task.sleep`, which needs a thread of the pool to wake up. Cancellation does not end this sleep.
     func sleep(for duration: Duration) async {
         let end = DispatchTime.now() + .milliseconds(Int(duration.wholeMilliseconds))
         await withCheckedContinuation { continuation in

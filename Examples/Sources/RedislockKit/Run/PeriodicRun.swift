@@ -1,7 +1,7 @@
 import RedisLocks
 
-/// Makes a ``Grant`` of `runOnce`. The command cannot be its body: that is cancelled when the lease is lost, which is just when
-/// the command needs supervision. So the body only waits for the release.
+/// Turns `runOnce` into a ``Grant``. The command cannot run in the body, because the body is cancelled when the lease
+/// is lost, which is just when the command needs supervision. So the body only waits for the release.
 package struct PeriodicRun: Sendable {
     package enum Schedule: Sendable {
         case every(Duration, offset: Duration)
@@ -32,7 +32,8 @@ package struct PeriodicRun: Sendable {
                     for await error in loss.stream { throw error }
                 }
                 answer(.success(grant))
-                // In a task that a loss does not cancel: the key must stay while the command is being ended.
+                // Wait in a task that a lost lease does not cancel, because the key must stay while the command is
+                // terminated.
                 let verdict = Task { await success.stream.first { _ in true } }
                 guard await verdict.value == true else { throw CancellationError() }
             }

@@ -6,9 +6,9 @@ import CSpawn
     import Glibc
 #endif
 
-/// Who descends from whom, at one moment, as /proc has it. Empty where there is no /proc (macOS).
+/// A snapshot of the process tree, read from /proc. It is empty on systems without /proc (macOS).
 struct ProcessTree {
-    /// One process, and none that gets its number later.
+    /// Identifies a process. The start time distinguishes it from a later process with the same id.
     struct Member: Hashable {
         let pid: pid_t
         let started: UInt64
@@ -19,7 +19,7 @@ struct ProcessTree {
             return .nanoseconds(cspawn_now()) - .milliseconds(started * 1000 / ticksPerSecond)
         }
 
-        /// Whether it got the signal.
+        /// Returns whether the signal was sent.
         func send(_ signal: Int32) -> Bool { cspawn_kill(pid, started, signal) == 0 }
     }
 
@@ -40,9 +40,9 @@ struct ProcessTree {
         return ProcessTree(UnsafeBufferPointer(start: all, count: count))
     }
 
-    /// Parents come before their children. Those excepted are left out with all that descends from them.
+    /// Returns parents before their children. It omits `strangers` and their descendants.
     func descendants(of root: pid_t, except strangers: Set<Member> = []) -> [Member] {
-        // Taken out as they are visited: what was read while numbers were used again could go in a circle.
+        // Remove entries as they are visited, because reused process ids could make the snapshot contain a cycle.
         var children = children
         var found: [Member] = []
         var parents = [root]

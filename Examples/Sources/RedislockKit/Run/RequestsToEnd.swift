@@ -1,10 +1,10 @@
-/// Which processes that the command has started were asked to end. None is asked twice: at a second signal, many
-/// programs stop without cleaning up.
+/// Tracks which of the command's descendants were asked to end. None is asked twice, because many programs exit without
+/// cleaning up on a second signal.
 struct RequestsToEnd {
     private var asked: Set<ProcessTree.Member> = []
     /// The processes that the terminal signalled at the last key press, such as Ctrl-C.
     private var heard: Set<ProcessTree.Member> = []
-    /// Those that ran already at that time, and did not get the signal.
+    /// The processes that were already running at that key press, but did not get the signal.
     private var missed: Set<ProcessTree.Member> = []
     private var lastKeyPress = ContinuousClock.now
 
@@ -17,15 +17,16 @@ struct RequestsToEnd {
         lastKeyPress = now
     }
 
-    /// Call this when somebody asks for the end otherwise. Who got the key press has had `age` to clean up, and is to hear of
-    /// this if he still runs. Not earlier: some parent processes pass on to us what the key press has sent to them.
+    /// Call this when another signal asks the command to end. Processes that got a key press at least `age` ago have
+    /// had time to clean up, and are no longer spared. A more recent key press is kept, because some parent processes
+    /// forward the signal of the same key press to us.
     mutating func forgetKeyPress(olderThan age: Duration, at now: ContinuousClock.Instant = .now) {
         if now - lastKeyPress >= age { heard = [] }
     }
 
-    /// The processes to ask now. Those that got the last key press are asked only when `patience` has passed since
-    /// (`nil`: not at all), and so is what they have started since, for that may be their way to clean up. If they still run
-    /// then, they may have ignored the key press, as interactive shells do.
+    /// Returns the processes to ask now. Processes that got the last key press are spared until `patience` has passed
+    /// (for ever if it is `nil`), and so are the processes that they have started since, which may be cleaning up. If
+    /// they still run after that, they may have ignored the key press, as interactive shells do.
     mutating func next(
         of others: [ProcessTree.Member], in tree: ProcessTree, patience: Duration?,
         at now: ContinuousClock.Instant = .now

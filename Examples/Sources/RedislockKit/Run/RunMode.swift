@@ -1,7 +1,7 @@
 import Logging
 import RedisLocks
 
-/// What `redislock run` asks for.
+/// The way in which `redislock run` takes its lock.
 package enum RunMode: Sendable {
     case lock(LockMode)
     case once(PeriodicRun)
@@ -11,7 +11,7 @@ package enum RunMode: Sendable {
         if case .once(let run) = self { run.guarantee == .untilDone } else { false }
     }
 
-    /// Tells `answer` once what came of it. May return only when the grant has been released.
+    /// Calls `answer` once with the result. This method may not return until the grant has been released.
     func acquire(
         _ key: String, from locks: RedisLocks, logger: Logger, answer: @Sendable (Result<Grant, Failure>) -> Void
     ) async {
@@ -33,7 +33,7 @@ package enum RunMode: Sendable {
     }
 }
 
-/// A lease, and the way to give it back.
+/// A lease, and a closure that releases it.
 struct Grant: Sendable {
     let lease: Lease
     let release: @Sendable (_ hasSucceeded: Bool) async throws(LockError) -> Void

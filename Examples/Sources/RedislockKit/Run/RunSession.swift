@@ -7,7 +7,8 @@ import RedisLocks
     import Glibc
 #endif
 
-/// One `redislock run`: acquires, runs the command beside the lease, releases.
+/// One invocation of `redislock run`, which acquires the lock, runs the command while watching the lease, and releases
+/// the lock.
 package final class RunSession: Sendable {
     package struct Request: Sendable {
         package var nodes: NodeSet
@@ -18,12 +19,12 @@ package final class RunSession: Sendable {
         package var grace: Duration
         /// `nil`: the lock is renewed for as long as the command runs.
         package var maximumHold: Duration?
-        /// The lock is kept for so long, also when the command ends sooner.
+        /// The lock is kept for at least this long, even if the command ends sooner.
         package var minimumHold: Duration
-        /// What to answer, without a word, when somebody else holds the lock; `nil` for an error.
+        /// The status with which to exit silently if another client holds the lock. With `nil`, that is an error.
         package var conflictStatus: ExitStatus?
         package var command: CommandLineBytes
-        /// What others see while the lock is held.
+        /// The name that other clients see while the lock is held.
         package var holderName: String?
         /// Whether a pause of the servers lengthens the wait.
         package var waitsOutPauses: Bool = false
@@ -64,12 +65,12 @@ package final class RunSession: Sendable {
         (messages, inbox) = AsyncStream.makeStream()
     }
 
-    /// Takes a signal that this process got, from any thread.
+    /// Handles a signal that this process has received. You can call it from any thread.
     package func receive(signal: Int32, fromTerminal: Bool) {
         inbox.yield(.event(.signal(signal, fromTerminal: fromTerminal)))
     }
 
-    /// Runs to the end. The sentence, if any, is for stderr.
+    /// Runs the whole session. Returns the exit status and an optional message for stderr.
     package func run() async -> (status: ExitStatus, sentence: String?) {
         Command.adoptOrphans()
         let locks: RedisLocks
@@ -152,7 +153,7 @@ package final class RunSession: Sendable {
                             isKept = await linger(with: lease, until: acquiredAt + request.minimumHold)
                         }
                         let loss = grant?.lease.loss
-                        // A command that was told to end may exit with 0 halfway.
+                        // A command that was asked to end may exit with 0 without having finished its work.
                         let isDone = outcome == .ended(.exited(0)) && !machine.isToldToEnd
                         if outcome == .ended(.exited(0)), !isDone, request.mode.isUntilDone {
                             BackgroundLog.complain(
@@ -161,7 +162,7 @@ package final class RunSession: Sendable {
                         }
                         let notReleased = await release(grant, isDone: isDone)
                         group.cancelAll()
-                        // What is lost when all is done, as at the end of the longest hold, costs nothing.
+                        // Losing the lease after the command has finished, as at the maximum hold, is not an error.
                         let result = report(
                             outcome, isKept && notReleased?.code.leaseLossReason != nil ? nil : notReleased, loss: loss)
                         if result.status == .leaseLost { terminal?.restore() }
@@ -228,9 +229,9 @@ package final class RunSession: Sendable {
         inbox.yield(.event(.noneLeft))
     }
 
-    /// A sentence to follow a refusal; empty if no holder has a name.
+    /// Names the lock's holders, for appending to a refusal. The text is empty if no holder has a name.
     private func holders(in locks: RedisLocks) async -> String {
-        // A status cannot be cancelled, and a silent node must not delay the refusal for long.
+        // A status request cannot be cancelled, and an unresponsive node must not delay the refusal for long.
         let (answers, answer) = AsyncStream<[String]>.makeStream()
         Task { answer.yield((try? await locks.status(of: request.key))?.holderNames ?? []) }
         Task {
@@ -254,8 +255,8 @@ package final class RunSession: Sendable {
         }
     }
 
-    /// Keeps the lock although the command has ended: until then, or until a signal asks for the end or the lock is lost.
-    /// False, at once, when there is nothing to keep.
+    /// Keeps the lock after the command has ended, until `end`, a termination signal, or the loss of the lock. Returns
+    /// `false` immediately if `end` has passed or the lease is invalid.
     private func linger(with lease: Lease, until end: ContinuousClock.Instant) async -> Bool {
         guard ContinuousClock.now < end, lease.isValid else { return false }
         logger.info("The command has ended; the lock is kept.", metadata: ["for": "\((end - .now).forPeople)"])
@@ -276,7 +277,7 @@ package final class RunSession: Sendable {
         return true
     }
 
-    /// Why the lock could not be released; `nil` when it was.
+    /// Releases the lock. Returns the error if that fails.
     private func release(_ grant: Grant?, isDone: Bool) async -> LockError? {
         guard let grant else { return nil }
         do {

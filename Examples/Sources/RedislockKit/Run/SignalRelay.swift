@@ -7,30 +7,31 @@ import Synchronization
     import Glibc
 #endif
 
-/// The signals that are for the command as much as for us.
+/// Receives the signals that are meant for the command as well as for this process.
 ///
-/// They are blocked in every thread and fetched by one that waits for them: no handler, no race with a pool's own masks.
+/// The signals are blocked in every thread, and one thread waits for them. That needs no handler, and avoids races with
+/// the signal masks of a thread pool.
 package struct SignalRelay: Sendable {
     private static let relayed = [SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2]
 
     private static let isInstalled = Atomic(false)
     private static let caughtUp = DispatchSemaphore(value: 0)
     #if os(Linux)
-        /// SIGRTMIN, by which `catchUp` finds its place among the others.
+        /// SIGRTMIN, which `catchUp` sends to mark the end of the pending signals.
         private static let marker = __libc_current_sigrtmin()
     #endif
 
     private let signals: [Int32]
 
-    /// Takes the signals from their default action. To be called before the process has a second thread, which then
-    /// inherits the mask.
+    /// Blocks the signals, so that their default actions do not run. Call this before the process has a second thread,
+    /// so that all threads inherit the mask.
     ///
-    /// A signal that was ignored when this process started (nohup, a shell's `&`) stays so, for the command as well.
-    /// SIGPIPE is ignored here and not in the command: a log whose reader has gone must not cost the lock.
+    /// A signal that was ignored when this process started (nohup, a shell's `&`) stays ignored, in the command too.
+    /// SIGPIPE is ignored in this process only, so that a closed log pipe cannot cost us the lock.
     package static func install() -> SignalRelay {
         signal(SIGPIPE, SIG_IGN)
-        // Our parent process may ignore it, and that is inherited: the kernel then reaps our children itself, and
-        // nobody learns how the command ended.
+        // We may have inherited an ignored SIGCHLD. The kernel would then reap our children itself, and the command's
+        // exit status would be lost.
         signal(SIGCHLD, SIG_DFL)
         let relay = SignalRelay(signals: relayed.filter { !isIgnored($0) })
         var set = relay.set
@@ -39,19 +40,19 @@ package struct SignalRelay: Sendable {
         return relay
     }
 
-    /// Returns when all signals that this process got before the call were received, on another thread.
+    /// Returns when the relay's thread has delivered all signals that this process got before the call.
     ///
-    /// The kernel signals a whole process group before anybody can see that a member has ended; but who sees that may be
-    /// quicker than the thread that fetches our own signal. Does nothing but on Linux: elsewhere, what the command has
-    /// started is not found anyway.
+    /// The kernel signals a whole process group before any member can be seen to exit, but the thread that sees the
+    /// exit may be faster than the thread that fetches our own signal. This method does nothing except on Linux,
+    /// because on other systems the command's descendants cannot be found anyway.
     static func catchUp() {
         #if os(Linux)
             guard isInstalled.load(ordering: .acquiring) else { return }
-            // Anybody may have sent one before.
+            // Discard earlier markers, which any process may have sent.
             while caughtUp.wait(timeout: .now()) == .success {}
-            // Of those that wait, the signal with the lowest number is fetched first, and this one after all others.
+            // Pending signals are fetched in order of their numbers, so the marker comes after all others.
             kill(getpid(), marker)
-            // Takes microseconds; the limit is for a kernel that keeps another order, or loses it.
+            // This takes microseconds. The timeout is for a kernel that uses another order or loses the marker.
             _ = caughtUp.wait(timeout: .now() + .seconds(5))
         #endif
     }
@@ -67,9 +68,9 @@ package struct SignalRelay: Sendable {
                     Self.caughtUp.signal()
                     continue
                 }
-                // The kernel sends for a key press or a lost terminal, and then to the whole foreground process group; but of
-                // a lost one the session's leader alone hears, where that is us.
-                // SI_KERNEL, a C enumeration case on some systems and a macro on others.
+                // The kernel signals the whole foreground process group after a key press or a hangup, except that a
+                // hangup reaches only us if we are the session leader. 0x80 is SI_KERNEL, which is a C enumeration case
+                // on some systems and a macro on others.
                 let isForUsAlone = signal == SIGHUP && getsid(0) == getpid()
                 if signal > 0 { receive(signal, info.si_code == 0x80 && !isForUsAlone) }
             #else

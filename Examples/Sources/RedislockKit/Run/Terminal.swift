@@ -4,24 +4,25 @@
     import Glibc
 #endif
 
-/// The terminal as it was before the command, which may be killed before it can put that in order: a prompt for a password
-/// leaves it without echo.
+/// The terminal's settings from before the command ran. The command may be killed before it restores them, and a
+/// password prompt would then leave echo off.
 ///
-/// A shell restores it for a program that a signal has ended; not for one that exits, as redislock does with a lost lock.
+/// A shell restores the settings after a program is terminated by a signal, but not after a program exits, as redislock
+/// does when the lock is lost.
 struct Terminal {
     private var attributes = termios()
 
-    /// `nil` when there is none, or when it is for others to say how it is: for the foreground job, or for a pager at the
-    /// end of our pipe.
+    /// Fails if there is no terminal, or if its settings belong to another process: the foreground job, or a pager at
+    /// the end of our pipe.
     init?() {
         guard isatty(STDOUT_FILENO) == 1, tcgetpgrp(STDIN_FILENO) == getpgrp(),
             tcgetattr(STDIN_FILENO, &attributes) == 0
         else { return nil }
     }
 
-    /// To be called when the command has ended, and all that it has started.
+    /// Call this after the command and all its descendants have ended.
     func restore() {
-        // The signal would stop this process when it is not in the foreground.
+        // SIGTTOU would stop this process if it is not in the foreground.
         var signals = sigset_t()
         var before = sigset_t()
         sigemptyset(&signals)
@@ -30,9 +31,9 @@ struct Terminal {
         defer { pthread_sigmask(SIG_SETMASK, &before, nil) }
 
         let foreground = tcgetpgrp(STDIN_FILENO)
-        // Of the group that the command had put there, nobody is left.
+        // Take the terminal back if the command left it with a process group that no longer exists.
         if foreground > 0, kill(-foreground, 0) == -1, errno == ESRCH { tcsetpgrp(STDIN_FILENO, getpgrp()) }
-        // Whoever was stopped and sent to the background is not asked.
+        // If we were stopped and sent to the background, we must leave the terminal alone.
         guard tcgetpgrp(STDIN_FILENO) == getpgrp() else { return }
         var attributes = attributes
         tcsetattr(STDIN_FILENO, TCSANOW, &attributes)

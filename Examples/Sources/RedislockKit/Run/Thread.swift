@@ -6,7 +6,7 @@
 
 /// A thread without Foundation.
 enum Thread {
-    /// Starts a detached thread. Returns `errno` on failure, in which case `body` is dropped unrun.
+    /// Starts a detached thread. Returns `errno` on failure, in which case `body` never runs.
     static func start(_ body: @escaping @Sendable () -> Void) -> Int32 {
         let box = Unmanaged.passRetained(Body(run: body))
         var attributes = pthread_attr_t()

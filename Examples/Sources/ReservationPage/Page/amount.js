@@ -1,10 +1,10 @@
-// How many of an item somebody wants, and the button that asks for them.
+// The quantity field of an item, and the button that requests that quantity.
 import { button, enable, make } from './dom.js';
 import { isOnSale } from './opening.js';
 import { asked } from './reserve.js';
 import { t } from './words.js';
 
-/** What the service takes in one line. */
+/** The largest quantity that the service accepts in one line. */
 const MOST = 1000;
 
 export class Amount {
@@ -30,7 +30,7 @@ export class Amount {
   }
 
   /**
-   * Whoever sees no answer clicks again, and does not mean twice as many.
+   * The button is disabled while a request is pending, because a buyer who clicks again does not want twice as many.
    * @param {boolean} isInStock
    */
   paint(isInStock) { enable(this.button, isInStock && isOnSale(this.item) && asked(this.item.id).length === 0); }

@@ -1,4 +1,4 @@
-// The cart: all that is held for the buyer, under one clock and one Confirm.
+// The cart: everything that is held for the buyer, with one countdown and one Confirm button.
 import { ask, Refusal } from './api.js';
 import { describe, name, shop, titleOf } from './catalogue.js';
 import { arrange, button, byId, enable, keepingFocus, make, setText } from './dom.js';
@@ -29,13 +29,13 @@ const box = make(
   'div', { class: 'hold' }, make('div', { class: 'hold-head' }, make('span', { class: 'muted' }, t.timeLeft), time), progress,
   list, checkout, make('div', { class: 'row' }, seatCount, confirm, pay), make('div', { class: 'row' }, ...actions));
 let isInSight = true;
-/** The end of which the buyer was warned. */
+/** The expiry time about which the buyer has already been warned. */
 let warned = '';
 
 /** @param {Reservation[]} cart */
 function linesOf(cart) { return cart.flatMap(({ lines }) => lines); }
 
-/** The shop's own page, which learns from the query what is to be paid. */
+/** The address of the shop's own checkout page, with the reservations to pay for in the query. */
 function checkoutAddress() {
   const address = new URL(shop.checkoutUrl ?? '', location.href);
   for (const { id } of holds()) address.searchParams.append('reservation', id);
@@ -43,7 +43,7 @@ function checkoutAddress() {
 }
 
 /**
- * Acts on the reservations that the buyer saw. What another tab has made of them since is never confirmed unseen.
+ * Acts on the reservations that the buyer saw, so that changes from another tab are never confirmed unseen.
  * @param {Action} how
  * @param {Reservation[]} cart
  */
@@ -54,7 +54,7 @@ function act(how, cart = holds()) {
     const [method, path] = how === 'release' ? ['DELETE', ''] : ['POST', `/${how}`];
     for (const [place, { id }] of cart.entries()) {
       try {
-        // Safe to send twice: the request names the state to reach.
+        // These requests are safe to repeat, because they name the state to reach.
         await settle(await ask(method, `/v1/reservations/${id}${path}`, how === 'extend' ? { body: {} } : {}));
       } catch (/** @type {any} */ error) {
         if (how === 'release' && GONE.includes(error.problem?.code)) {
@@ -73,7 +73,7 @@ function act(how, cart = holds()) {
 }
 
 /**
- * Only the buyer sends it again, who may have chosen something else by then.
+ * Offers a retry instead of retrying automatically, because the buyer may have chosen something else by then.
  * @param {any} error
  * @param {Action} how
  * @param {Reservation[]} rest
@@ -102,7 +102,8 @@ function sayWhatIsBooked(booked) {
 }
 
 /**
- * The shop may have confirmed it since the last look, and the buyer does not want it twice.
+ * Checks first, because the shop may have confirmed the hold since the last refresh, and the buyer does not want it
+ * twice.
  * @param {Reservation} expired
  */
 function holdAgain(expired) {
@@ -187,7 +188,7 @@ export function beginCart() {
   }).observe(byId('cart-title'));
   setInterval(() => {
     paintTime();
-    // A moment after its end, when the service has ended it too.
+    // Refresh shortly after a hold's expiry, when the service considers it expired too.
     if (holds().some(({ endsAt }) => Date.now() > endsAt + 700)) lookSoon();
   }, 500);
 }

@@ -1,4 +1,4 @@
-// What the shop offers, by which rules, and what buyers call it.
+// The shop's items and rules, and the names that buyers see for them.
 import { ask, askIfChanged } from './api.js';
 import { entries, later } from './goods.js';
 import { isLayoutKnown, listed, placeOf, readLayouts } from './places.js';
@@ -8,13 +8,13 @@ import { language, t } from './words.js';
 
 /** @type {{demo: boolean, buyersConfirm: boolean, checkoutUrl?: string, cartLines: number, items: import('./goods.js').Item[], tag?: string}} */
 export let shop = { demo: false, buyersConfirm: false, cartLines: 0, items: [] };
-/** @type {Map<string, string>} By item. Only the demonstration speaks of them. */
+/** @type {Map<string, string>} Each item's strategy. Only the demo shows them. */
 export const strategies = new Map();
-/** @type {Map<string, string>} Of closed items too: what was bought keeps its name. */
+/** @type {Map<string, string>} Includes closed items, so that earlier purchases keep their titles. */
 const titles = new Map();
 const dates = new Intl.DateTimeFormat(language, { dateStyle: 'medium', timeZone: 'UTC' });
 
-/** Asks the service, and tells whether anything has changed. */
+/** Reads the shop from the service, and returns whether anything has changed. */
 export async function readShop() {
   const answer = await askIfChanged('/v1/shop', shop.tag);
   if (!answer) return false;
@@ -26,7 +26,7 @@ export async function readShop() {
 }
 
 /**
- * Asks for the titles and layouts of items that the page has not shown. What stays unknown is shown by its id.
+ * Fetches the titles and layouts of items that the page has not shown. An item that stays unknown is shown by its id.
  * @param {Line[]} lines
  */
 export async function learnTitles(lines) {
@@ -50,7 +50,7 @@ export function titleOf(item) { return titles.get(item) ?? item; }
 export function day(date) { return dates.format(new Date(date)); }
 
 /**
- * What one of `entries` is, and a detail.
+ * Returns the name and a detail line for one element of `entries`.
  * @param {Line[]} entry
  * @returns {[string, string]}
  */
@@ -61,7 +61,7 @@ export function describe(entry) {
 }
 
 /**
- * What was asked for, as a person would say it.
+ * Describes the lines in natural language.
  * @param {Line[]} lines
  * @returns {string}
  */

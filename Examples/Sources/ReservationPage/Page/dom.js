@@ -1,4 +1,4 @@
-// Makes and arranges elements. Text always stays text: names and labels come from a spreadsheet.
+// Creates and arranges elements. Text is never parsed as HTML, because names and labels come from a spreadsheet.
 
 /** @param {string} id */
 export function byId(id) { return /** @type {HTMLElement} */ (document.getElementById(id)); }
@@ -17,7 +17,7 @@ export function make(tag, attributes = {}, ...children) {
 }
 
 /**
- * A button for which a double click is one wish.
+ * A button that treats a double click as one click.
  * @param {string} text
  * @param {() => unknown} act
  * @param {Record<string, string>} attributes
@@ -38,7 +38,7 @@ export function button(text, act, attributes = {}) {
 export function enable(element, isEnabled) { element.setAttribute('aria-disabled', String(!isEnabled)); }
 
 /**
- * Leaves the same text alone, which a screen reader would read again.
+ * Does not set unchanged text, because a screen reader would read it again.
  * @param {Element} element
  * @param {string} text
  */
@@ -51,7 +51,7 @@ export function setText(element, text) { if (element.textContent !== text) eleme
 export function field(label, control) { return make('label', { class: 'field' }, label, control); }
 
 /**
- * Shows one child for each value. Children whose key stays are kept, and so is the focus in them.
+ * Shows one child for each value. A child whose key is unchanged is reused, so it keeps the focus.
  * @template Value
  * @param {HTMLElement} list
  * @param {Value[]} values

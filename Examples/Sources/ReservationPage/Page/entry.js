@@ -1,4 +1,4 @@
-// One row of the cart or of a reservation: a seat, a stay, or so many of an item.
+// One row of the cart or of a reservation: a seat, a stay, or a quantity of an item.
 import { describe, name } from './catalogue.js';
 import { button, make } from './dom.js';
 

@@ -1,4 +1,4 @@
-// Says why a wish was refused, in the service's words, and offers the one thing that helps.
+// Shows the service's reason for refusing a request, and offers the one action that helps.
 import { name } from './catalogue.js';
 import { byId } from './dom.js';
 import { placeName, sentenceOf } from './places.js';
@@ -21,17 +21,17 @@ import { clock, t } from './words.js';
 
 /**
  * @param {Refused} refusal
- * @param {Line[]} lines what was wished for
+ * @param {Line[]} lines the requested lines
  * @param {Again} again
  */
 export function explain(refusal, lines, again) {
-  // Asking again and again must not fill a phone's screen with messages.
+  // The id keeps repeated requests from filling a phone's screen with messages.
   notice(sentenceOf(refusal), { id: `refused ${JSON.stringify(lines)}`, ...offer(refusal.problem, lines, again) });
 }
 
 /**
  * @param {Refused} refusal
- * @param {import('./goods.js').Best} best what was wished for
+ * @param {import('./goods.js').Best} best the refused request
  * @param {(best: import('./goods.js').Best) => void} again
  */
 export function explainBest({ message, problem }, best, again) {
@@ -73,17 +73,17 @@ function otherStock({ available, retryable, nextReleaseInSeconds: seconds }, lin
   return retryable && seconds !== undefined ? { label: t.waitFor(clock(seconds)), action: () => waitFor(seconds, lines, again) } : {};
 }
 
-/** @type {Map<string, number>} What is waited for -> the timer that asks for it. */
+/** @type {Map<string, number>} The retry timer of each request that is waiting. */
 const waits = new Map();
 
 /**
- * Waits for the first hold of somebody else to end, and then asks anew, unless the message was closed.
+ * Waits until another buyer's earliest hold expires, and then repeats the request, unless the message was closed.
  * @param {number} seconds
  * @param {Line[]} lines
  * @param {Again} again
  */
 function waitFor(seconds, lines, again) {
-  // The same wish takes the place of an earlier one; another wish has a message of its own.
+  // An identical request replaces the earlier one. A different request gets its own message.
   const id = `wait ${JSON.stringify(lines)}`;
   const stop = () => clearTimeout(waits.get(id));
   stop();

@@ -1,4 +1,4 @@
-// What the service speaks of, and sums of lines.
+// The types of the service's API, and functions that add up lines.
 import { naturally } from './labels.js';
 import { placeOf } from './places.js';
 
@@ -34,7 +34,7 @@ export function freeOf(level) { return level ? level.capacity - level.held - lev
 export function units(lines) { return lines.reduce((count, line) => count + line.quantity, 0); }
 
 /**
- * One line for each bucket of which something is left.
+ * Subtracts `less` from `lines`, and returns one line for each bucket with a positive quantity.
  * @param {Line[]} lines
  * @param {Line[]} less
  */
@@ -53,7 +53,7 @@ export function total(lines, less = []) {
  */
 export function later(date, days) { return new Date(Date.parse(date) + days * DAY).toISOString().slice(0, 10); }
 
-/** By this machine's time zone. */
+/** Today's date in this machine's time zone. */
 export function today() { return new Date(Date.now() - new Date().getTimezoneOffset() * 60_000).toISOString().slice(0, 10); }
 
 /**
@@ -63,7 +63,7 @@ export function today() { return new Date(Date.now() - new Date().getTimezoneOff
 export function daysBetween(from, to) { return (Date.parse(to) - Date.parse(from)) / DAY; }
 
 /**
- * Lines as a buyer counts them, in natural order: nights in a row are one stay, and any other line stands alone.
+ * Groups lines for display, in natural order. Consecutive nights form one stay, and every other line is its own entry.
  * @param {Line[]} lines
  */
 export function entries(lines) {

@@ -1,4 +1,4 @@
-// An item with seats: what state each is in, and what a click on it means.
+// An item with seats: tracks the state of each seat, and handles clicks on seats.
 import { askIfChanged } from './api.js';
 import { BestSeats } from './best.js';
 import { seatName } from './catalogue.js';
@@ -24,7 +24,7 @@ export class Hall {
     this.levels = new Map();
     /** @type {Map<string | undefined, string>} The states of the seats that this buyer has, or has asked for. */
     this.mine = new Map();
-    /** @type {Set<string>} Behind a waiting line a party picks its seats first, so that it waits only once. */
+    /** @type {Set<string>} With a waiting line, a party picks all its seats first, so that it waits only once. */
     this.picked = new Set();
     /** @type {import('./layout.js').Layout & {tag?: string}} */
     this.layout = { sections: [] };
@@ -72,7 +72,7 @@ export class Hall {
   countFree() { this.map.countFree(label => freeOf(this.levels.get(label)) > 0); }
 
   /**
-   * Asks for the layout. Without an answer, the seats are drawn by their labels until there is one.
+   * Fetches the layout. Until the service answers, the seats are arranged by their labels.
    * @param {boolean} hasOtherSeats
    */
   redraw(hasOtherSeats) {

@@ -1,12 +1,15 @@
-// The buyer's reservations, as the service has told them to this page or to another of the same browser.
+// The buyer's reservations, as the service has reported them to this tab or to another tab of the same browser.
 import { ask } from './api.js';
 import { learnTitles } from './catalogue.js';
 import { keyOf, total } from './goods.js';
 
 /** @typedef {import('./goods.js').Reservation} Reservation */
-/** @typedef {Reservation & {endsAt: number, length: number}} Known With its end by this machine's clock, and its seconds. */
+/**
+ * @typedef {Reservation & {endsAt: number, length: number}} Known
+ * Adds the expiry by this machine's clock, and the hold's length in seconds.
+ */
 
-/** A reservation only moves forward in this list, which exposes an answer that was overtaken on its way. */
+/** A reservation only moves forward in this list, so a response that arrives out of order can be detected. */
 const PROGRESS = ['held', 'expired', 'cancelled', 'confirmed', 'returned'];
 const SHOWN = ['held', 'confirmed', 'returned'];
 /** @type {Map<string, Known>} */
@@ -17,8 +20,8 @@ const otherTabs = new BroadcastChannel('reservations');
 otherTabs.addEventListener('message', (/** @type {MessageEvent} */ event) => merge(event.data));
 
 /**
- * Tells of every `change`; with the reservation as the detail, of one that has `expired` or was `confirmed-late`; and with its
- * first line, of a party that was `seated`.
+ * Dispatches `change` after every change. It also dispatches `expired` and `confirmed-late` with the reservation as the
+ * detail, and `seated` with the first line of the party's seats.
  */
 export const news = new EventTarget();
 
@@ -33,7 +36,7 @@ export function reservations(...states) {
  */
 export function isIn(state, id) { return known.get(id)?.state === state && !replaced.has(id); }
 
-/** What is in the cart, the earliest end first. Mostly one reservation: what comes from a waiting line is another. */
+/** The holds in the cart, earliest expiry first. There is usually one, but a hold from a waiting line is separate. */
 export function holds() { return reservations('held').sort((a, b) => a.expiresAt.localeCompare(b.expiresAt)); }
 
 /**
@@ -63,7 +66,7 @@ function merge(answers) {
 }
 
 /**
- * Takes the answer to a request. If that was a repetition, the reservation may have been changed since.
+ * Records the response to a request. If the request was a retry, the reservation may have been replaced since.
  * @param {Reservation} reservation
  */
 export async function settle(reservation) {
@@ -91,9 +94,10 @@ async function readAll() {
   const newest = await ask('GET', '/v1/reservations?limit=100');
   // One request is enough for most buyers. Every change of a cart leaves a row, so a longer history is read by state.
   const all = newest.next ? (await Promise.all(SHOWN.map(list))).flat() : newest.reservations;
-  // A hold that ended before the page knew it is no news.
+  // Ignore holds that ended before this page knew of them.
   const found = all.filter(({ id, state, replaces }) => SHOWN.includes(state) || known.has(id) || known.has(replaces ?? ''));
-  // The lists by state do not say how a hold has ended, and may miss a reservation that was changed between them.
+  // The lists by state do not say how a hold has ended, and may miss a reservation that changed between two of the
+  // requests.
   for (const id of expected) {
     if (replaced.has(id) || found.some(other => other.id === id && other.expiresInSeconds !== 0)) continue;
     try {
@@ -114,7 +118,7 @@ let retry = 0;
 let looks = 0;
 let isLookDue = false;
 
-/** Asks the service for all of them. Without an answer it ends all the same, and asks again later. */
+/** Reads all reservations from the service. If that fails, it still returns normally, and schedules a retry. */
 export async function lookAgain() {
   looks += 1;
   isLookDue = false;
@@ -132,8 +136,8 @@ export async function lookAgain() {
 }
 
 /**
- * For timers and events, which must not pile up requests before a service that is slow or away.
- * A look that is under way may have missed the cause of this one, so one more follows it.
+ * Refreshes on behalf of timers and events, without piling up requests while the service is slow or down. A refresh
+ * that is in progress may have missed the latest change, so one more follows it.
  */
 export function lookSoon() {
   isLookDue = true;
@@ -141,7 +145,8 @@ export function lookSoon() {
 }
 
 /**
- * If less is held or sold than this buyer has, then the operator or the backend has acted.
+ * Refreshes if fewer units are held or sold than this buyer has, which means that the operator or the backend has
+ * acted.
  * @param {import('./goods.js').Stock} stock
  */
 export function compareWith({ item, buckets }) {
@@ -149,7 +154,8 @@ export function compareWith({ item, buckets }) {
     const mine = new Map(owned(item, state).map(line => [keyOf(line), line.quantity]));
     if (mine.size && buckets.some(level => level[count] < (mine.get(keyOf({ item, ...level })) ?? 0))) lookSoon();
   }
-  // It may be a late confirmation. Only seats: each sale of a counted item would make a crowd of pages ask.
+  // A sale may be a late confirmation of our expired hold. Check only seats, because each sale of a counted item would
+  // make many pages refresh.
   const lost = owned(item, 'expired');
   if (buckets.some(({ seat, sold }) => seat && sold && lost.some(line => line.seat === seat))) lookSoon();
 }

@@ -1,4 +1,4 @@
-// Finds the rows of a hall in the labels of its seats.
+// Infers the rows of a hall from the labels of its seats.
 
 /** @typedef {{name: string, seats: {label: string, short: string}[]}} Row */
 
@@ -9,7 +9,8 @@ export const naturally = new Intl.Collator('en', { numeric: true }).compare;
 const PART = 600;
 
 /**
- * The row, and the seat within it: of `1A`, `C12`, `Row 10 Seat 3` or `3열 5번`. Any other label is in a row without a name.
+ * Splits a label such as `1A`, `C12`, `Row 10 Seat 3` or `3열 5번` into the row and the seat within it. Any other label
+ * goes in an unnamed row.
  * @param {string} label
  */
 function split(label) {
@@ -24,7 +25,7 @@ function split(label) {
 function rank(row) { return row.name.replace(/\b[A-Z]{1,2}$/, letters => letters.length + letters); }
 
 /**
- * The rows in natural order, in parts that are small enough to draw and to look over.
+ * Returns the rows in natural order, divided into parts that are small enough to draw and to take in.
  * @param {Iterable<string>} labels
  */
 export function layOut(labels) {

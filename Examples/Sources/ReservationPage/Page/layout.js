@@ -3,14 +3,14 @@ import { layOut } from './labels.js';
 import { t } from './words.js';
 
 /** @typedef {{name: string, seats: {seat: string, number: string, position: number}[]}} StoredRow */
-/** @typedef {{sections: {name: string, rows: StoredRow[]}[]}} Layout As the service has it, the best section first. */
+/** @typedef {{sections: {name: string, rows: StoredRow[]}[]}} Layout The service's format, best section first. */
 /** @typedef {{label: string, short: string, column: number}} Seat Its column counts half seats, so that a row can be centred. */
 /** @typedef {{name: string, seats: Seat[], isWrapped: boolean}} Row */
 /** @typedef {{name: string, rows: Row[], labels: string[], hasStage: boolean}} Part */
 
 /** How many seats of a section are drawn at once. */
 const LARGEST_PART = 2500;
-/** More seats than this are a numbering rather than a row, and are wrapped like text. */
+/** A longer row is only a numbering of seats, not a physical row, so it is wrapped like text. */
 const LONGEST_ROW = { placed: 120, guessed: 60 };
 
 /**
@@ -27,7 +27,7 @@ function place(rows) {
     last += index && position - positions[index - 1] > 1 ? 4 : 2;
     columns.set(position, last);
   }
-  // Rows that are only numbered from their left end are centred.
+  // Centre the rows if all of them are simply numbered from the left, without gaps.
   const isNumbered = rows.every(({ seats }) => seats.every(({ position }, index) => position === positions[0] + index));
   return rows.map(({ name, seats }) => ({
     name,
@@ -57,7 +57,7 @@ function divide(rows) {
 const labelsOf = rows => rows.flatMap(row => row.seats.map(seat => seat.label));
 
 /**
- * The sections, and then the seats of which only the labels are known.
+ * Returns the layout's sections, followed by the seats that are not in the layout.
  * @param {Layout} layout
  * @param {Iterable<string>} labels the seats that are on sale
  * @returns {Part[]}
@@ -84,7 +84,7 @@ export function partsOf(layout, labels) {
 }
 
 /**
- * How many half seats wide a part is.
+ * The width of a part, in half seats.
  * @param {Part} part
  */
 export function widthOf({ rows }) {

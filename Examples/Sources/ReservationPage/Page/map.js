@@ -1,4 +1,4 @@
-// The drawing of a hall, one section at a time, and the way through it by the overview, by keys and by search.
+// Draws a hall one section at a time, with navigation by the overview, the keyboard and search.
 import { button, enable, field, make, setText } from './dom.js';
 import { widthOf } from './layout.js';
 import { placeName, wordsOf } from './places.js';
@@ -6,7 +6,7 @@ import { t } from './words.js';
 
 /** @typedef {import('./layout.js').Part} Part */
 
-/** @type {Record<string, number[]>} By rows, and by seats. */
+/** @type {Record<string, number[]>} How far each key moves, as [rows, seats]. */
 const STEPS = { ArrowLeft: [0, -1], ArrowRight: [0, 1], ArrowUp: [-1, 0], ArrowDown: [1, 0], Home: [0, -Infinity], End: [0, Infinity] };
 /** In half seats. A hall with a wider section gets more of the window. */
 const NARROW = 44;
@@ -26,9 +26,9 @@ export class SeatMap {
     /** @type {Part[]} */
     this.parts = [];
     this.drawn = 0;
-    /** @type {Map<string, HTMLElement>} Of the part that is drawn. */
+    /** @type {Map<string, HTMLElement>} The buttons of the part that is drawn. */
     this.buttons = new Map();
-    /** The seat that the Tab key reaches; from there, arrow keys go on. */
+    /** The seat that the Tab key focuses. The arrow keys move on from there. */
     this.roving = '';
     this.map = make('div', { class: 'map', role: 'group', 'aria-label': item.label, 'aria-describedby': 'map-help' });
     this.overview = make('div', { class: 'sections', role: 'group', 'aria-label': t.sections, hidden: '' });
@@ -37,7 +37,7 @@ export class SeatMap {
     const frame = make('div', { class: 'map-frame' }, this.map);
     // A phone shows no scroll bar.
     const hint = make('p', { class: 'muted', hidden: '' }, t.scrollSeats);
-    // The edge of the frame may fall on an aisle, where nothing else shows that the rows go on.
+    // These buttons show that the rows continue, which is not obvious if the frame's edge falls on an aisle.
     const [left, right] = [-1, 1].map(side => button(
       side < 0 ? t.seatsToLeft : t.seatsToRight, () => frame.scrollBy({ left: side * frame.clientWidth * 0.7 })));
     const sides = make('div', { class: 'map-sides', hidden: '' }, left, right);
@@ -61,7 +61,7 @@ export class SeatMap {
     this.map.addEventListener('keydown', event => this.move(event));
     this.map.addEventListener('click', event => {
       const label = /** @type {HTMLElement} */ (event.target).dataset.seat;
-      // The second half of a double click would give the seat up again.
+      // The second click of a double click would release the seat again.
       if (!label || event.detail > 1 && label === this.roving) return;
       this.focus(label);
       onChoice(label);

@@ -1,4 +1,4 @@
-// A room by the night: the dates of a stay, and how many rooms each night has left.
+// A room that is sold by the night: the dates of a stay, and how many rooms are left each night.
 import { Amount } from './amount.js';
 import { day, shop } from './catalogue.js';
 import { field, make, setText } from './dom.js';
@@ -28,7 +28,7 @@ export class Room {
     this.departure.addEventListener('input', () => this.paint());
   }
 
-  /** Of the stay, in nights; `NaN` while a date is missing. */
+  /** The length of the stay in nights, or `NaN` while a date is missing. */
   get length() { return daysBetween(this.arrival.value, this.departure.value); }
 
   nights(length = this.length) { return Array.from({ length }, (_, days) => later(this.arrival.value, days)); }
@@ -50,7 +50,7 @@ export class Room {
       this.departure.value = later(this.arrival.value, 1);
     }
     const [min, max] = [nights[0], nights[nights.length - 1]];
-    // Setting them disturbs somebody who types a date.
+    // Set the limits only if they have changed, because that disturbs a user who is typing a date.
     if (this.arrival.min === min && this.arrival.max === max) return;
     Object.assign(this.arrival, { min, max });
     Object.assign(this.departure, { min: later(min, 1), max: later(max, 1) });

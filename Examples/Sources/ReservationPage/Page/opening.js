@@ -1,11 +1,14 @@
-// When an item is on sale. It goes by the service's clock, because a buyer's own may be minutes off.
+// Decides whether an item is on sale. It uses the service's clock, because the buyer's clock may be minutes off.
 import { clock, language, t } from './words.js';
 
 /** @typedef {import('./goods.js').Item} Item */
 
 const DAY = 86_400_000;
 const times = new Intl.DateTimeFormat(language, { dateStyle: 'medium', timeStyle: 'short' });
-/** Milliseconds. It errs by the time that an event was on its way, so the page opens a moment late, and never early. */
+/**
+ * How far the service's clock is ahead of ours, in milliseconds. An event's transit time makes it too small, so the
+ * page opens a sale slightly late, and never early.
+ */
 let lead = 0;
 
 /** @param {string | undefined} serverTime */
@@ -24,7 +27,7 @@ export function hasEnded({ closesAt }) { return Boolean(closesAt && until(closes
 export function isOnSale(item) { return !isUpcoming(item) && !hasEnded(item); }
 
 /**
- * What a buyer should know about the time of a sale; empty if there is nothing.
+ * A note for the buyer on when the sale opens or closes, or an empty string.
  * @param {Item} item
  */
 export function saleNote({ opensAt, closesAt }) {

@@ -1,4 +1,5 @@
-// What the operator does with an order. Each action asks first, and ends with its news, or with `null` if nothing was done.
+// The operator's actions on an order. Each opens a dialog, and returns a message about the result, or `null` if nothing
+// was done.
 import { make } from './dom.js';
 import { entries, later } from './goods.js';
 import { admin } from './operator-common.js';
@@ -38,7 +39,7 @@ export function giveBack(sale) {
   const lines = entries(sale.lines).flat();
   const inputs = lines.map(({ quantity }) => make('input', { type: 'number', min: '0', max: `${quantity}`, value: `${quantity}`, required: '' }));
   const chosen = () => lines.map((line, index) => ({ ...line, quantity: inputs[index].valueAsNumber })).filter(line => line.quantity > 0);
-  // One key for all tries. Not randomUUID, which a page without TLS lacks.
+  // All retries use the same key. randomUUID is not available on a page without TLS.
   const key = crypto.getRandomValues(new Uint32Array(4)).join('-');
   const question = {
     title: t.giveBackUnits, subject: id, help: t.giveBackHelp,
@@ -46,14 +47,15 @@ export function giveBack(sale) {
     check: () => chosen().length > 0 ? '' : t.nothingChosen,
   };
   return withReason(question, async reason => {
-    // With the lines even for all of it: only then does the service refuse what somebody else has returned already.
+    // Send the lines even for a full return, so that the service refuses it if somebody else has already returned
+    // units.
     const rest = await admin('POST', `reservations/${id}/return`, { body: { reason, lines: chosen() }, key });
     return rest.id === id ? phrase.returned(id) : phrase.partlyReturned(rest.id);
   });
 }
 
 /**
- * Each seat can become another of its hall, and each stay can begin on another day.
+ * The operator can exchange each seat for another in the same hall, and move each stay to another date.
  * @param {Reservation} sale
  */
 export function exchange({ id, lines }) {

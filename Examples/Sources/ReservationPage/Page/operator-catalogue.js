@@ -10,7 +10,7 @@ export let catalogue = { demo: false, items: [] };
 /** @type {Map<string, string>} */
 let labels = new Map();
 
-/** Asks the service, and tells whether anything has changed. */
+/** Reads the catalogue from the service, and returns whether anything has changed. */
 export async function readCatalogue() {
   const answer = await askIfChanged('/v1/admin/items', catalogue.tag, session.token);
   if (!answer) return false;
@@ -30,7 +30,7 @@ export function itemsMatching(text) {
 }
 
 /**
- * The one item that somebody means, if there is no doubt.
+ * Returns the item that the text identifies, unless the text is ambiguous.
  * @param {string} text
  */
 export function itemNamed(text) {
@@ -39,7 +39,7 @@ export function itemNamed(text) {
 }
 
 /**
- * Keeps the choice, and leaves a list alone that has these items already: it may be open.
+ * Fills a list with items, keeping its selection. An unchanged list is left alone, because it may be open.
  * @param {HTMLSelectElement} select
  * @param {Item[]} items
  */

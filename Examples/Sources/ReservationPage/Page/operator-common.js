@@ -1,4 +1,4 @@
-// What the parts of the operator's page share: the token, and requests with it.
+// The token and the authenticated requests that the parts of the operator's page share.
 import { ask, Refusal } from './api.js';
 import { make } from './dom.js';
 import { refusals, t } from './operator-words.js';
@@ -18,7 +18,7 @@ export function admin(method, path, options) {
 }
 
 /**
- * Saves an answer as a file. A link cannot do it: the token would have to be in its address.
+ * Saves a response as a file. A plain link would need the token in its URL.
  * @param {string} path under /v1/admin
  * @param {string} name
  */
@@ -30,15 +30,15 @@ export async function download(path, name) {
   link.href = URL.createObjectURL(await response.blob());
   link.download = name;
   link.click();
-  // Some browsers read it only when the user has chosen a folder.
+  // Some browsers read the URL only after the user has chosen a folder.
   setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
 }
 
 /**
- * The service words some refusals for buyers; the operator gets other sentences for those.
+ * The service words some refusals for buyers, so the operator gets different messages for those.
  * @param {any} error of a request
  */
 export const explain = error => error instanceof Refusal ? refusals[error.problem.code] ?? sentenceOf(error) : t.noAnswer;
 
-/** Has the page read the catalogue and the stock without waiting for its next turn. */
+/** Makes the page read the catalogue and the stock now, instead of at the next poll. */
 export function lookSoon() { document.dispatchEvent(new Event('outdated')); }

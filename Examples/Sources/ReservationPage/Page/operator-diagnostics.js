@@ -1,4 +1,4 @@
-// What a developer wants to know: the audit, the service's counters, and the demonstration's load test.
+// Diagnostics for developers: the audit, the service's counters, and the demo's load test.
 import { arrange, byId, make, setText } from './dom.js';
 import { catalogue, offer } from './operator-catalogue.js';
 import { admin, explain } from './operator-common.js';
@@ -64,7 +64,7 @@ export function paintDiagnostics({ store, staleFencesRefused, retries, listeners
   paintRush(rush);
 }
 
-/** Only in the demonstration: what virtual buyers confirm stays sold. */
+/** The load test is offered only in the demo, because units that virtual buyers confirm stay sold. */
 export function offerDrops() {
   offer(drop, catalogue.items.filter(({ id, closed }) => catalogue.demo && !closed && id.startsWith('drop-')));
   byId('rush-card').hidden = drop.length === 0;

@@ -3,7 +3,7 @@ import { byId } from './dom.js';
 import { explain } from './operator-common.js';
 import { t } from './operator-words.js';
 
-/** In bytes, as the service counts. */
+/** In bytes, which is how the service counts. */
 const LONGEST_REASON = 200;
 
 const dialog = /** @type {HTMLDialogElement} */ (byId('dialog'));
@@ -24,7 +24,7 @@ function flawOf(reason) {
   return new TextEncoder().encode(reason).length > LONGEST_REASON ? t.longReason : '';
 }
 
-/** @param {boolean} isBusy while it is, the dialog cannot be left: the answer would go unseen */
+/** @param {boolean} isBusy whether to keep the dialog open, so that the operator cannot miss the response */
 function setBusy(isBusy) {
   for (const id of ['dialog-do', 'dialog-back']) byId(id).toggleAttribute('disabled', isBusy);
   dialog.onkeydown = event => { if (isBusy && event.key === 'Escape') event.preventDefault(); };

@@ -1,4 +1,4 @@
-// The stock, page by page: what is sold, held and available of each item, and where its sale is closed and reopened.
+// The paged table of each item's sold, held and available units, with buttons that close and reopen its sale.
 import { arrange, button, byId, enable, keepingFocus, make, setText } from './dom.js';
 import { hasEnded, isUpcoming } from './opening.js';
 import { itemsMatching } from './operator-catalogue.js';

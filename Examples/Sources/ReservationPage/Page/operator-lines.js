@@ -1,4 +1,4 @@
-// What the operator calls the lines of an order.
+// Describes the lines of an order for the operator.
 import { day } from './catalogue.js';
 import { entries, later } from './goods.js';
 import { labelOf } from './operator-catalogue.js';

@@ -1,15 +1,18 @@
-// Reads orders. A change, a partial return, an exchange or a late confirmation replaces a reservation by another: an order is
-// such a chain, and stands as its last reservation does.
+// Reads orders. A change, a partial return, an exchange or a late confirmation replaces a reservation with another. An
+// order is such a chain, and has the state of its last reservation.
 import { admin } from './operator-common.js';
 
 /** @typedef {import('./goods.js').Reservation & {holder: string, hardDeadline: string, resolvedAt?: string}} Reservation */
-/** @typedef {Reservation[]} Order Oldest first. It goes back at least to what was sold, and perhaps no further. */
+/** @typedef {Reservation[]} Order Oldest first. It goes back to the sale, but may omit earlier carts. */
 
 export const PAGE = 10;
-/** Replaced reservations fill the service's pages too. So many are read at once, and so often for one page of orders. */
+/**
+ * The size and the maximum number of requests for one page of orders. The service's pages include replaced
+ * reservations.
+ */
 const BATCH = { size: 100, count: 5 };
 
-/** @type {Map<string, Reservation>} Replaced reservations, which never change again, since the last search. */
+/** @type {Map<string, Reservation>} The replaced reservations read since the last search. They never change. */
 const replaced = new Map();
 
 /** @param {Reservation} reservation */
@@ -41,7 +44,7 @@ async function list(query) {
  */
 async function orderOf(last) {
   const order = [last];
-  // An exchange or the rest of a partial return was never held. What only replaces a cart needs no request.
+  // Follow only exchanges and remainders of partial returns, which were never held. Earlier carts need not be read.
   while (order[0].replaces && order[0].hardDeadline <= order[0].createdAt) order.unshift(await read(order[0].replaces));
   return order;
 }
@@ -52,7 +55,7 @@ async function orderOf(last) {
  */
 export async function wholeOrder(order) {
   const whole = [...order];
-  // One request for the buyer's latest, rather than one for each change.
+  // Fetch the buyer's latest reservations in one request, instead of one request for each change.
   if (whole[0].replaces && !replaced.has(whole[0].replaces)) await list({ holder: whole[0].holder });
   while (whole[0].replaces) whole.unshift(await read(whole[0].replaces));
   return whole;

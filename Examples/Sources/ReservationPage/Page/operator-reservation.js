@@ -1,4 +1,4 @@
-// One order in the operator's list: how it stands, what came back, and how it came to be.
+// One order in the operator's list: its state, its returned units, and its history.
 import { button, make } from './dom.js';
 import { total } from './goods.js';
 import { cancel, confirm, exchange, giveBack } from './operator-actions.js';
@@ -26,7 +26,7 @@ function steps(order) {
 }
 
 /**
- * Read when it is opened.
+ * The history is fetched only when the operator opens it.
  * @param {Order} order
  */
 function history(order) {
@@ -48,12 +48,12 @@ function history(order) {
 
 /**
  * @param {Order} order
- * @param {(news: string | null) => void} onAction told also after a refusal, which means that this entry is out of date
+ * @param {(news: string | null) => void} onAction also called after a refusal, which means that this entry is stale
  */
 export function entry(order, onAction) {
   const last = order[order.length - 1];
   const { id, state, holder, reference, replaces, lines, expiresAt } = last;
-  // What was given up in an exchange was not returned.
+  // Units that were given up in an exchange do not count as returned.
   const lastExchange = order.map(({ exchange }) => exchange).lastIndexOf(true);
   const sale = order.slice(Math.max(0, lastExchange)).find(reservation => reservation.state === 'returned') ?? last;
   const isPartlyReturned = state === 'confirmed' && sale !== last;

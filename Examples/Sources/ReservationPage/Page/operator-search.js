@@ -10,15 +10,15 @@ import { readLayouts } from './places.js';
 
 /**
  * @typedef {object} Place
- * @property {Record<string, string>} fields of the form
- * @property {{next: string, count: number}[]} earlier the pages before: where each ended, and how many orders it had
+ * @property {Record<string, string>} fields the values of the form
+ * @property {{next: string, count: number}[]} earlier each earlier page's end and number of orders
  */
 
 const SUGGESTIONS = 20;
 const form = /** @type {HTMLFormElement} */ (byId('search'));
 const number = /** @type {HTMLInputElement} */ (byId('search-number'));
 const item = /** @type {HTMLInputElement} */ (byId('search-item'));
-/** Counts searches: the answer to an earlier one may come last. */
+/** Counts searches, because the response to an earlier search may arrive last. */
 let latest = 0;
 
 /** @returns {Record<string, string>} */
@@ -49,7 +49,7 @@ function paint(place, { orders, next }) {
 
 /**
  * @param {Place} place
- * @param {string | null} [news] said instead of the count
+ * @param {string | null} [news] a message to show instead of the count
  */
 async function show(place, news) {
   const turn = ++latest;
@@ -64,7 +64,7 @@ async function show(place, news) {
     byId('search-status').textContent = news ?? (count > 0 ? phrase.shown(before + 1, before + count) : none);
   } catch (error) {
     if (turn !== latest) return;
-    // What is listed would pass for the answer.
+    // Clear the old list, which could be mistaken for the result.
     paint(place, { orders: [] });
     byId('search-status').textContent = news ?? '';
     byId('search-error').textContent = explain(error);
@@ -72,7 +72,7 @@ async function show(place, news) {
 }
 
 /**
- * For a button that goes away with the list: the focus moves to the list's top.
+ * Moves the focus to the top of the list first, because the clicked button disappears with the old list.
  * @param {Place} place
  * @param {string | null} [news]
  */
@@ -81,7 +81,7 @@ function moveTo(place, news) {
   show(place, news);
 }
 
-/** A number names one order, and leaves nothing to filter. */
+/** An order number identifies one order, so the filters are disabled while one is entered. */
 function paintForm() {
   for (const field of form.querySelectorAll('[data-filter]')) field.toggleAttribute('disabled', number.value.trim() !== '');
 }
@@ -101,7 +101,7 @@ async function exportAll() {
   paintForm();
 }
 
-/** Shows the first page of what the form asks for. */
+/** Shows the first page of results for the form. */
 export function search() { show({ fields: filledIn(), earlier: [] }); }
 
 export function beginSearch() {

@@ -1,4 +1,4 @@
-// What the operator's page says. Other sentences about refusals come from the service, in the same language.
+// The texts of the operator's page. Other refusal messages come from the service, in the same language.
 import { language } from './words.js';
 
 const english = {
@@ -87,7 +87,7 @@ const count = new Intl.NumberFormat(language).format;
 export const t = language === 'ko' ? korean : english;
 
 /**
- * Sentences around values.
+ * Sentences with placeholders.
  * @type {Record<string, (...values: any[]) => string>}
  */
 export const phrase = language === 'ko'
@@ -131,7 +131,7 @@ export const states = language === 'ko'
   ? { held: '예약 중', confirmed: '확정됨', cancelled: '취소됨', expired: '만료됨', returned: '반품됨' }
   : { held: 'Held', confirmed: 'Confirmed', cancelled: 'Cancelled', expired: 'Expired', returned: 'Returned' };
 
-/** @type {Record<string, string>} By the service's code. */
+/** @type {Record<string, string>} The message for each error code of the service. */
 export const refusals = language === 'ko'
   ? {
     'already-confirmed': '처리되지 않았습니다. 이미 확정된 주문입니다. 결제를 또 받았다면 중복 결제인지 확인해 주세요.',
@@ -150,7 +150,7 @@ export const refusals = language === 'ko'
     'idempotency-key-reused': 'Not done: your earlier try has gone through. Go back to see the order as it is now.',
   };
 
-/** The figures of a load test. */
+/** The labels of a load test's results. */
 export const results = language === 'ko'
   ? {
     oversell: '초과 판매', lost: '유실', duplicates: '중복', findings: '불변 조건 위반', confirmed: '확정',
@@ -163,7 +163,7 @@ export const results = language === 'ko'
     acceptedP99: 'accept p99, ms', rejectedP99: 'reject p99, ms',
   };
 
-/** Puts the words into the page. */
+/** Fills the page with the texts in the chosen language. */
 export function translate() {
   document.documentElement.lang = language;
   for (const [name, text] of Object.entries(t)) {

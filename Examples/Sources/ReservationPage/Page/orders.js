@@ -1,4 +1,4 @@
-// "My reservations": what the buyer has booked or returned, with the numbers by which the shop finds them.
+// "My reservations": the buyer's booked and returned orders, with the numbers by which the shop finds them.
 import { describe, name, shop } from './catalogue.js';
 import { arrange, byId, enable, keepingFocus, make } from './dom.js';
 import { entryElement } from './entry.js';

@@ -1,14 +1,21 @@
-// Seats by their section, row and number. A seat keeps its label for ever, which may be a serial number or name a former section.
+// Names seats by their section, row and number. A seat's label never changes, so it may be a serial number or name a
+// former section.
 import { askIfChanged } from './api.js';
 import { t } from './words.js';
 
 /** @typedef {import('./goods.js').Bucket} Bucket */
-/** @typedef {{section: string, words: string, name?: string}} Place It has a name if its label does not say where it is. */
+/**
+ * @typedef {{section: string, words: string, name?: string}} Place
+ * `name` is set only if the seat's label does not say where the seat is.
+ */
 
 /** @type {Map<string, {places: Map<string, Place>, tag?: string}>} By item, and then by label. */
 const halls = new Map();
 
-/** @type {(text: string) => string} Without what differs between the spellings of a place. `1-12` stays apart from `11-2`. */
+/**
+ * Normalizes the different spellings of a place. `1-12` stays distinct from `11-2`.
+ * @type {(text: string) => string}
+ */
 export const wordsOf = text => (text.toLowerCase().replace(/[열번]/g, ' ').match(/\d+|\p{L}+/gu) ?? [])
   .filter(word => !['section', 'row', 'seat'].includes(word)).map(word => word.replace(/^0+(?=\d)/, '')).join(' ');
 
@@ -34,7 +41,7 @@ export function learnLayout(item, { sections, tag }) {
 export function isLayoutKnown({ item }) { return halls.has(item); }
 
 /**
- * Reads the layouts of these seats. Without an answer, a seat is shown by its label.
+ * Reads the layouts of these seats. If that fails, a seat is shown by its label.
  * @param {Bucket[]} buckets
  * @param {string} [token]
  */
@@ -55,7 +62,7 @@ export const placeName = bucket => placeOf(bucket)?.name ?? bucket.seat ?? '';
 export const listed = names => names.join(names.some(name => /, Seat /.test(name)) ? '; ' : ', ');
 
 /**
- * The label of the seat that somebody has typed in place of another. Without a section, it is in that seat's section.
+ * Returns the label of the seat that the user has typed to replace `former`. The section defaults to that of `former`.
  * @param {string} text
  * @param {Bucket} former
  * @returns {string} the text itself, unless it names exactly one place
@@ -70,7 +77,7 @@ export function labelFor(text, former) {
 }
 
 /**
- * The service's sentence for a refusal, but with places instead of labels.
+ * The service's message for a refusal, with seats named by their places instead of their labels.
  * @param {{message: string, problem: {conflicts?: Bucket[], yours?: Bucket[], alternatives?: Bucket[]}}} refusal
  * @returns {string}
  */

@@ -1,4 +1,4 @@
-// A counted item, such as the demonstration's poster: how many are left, and how many of them somebody wants.
+// A counted item, such as the demo's poster: how many are left, and how many the buyer wants.
 import { Amount } from './amount.js';
 import { make } from './dom.js';
 import { units } from './goods.js';

@@ -1,4 +1,5 @@
-// Turns the buyer's wishes into requests, one after the other: each change gives the cart the id that the next one needs.
+// Turns the buyer's actions (wishes) into requests. They are sent one at a time, because each change gives the cart a
+// new id, which the next request needs.
 import { pending, read, Refusal, waitingLines, write } from './api.js';
 import { isQueued, name, shop } from './catalogue.js';
 import { byId } from './dom.js';
@@ -17,14 +18,14 @@ import { clock, t } from './words.js';
  * @typedef {object} Wish
  * @property {'add' | 'remove' | 'return'} kind
  * @property {Line[]} lines
- * @property {import('./goods.js').Best} [best] instead of lines to add
+ * @property {import('./goods.js').Best} [best] a request for the best seats, instead of lines to add
  * @property {boolean} [fitsWithOwn] whether the hall has a block for `best` if the earlier best seats count as free
  * @property {Line[]} [released] the earlier best seats, if they were given up to make room
- * @property {string} [order] the reservation of which something is returned
- * @property {Request} [request] what was sent for it, and not answered
+ * @property {string} [order] the reservation from which units are returned
+ * @property {Request} [request] the request that was sent and has no response yet
  */
 
-/** Refusals that say that the cart is no longer the one that this page knew. */
+/** These refusals mean that this page's copy of the cart is out of date. */
 export const OUTDATED = ['already-changed', 'already-confirmed', 'already-cancelled', 'already-returned', 'hold-expired', 'not-found'];
 
 /** @type {Set<Wish>} */
@@ -35,13 +36,13 @@ let turns = 0;
 export function isBusy() { return turns > 0; }
 
 /**
- * What was asked of an item, and not answered yet.
+ * The lines of an item that were requested and have no response yet.
  * @param {string} item
  */
 export function asked(item) { return [...wishes].flatMap(wish => wish.lines).filter(line => line.item === item); }
 
 /**
- * Runs `work` when all that was asked for before is answered.
+ * Runs `work` after all earlier requests have been answered.
  * @param {() => Promise<void>} work
  */
 export function inTurn(work) {
@@ -80,7 +81,7 @@ function refuseBest(wish, best, refusal) {
   const earlier = foundBefore(best.item);
   const { code } = refusal.problem;
   const areInTheWay = code === 'buyer-limit' || code === 'no-seats-together' && wish.fitsWithOwn;
-  // The earlier seats go first. After another refusal they are held again.
+  // Release the earlier seats and try again. If that is refused too, hold them again.
   if (areInTheWay && earlier.length && !wish.released) {
     remove(earlier);
     return begin({ kind: 'add', lines: [], best, released: earlier });
@@ -111,7 +112,7 @@ export function remove(lines) {
  */
 export function giveBack(lines, order) { begin({ kind: 'return', lines, order }); }
 
-/** Goes on with what this browser asked for or waited for before the page was loaded. */
+/** Resumes the requests and the places in waiting lines that this browser had before the page was loaded. */
 export function resume() {
   // The page of version 0.1.0 stored only the lines of a new reservation, and no quantity for a seat.
   const counted = (/** @type {Line[]} */ lines) => lines.map(line => ({ ...line, quantity: line.quantity ?? 1 }));
@@ -123,7 +124,7 @@ export function resume() {
 }
 
 /**
- * A wish is stored until it is answered, so that a reload neither loses it nor makes two of it.
+ * A wish is stored until it is answered, so that a reload neither loses nor duplicates it.
  * @param {Wish} wish
  */
 function begin(wish, id = newKey()) {
@@ -134,7 +135,7 @@ function begin(wish, id = newKey()) {
       await fulfil(wish, id);
     } catch (/** @type {any} */ error) {
       if (!(error instanceof Refusal)) throw error;
-      // Only the buyer may send it again, who may have chosen something else by then.
+      // Leave the retry to the buyer, who may have chosen something else by then.
       if (wish.best) refuseBest(wish, wish.best, error);
       else explain(error, wish.lines, lines => begin({ ...wish, lines, request: undefined }));
     } finally {
@@ -162,7 +163,7 @@ async function fulfil(wish, id, attempt = 1) {
   } catch (/** @type {any} */ error) {
     if (!OUTDATED.includes(error.problem?.code)) throw error;
     await lookAgain();
-    // A return is not repeated on another reservation: another tab may have returned this very ticket.
+    // A return is not retried on the replacing reservation, because another tab may have returned the same unit.
     if (wish.kind === 'return' || attempt === 3) throw error;
     return fulfil({ ...wish, request: undefined }, id, attempt + 1);
   }
@@ -193,7 +194,7 @@ function plan({ kind, lines, order, best }) {
   // Another tab may have put the same seat into the cart.
   const more = total(lines, holds().flatMap(cart => cart.lines).filter(line => line.seat));
   if (!more.length) return null;
-  // A change is no way past a waiting line.
+  // Items with a waiting line need a separate reservation, because a change cannot bypass the line.
   const cart = more.some(isQueued) ? undefined : holds().find(cart => !cart.lines.some(isQueued));
   const all = total([...cart?.lines ?? [], ...more]);
   if (all.length > shop.cartLines) throw new Refusal({ code: 'cart-full', detail: t.cartFull(shop.cartLines) });

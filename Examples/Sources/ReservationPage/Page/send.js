@@ -1,11 +1,11 @@
-// Sends one request with one key, as often as it takes to know what came of it.
+// Sends a request, and repeats it with the same key until its outcome is known.
 import { ask, Refusal } from './api.js';
 import { notice, unsay } from './say.js';
 import { t } from './words.js';
 
 /** @typedef {{method: string, path: string, key: string, body?: object}} Request */
 
-/** Refusals after which nobody knows whether the request was carried out. */
+/** After these errors, it is unknown whether the request was carried out. */
 const UNKNOWN = ['outcome-unknown', 'timed-out', 'idempotency-in-progress'];
 
 export function newKey() {
@@ -14,9 +14,9 @@ export function newKey() {
 }
 
 /**
- * Throws only a refusal after which the request is known to have had no effect.
+ * Throws only if the request is known to have had no effect.
  * @param {Request} request
- * @param {string} label what it is about
+ * @param {string} label describes the request to the buyer
  * @param {boolean} isInDoubt whether the service may have carried out an earlier try
  * @returns {Promise<import('./goods.js').Reservation>}
  */

@@ -1,4 +1,4 @@
-// The items on offer, a card for each. A large shop is shown page by page, and only the stock that is shown is followed.
+// The items on offer, with one card each. A large shop is paged, and only the visible items get live updates.
 import { listen } from './api.js';
 import { shop, strategies } from './catalogue.js';
 import { arrange, button, byId, enable, keepingFocus, make, setText } from './dom.js';
@@ -15,7 +15,7 @@ import { t } from './words.js';
 const PAGE = 10;
 const VIEWS = { seat: Hall, night: Room, counted: Counter };
 
-/** @type {(item: Item) => number} What is on sale comes first, and ended sales last. */
+/** @type {(item: Item) => number} Items on sale come first, and ended sales last. */
 const rank = item => isOnSale(item) ? 0 : hasEnded(item) ? 2 : 1;
 
 export class Shelf {
@@ -43,7 +43,7 @@ export class Shelf {
     setInterval(() => this.tick(), 200);
   }
 
-  /** Counts down, and paints an item anew when its sale opens or closes. */
+  /** Updates the countdowns, and repaints an item when its sale opens or closes. */
   tick() {
     for (const { item, card, note, view } of this.cards.values()) {
       setText(note, saleNote(item));
@@ -91,7 +91,7 @@ export class Shelf {
       'section', { class: `card item of-${item.kind}`, 'data-item': item.id, 'aria-label': item.label },
       make('div', { class: 'card-head' }, make('h2', {}, item.label), ...tags.filter(Boolean).map(tag => make('p', { class: 'tag' }, tag))),
       note, view.element, make('a', { class: 'shortcut', href: '#cart-title' }, t.toCart));
-    // Until its stock is known.
+    // Hide the item until its stock is known.
     view.element.hidden = true;
     card.hidden = shop.demo;
     this.cards.set(item.id, { item, card, note, view });
@@ -110,11 +110,11 @@ export class Shelf {
     shown.view.onStock(stock, isWhole);
     shown.view.paint();
     (shown.view instanceof Hall ? shown.view.drawing : Promise.resolve()).then(() => { shown.view.element.hidden = false; });
-    // The demonstration's drops have no stock before a load test, and its theatre may have none.
+    // The demo's drops have no stock before a load test, and its theatre may have none.
     shown.card.hidden = shop.demo && stock.capacity === 0;
     if (!isWhole) compareWith(stock);
     if (this.knowsTime) return;
-    // The first order went by the buyer's clock.
+    // Sort again, because the items were first sorted by the buyer's clock.
     this.knowsTime = true;
     this.show();
   }

@@ -8,7 +8,10 @@ import { resume } from './reserve.js';
 import { Shelf } from './shelf.js';
 import { t, translate } from './words.js';
 
-/** Milliseconds between questions for what live events do not tell: new and closed items, and the shop's acts on reservations. */
+/**
+ * The polling intervals, in milliseconds, for changes that live events do not report: new and closed items, and the
+ * shop's actions on reservations.
+ */
 const PAUSE = { items: 3000, reservations: 20_000 };
 const shelf = new Shelf(onConnection);
 let wasLost = false;
@@ -23,11 +26,11 @@ function onConnection(isConnected) {
 }
 
 async function followShop() {
-  // Once the page has begun, the stream of events tells whether there is a connection.
+  // Once the page has started, the event stream reports the state of the connection.
   const hasChanged = !(hasBegun && document.hidden) && await readShop().catch(() => { if (!hasBegun) onConnection(false); });
   setTimeout(followShop, PAUSE.items);
   if (!hasChanged) return;
-  // Before anything can be clicked, or a wish from before a reload could be made a second time.
+  // Resume before anything can be clicked, or the buyer could repeat a request from before the reload.
   if (!hasBegun) resume();
   hasBegun = true;
   shelf.show();
@@ -40,5 +43,5 @@ beginCart();
 beginOrders();
 followShop();
 document.addEventListener('visibilitychange', () => { if (!document.hidden) lookAgain(); });
-// Also when the page shows none: the shop may reserve for the buyer, or confirm late.
+// Poll even if the buyer has no reservations, because the shop may reserve for the buyer, or confirm late.
 setInterval(() => { if (!document.hidden) lookSoon(); }, PAUSE.reservations);

@@ -1,4 +1,4 @@
-// Messages about the buyer's reservations. Others act on those too, so a message stays only while it is true.
+// Messages about the buyer's reservations. Others can change those too, so a message stays only while it is true.
 import { name } from './catalogue.js';
 import { total } from './goods.js';
 import { isIn, news, reservations } from './holds.js';
@@ -29,7 +29,7 @@ export function noticeWhile(isTrue, text, options) {
 }
 
 /**
- * Whether an expired hold has neither been confirmed late nor been made anew.
+ * Whether an expired hold has been neither confirmed late nor reserved again.
  * @param {Reservation} hold
  */
 export function isLost({ id, lines, expiresAt }) {
@@ -46,7 +46,7 @@ export function sayExpired(hold, holdAgain) {
   noticeWhile(() => isLost(hold), t.expired(label), { id: `expired ${hold.id}`, label: t.holdAgain(label), action: holdAgain });
 }
 
-/** @param {Reservation} sale of a hold that the buyer saw expire */
+/** @param {Reservation} sale the late confirmation of a hold that the buyer saw expire */
 export function sayConfirmedLate({ id, lines }) {
   noticeWhile(() => isIn('confirmed', id), t.confirmed(name(lines)), { id: `confirmed ${id}`, calm: true });
 }

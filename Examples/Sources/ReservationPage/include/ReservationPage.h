@@ -1,4 +1,5 @@
-// The files of the folder Page, so that the service is a single program. `#embed` compiles far faster than `.embedInCode`.
+// Embeds the files of the folder Page, so that the service is a single executable. `#embed` compiles far faster than
+// `.embedInCode`.
 
 #ifndef RESERVATION_PAGE_H
 #define RESERVATION_PAGE_H

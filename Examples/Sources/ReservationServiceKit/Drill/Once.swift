@@ -1,6 +1,6 @@
 import Synchronization
 
-/// Says yes once.
+/// A flag whose `isFirst()` returns `true` only for the first call.
 final class Once: Sendable {
     private let isUsed = Mutex(false)
 

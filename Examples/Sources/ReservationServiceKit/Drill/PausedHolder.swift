@@ -10,11 +10,11 @@ import Reservations
     import Glibc
 #endif
 
-/// A process that stops in the worst moment: it holds the lock, has its token, and is about to write.
+/// A process that suspends itself at the worst moment: it holds the lock, has its token, and is about to write.
 ///
-/// It is a process of its own because a paused task proves little: here nothing runs that could renew the lease or
-/// notice that it is over. The drill resumes it after another process has written with a greater token. The row then
-/// refuses the late write, and the strategy does the work again with a new token.
+/// It is a separate process because a paused task proves little. In a suspended process, nothing can renew the lease or
+/// notice that it has expired. The drill resumes it after another process has written with a greater token. The row
+/// then refuses the late write, and the strategy retries with a new token.
 package struct PausedHolder: Sendable {
     package let store: String
     package let schema: String?
@@ -55,7 +55,7 @@ package struct PausedHolder: Sendable {
     }
 }
 
-/// Stops the whole process before its first claim is written.
+/// A store that suspends the whole process before it writes its first claim.
 private final class PausingStore: ReservationStore, Sendable {
     let store: any ReservationStore
     private let hasPaused = Once()
@@ -69,8 +69,8 @@ private final class PausingStore: ReservationStore, Sendable {
             Console.print("PAUSED \(token)")
             raise(SIGSTOP)
         }
-        // In a task of its own: the lock client cancels ours when the lease is lost, and this holder must write
-        // nonetheless.
+        // Write from a separate task. The lock client cancels ours when the lease is lost, but this holder must still
+        // write.
         let store = store
         let result = await Task { () async -> Result<ClaimOutcome, StoreError> in
             do throws(StoreError) {

@@ -10,16 +10,16 @@ import Subprocess
     import SystemPackage
 #endif
 
-/// Pauses a holder past its lease, lets another one write, and sees that the late write is refused.
+/// Suspends a holder until its lease has expired, lets another holder write, and checks that the late write is refused.
 package struct StaleFenceDrill: Sendable {
     package struct Report: Sendable {
-        /// What the paused holder had.
+        /// The paused holder's first token.
         package let staleToken: Int64
-        /// The token of the write in between: greater.
+        /// The greater token of the write that happened during the pause.
         package let winningToken: Int64
         /// How often the row refused the paused holder.
         package let refused: Int
-        /// The paused holder's next token: greater still.
+        /// The paused holder's next token, which is greater than both.
         package let secondToken: Int64
     }
 
@@ -27,7 +27,7 @@ package struct StaleFenceDrill: Sendable {
     let item: String
     let program: String?
 
-    /// - Parameter program: `reservation-service` itself; this program where it is `nil`.
+    /// - Parameter program: The path of `reservation-service`, or `nil` for this executable.
     package init(_ shop: Shop, item: String, program: String? = nil) {
         self.shop = shop
         self.item = item
@@ -40,7 +40,8 @@ package struct StaleFenceDrill: Sendable {
                 "cannot start the paused holder, because the path of this program's executable is unknown")
         }
         let schema = shop.settings.schema.map { ["--schema=\($0)"] } ?? []
-        // To a process that does not know it, a restarted node is forgetful: it would keep it from voting, for everybody.
+        // Pass the fleet's settings. A process that does not know that a node is durable would quarantine it after a
+        // restart, for all clients.
         let arguments =
             ["paused-holder", "--item", item, "--prefix=\(shop.settings.prefix)"] + shop.settings.nodes.arguments
             + schema
@@ -48,7 +49,7 @@ package struct StaleFenceDrill: Sendable {
         options.teardownSequence = [.send(signal: .kill, allowedDurationToNextStep: .seconds(1))]
         let report = try await Subprocess.run(
             .path(FilePath(program)), arguments: Arguments(arguments),
-            // Not as arguments: a password would be in the list of processes.
+            // The URLs are not passed as arguments, because a password would show in the process list.
             environment: .inherit.updating([
                 "RESERVATION_STORE": shop.settings.store, "REDISLOCK_NODES": shop.settings.nodes.environmentValue,
             ]),
@@ -63,7 +64,7 @@ package struct StaleFenceDrill: Sendable {
                 switch words.first {
                 case "PAUSED":
                     staleToken = Int64(words.dropFirst().first ?? "") ?? 0
-                    // Waits until the paused holder's lease is over, which nobody renews.
+                    // This write waits until the paused holder's lease has expired.
                     winningToken = try await writeMeanwhile()
                     try execution.send(signal: .resume)
                 case "HELD" where words.count == 3:
@@ -76,7 +77,7 @@ package struct StaleFenceDrill: Sendable {
             }
             throw RushFailure("the paused holder exited before it had finished. Its last output was: \(lastWords)")
         }.closureResult
-        // The holder is a process of this service: what its rows refused is counted with ours.
+        // The paused holder belongs to this service, so add its refused writes to our counters.
         Counter(label: "reservations_stale_fences_total").increment(by: report.refused)
         shop.observer.counters.count(item) { $0.staleFences += report.refused }
         return report

@@ -1,11 +1,12 @@
 import Synchronization
 
-/// Limits how many requests are under way. One more is refused at once: it would only make all wait longer.
+/// Limits the number of requests in progress. Further requests are refused immediately, because they would only make
+/// all requests wait longer.
 package final class Admission: Sendable {
     private let size: Int
     private let taken = Mutex(0)
 
-    /// Where the request of this task has its place.
+    /// The admission in which the current task's request has a slot.
     @TaskLocal private static var current: Admission?
 
     init(size: Int) {
@@ -14,7 +15,7 @@ package final class Admission: Sendable {
 
     package var count: Int { taken.withLock { $0 } }
 
-    /// Runs `body` in a place; throws a problem when there is none.
+    /// Runs `body` in a slot. Throws `Problem.overloaded` if none is free.
     package func inside<Result>(_ body: () async throws -> Result) async throws -> Result {
         let isIn = change(by: 1) <= size
         defer { change(by: -1) }
@@ -22,7 +23,7 @@ package final class Admission: Sendable {
         return try await Self.$current.withValue(self, operation: body)
     }
 
-    /// Leaves the request's place to others while it waits for its sender, who may take any time.
+    /// Frees the request's slot while `body` waits for the client, which may be arbitrarily slow.
     static func outside<Result>(_ body: () async -> Result) async throws(Problem) -> Result {
         guard let current else { return await body() }
         current.change(by: -1)
@@ -40,7 +41,8 @@ package final class Admission: Sendable {
     }
 }
 
-/// Places apart, so that those who want a hold cannot shut out those who have one, and long polls take no buyer's.
+/// Separate limits, so that buyers who want a hold cannot shut out buyers who have one, and the backend's long polls
+/// take no slots from buyers.
 package struct Admissions: Sendable {
     package let newcomers: Admission
     package let holders: Admission

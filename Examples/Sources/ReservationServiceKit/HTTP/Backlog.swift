@@ -1,14 +1,15 @@
 import Synchronization
 
-/// Refuses a request for a hold while earlier ones have been waiting for too long, so that those who are admitted are answered
-/// quickly. A limit on their number cannot do that: how many are too many depends on how fast the store is at this moment.
+/// Refuses a request for a hold while earlier ones have been waiting for too long, so that admitted requests are
+/// answered quickly. A fixed limit cannot do that, because the right number depends on the store's current speed.
 ///
-/// It refuses only for the items that have such a request, so a blocked item does not close the shop.
+/// Only items with an overdue request are affected, so one blocked item does not close the shop.
 package final class Backlog: Sendable {
-    /// Fewer overdue requests are no crowd: they wait for something else, such as a failover.
+    /// Fewer overdue requests than this do not indicate overload. They are waiting for something else, such as a
+    /// failover.
     package static let smallestCrowd = 64
 
-    /// When the requests under way came, in that order.
+    /// The arrival times of the requests in progress, in order.
     private struct Arrivals {
         var all: [ContinuousClock.Instant] = []
         var byItem: [String: [ContinuousClock.Instant]] = [:]
@@ -21,9 +22,9 @@ package final class Backlog: Sendable {
         self.maximumWait = maximumWait
     }
 
-    /// Runs `body`, or throws a problem.
+    /// Runs `body`, or throws `Problem.overloaded`.
     ///
-    /// - Parameter item: that of the request's first line.
+    /// - Parameter item: The item of the request's first line.
     package func admit<Result>(
         _ item: String, at now: ContinuousClock.Instant = .now, _ body: () async throws -> Result
     ) async throws -> Result {

@@ -2,7 +2,7 @@ import Foundation
 import Hummingbird
 import Reservations
 
-/// What `POST /v1/reservations` takes.
+/// The body of `POST /v1/reservations`.
 struct ReservationRequest: Decodable {
     struct Line: Decodable {
         let item: String
@@ -40,7 +40,7 @@ struct ReservationRequest: Decodable {
         }
     }
 
-    /// Empty beside ``best``.
+    /// Empty if ``best`` is set.
     let lines: [Line]
     let best: BestSeats?
     /// Seconds.
@@ -64,7 +64,7 @@ struct ReservationRequest: Decodable {
 }
 
 extension [ReservationRequest.Line] {
-    /// - Parameter catalogue: what is on offer; `nil` for a return, which may be of anything that was ever sold.
+    /// - Parameter catalogue: The items on offer. Pass `nil` for a return, which may name any item that was ever sold.
     func cart(of catalogue: Catalogue? = nil) throws -> [Reservations.Line] {
         try enumerated().map { index, line in
             let bucket: Bucket =
@@ -75,7 +75,7 @@ extension [ReservationRequest.Line] {
                 case (_?, _?):
                     throw Problem.invalid("/lines/\(index)", "A line can have a seat or a night, but not both.")
                 }
-            // The demonstration's stock cannot be deleted, but an import ends its sale.
+            // The demo's stock cannot be deleted, but an import ends its sale.
             if let catalogue, catalogue.item(line.item) == nil, Catalogue.demo.item(line.item) != nil {
                 throw ReservationError(.unknownBucket(bucket), "\(line.item) is not on offer.")
             }
@@ -153,7 +153,7 @@ private struct AnyName: CodingKey {
 }
 
 extension Decoder {
-    /// Refuses unknown members: a request with `qty` for `quantity` would get only one.
+    /// Refuses unknown members. Otherwise a request with `qty` instead of `quantity` would silently get one unit.
     func members<Member: CodingKey & CaseIterable>(
         _ type: Member.Type, of owner: String
     ) throws -> KeyedDecodingContainer<Member> {
@@ -177,7 +177,7 @@ extension KeyedDecodingContainer {
         try decodeIfPresent(Double.self, forKey: key).map { try whole($0, key) }
     }
 
-    /// A decoder that is asked for an integer does not say where it found 1.5.
+    /// Integers are decoded as `Double`, because the decoder's error for 1.5 as an `Int` does not name the member.
     private func whole(_ number: Double, _ key: Key) throws -> Int {
         guard let whole = Int(exactly: number) else {
             throw DecodingError.dataCorruptedError(
@@ -188,7 +188,7 @@ extension KeyedDecodingContainer {
 }
 
 extension Request {
-    /// The body as JSON of this form. An empty body is `{}` where that is allowed.
+    /// Decodes the body as JSON. With `orEmpty`, an empty body counts as `{}`.
     func decoded<Body: Decodable>(
         _ type: Body.Type, upTo limit: Int, orEmpty: Bool = false
     ) async throws -> Body {
@@ -204,7 +204,8 @@ extension Request {
         }
     }
 
-    /// For routes that act on a whole reservation: whoever names a part must not get all of it done. Other bodies are ignored.
+    /// Refuses a body that names a part of a reservation, on routes that would act on all of it. Other bodies are
+    /// ignored.
     func refuseParts(upTo limit: Int) async throws {
         let bytes = Data(try await received(upTo: limit).readableBytesView)
         let names: [String]
@@ -229,7 +230,7 @@ extension Request {
         return (json as? [Any])?.flatMap(names) ?? []
     }
 
-    /// A caller who hangs up in the middle is no failure of the service: nobody is to be woken for it.
+    /// Reads the body. A client that disconnects midway gets a client error, so that it does not trigger an alert.
     private func received(upTo limit: Int) async throws -> ByteBuffer {
         let result = try await Admission.outside { () -> Result<ByteBuffer, any Error> in
             do { return .success(try await body.collect(upTo: limit)) } catch { return .failure(error) }
@@ -256,7 +257,7 @@ extension Request {
         }
     }
 
-    /// As JSON calls it. Foundation names containers by types of its own.
+    /// The JSON name of a type. Foundation reports containers with its own types.
     private static func name(of type: Any.Type) -> String {
         if type == String.self { return "a string" }
         if type == Double.self { return "a number" }

@@ -1,15 +1,16 @@
 import Foundation
 import Hummingbird
 
-/// The caller of a request, identified by a secret that nobody can guess.
+/// The caller of a request, identified by an unguessable secret.
 ///
-/// The secret is random, 256 bits, and made by the service (a cookie with the page, or `POST /v1/sessions`). Nothing about it
-/// is stored: the holder of reservations is its digest, so neither the database nor its ledger lets anybody act as somebody
-/// else, and every process and every restart knows everybody. An identity costs nothing here; a shop would ask for a login.
+/// The service generates the secret from 256 random bits, and sends it as a cookie with the page or from
+/// `POST /v1/sessions`. The secret is not stored. Its digest is the holder of reservations, so neither the database nor
+/// its ledger allows impersonation, and every process recognizes every buyer, even after a restart. Anybody can get a
+/// new identity here, whereas a real shop would require a login.
 package struct Caller: Sendable, Hashable {
     /// The name under which reservations are held: a digest of the secret, or the id of a backend's user.
     package let holder: String
-    /// Whether the backend asks on the holder's behalf.
+    /// Whether the backend makes the request on the holder's behalf.
     let isBackend: Bool
 
     /// The cookie's name. Behind TLS, browsers accept this name only from this host. Otherwise another site of the same
@@ -18,7 +19,7 @@ package struct Caller: Sendable, Hashable {
     private static let prefix = "byr_"
     private static let secretBytes = 32
 
-    /// `nil` for anything that this service has not made.
+    /// Fails if the text does not have the form of this service's secrets.
     package init?(secret: some StringProtocol) {
         guard Self.isSecret(secret) else { return nil }
         (holder, isBackend) = ("b-" + shortDigest(of: secret), false)
@@ -28,7 +29,8 @@ package struct Caller: Sendable, Hashable {
         (holder, isBackend) = (user, true)
     }
 
-    /// The prefix, and 32 bytes in Base64. Clients that make their own may use either alphabet, with or without padding.
+    /// A secret is the prefix and 32 bytes in Base64. Clients that generate their own may use either alphabet, with or
+    /// without padding.
     private static func isSecret(_ text: some StringProtocol) -> Bool {
         let bytes = Array(text.utf8)
         guard bytes.starts(with: prefix.utf8) else { return false }
@@ -43,10 +45,10 @@ package struct Caller: Sendable, Hashable {
         }
     }
 
-    /// A new secret.
+    /// Generates a new secret.
     package static func makeSecret() -> String {
-        // The system's generator: nobody can guess what it gives.
-        // Eight bytes at a time, for each draw is a system call.
+        // The system's generator is cryptographically secure. Draw eight bytes at a time, because each draw is a system
+        // call.
         let bytes = (0..<secretBytes / 8).map { _ in UInt64.random(in: .min ... .max) }.withUnsafeBytes { Data($0) }
         let digits = bytes.base64EncodedData().prefix { $0 != UInt8(ascii: "=") }.map {
             $0 == UInt8(ascii: "+") ? UInt8(ascii: "-") : $0 == UInt8(ascii: "/") ? UInt8(ascii: "_") : $0
@@ -54,7 +56,7 @@ package struct Caller: Sendable, Hashable {
         return prefix + String(decoding: digits, as: UTF8.self)
     }
 
-    /// The caller of a request: its bearer token, else its cookie.
+    /// Identifies the caller by the bearer token, or by the cookie if there is no token.
     init?(token: Substring?, _ headers: HTTPFields, isBehindTLS: Bool) {
         if let token {
             self.init(secret: token)
@@ -65,12 +67,12 @@ package struct Caller: Sendable, Hashable {
         }
     }
 
-    /// The secret that a browser has kept, if it has the form of those that this service makes.
-    /// Without TLS there may be others of that name: cookies of a parent domain are sent to every site below it.
+    /// The secret in the browser's cookie, if it has the right form. Without TLS there may be other cookies of that
+    /// name, because a parent domain's cookies are sent to all its subdomains.
     package static func keptSecret(_ headers: HTTPFields, isBehindTLS: Bool) -> String? {
         let start = "\(cookie(isBehindTLS: isBehindTLS))=".utf8
         for field in headers[values: .cookie] {
-            // As bytes, as browsers see them: to Swift, U+037E equals a semicolon, and U+2000 is white space.
+            // Compare bytes, as browsers do. In Swift strings, U+037E equals a semicolon, and U+2000 is white space.
             for pair in field.utf8.split(separator: UInt8(ascii: ";")) {
                 let pair = pair.drop { $0 == UInt8(ascii: " ") || $0 == UInt8(ascii: "\t") }
                 guard pair.starts(with: start) else { continue }
@@ -81,11 +83,11 @@ package struct Caller: Sendable, Hashable {
         return nil
     }
 
-    /// The field that makes a browser keep the secret. No script sees it.
+    /// The `Set-Cookie` value that stores the secret in a browser, hidden from scripts.
     ///
-    /// From other sites, browsers send it only when a link is followed (`SameSite=Lax`). So buyers are recognized when
-    /// they come back from a payment or an e-mail, and a link changes nothing. The name behind TLS demands `Secure`,
-    /// `Path=/` and no `Domain`.
+    /// From other sites, browsers send the cookie only when a link is followed (`SameSite=Lax`). So buyers are
+    /// recognized when they come back from a payment or an e-mail, and following a link changes nothing. The `__Host-`
+    /// name that is used behind TLS requires `Secure`, `Path=/` and no `Domain`.
     package static func setCookie(_ secret: String, isBehindTLS: Bool) -> String {
         "\(cookie(isBehindTLS: isBehindTLS))=\(secret); Path=/; Max-Age=2592000; HttpOnly; SameSite=Lax"
             + (isBehindTLS ? "; Secure" : "")
@@ -99,16 +101,16 @@ package enum Bearer {
         return Substring(field.utf8.dropFirst("bearer ".utf8.count)).drop(while: \.isWhitespace)
     }
 
-    /// Whether these are the same, in a time that does not tell where they differ.
+    /// Compares two tokens in constant time.
     package static func matches(_ token: some StringProtocol, _ expected: String) -> Bool {
         zip(digest(of: token), digest(of: expected)).reduce(0) { $0 | ($1.0 ^ $1.1) } == 0
     }
 }
 
 extension String {
-    /// For words of HTTP. `lowercased()` knows all of Unicode, and takes long.
+    /// A fast ASCII comparison for HTTP keywords. `lowercased()` handles all of Unicode, and is slow.
     ///
-    /// - Parameter prefix: in lower-case ASCII.
+    /// - Parameter prefix: Must be lower-case ASCII.
     func hasPrefix(ignoringCase prefix: String) -> Bool {
         utf8.starts(with: prefix.utf8) { byte, lower in
             (0x41...0x5A).contains(byte) ? byte | 0x20 == lower : byte == lower

@@ -3,10 +3,10 @@ import HTTPTypes
 import Hummingbird
 import Reservations
 
-/// Whom a request acts for: a buyer for themselves, or the backend for one of its users.
+/// Identifies who sends a request: a buyer, or the backend on behalf of one of its users.
 struct Credentials: Sendable {
     private(set) var isBackend = false
-    /// Or why there is none, which matters only to the routes that need one.
+    /// The caller, or the reason why there is none. Only routes that need a caller throw that error.
     private(set) var caller = Result<Caller, Problem>.failure(Problem(.unauthenticated))
 
     init() {}
@@ -23,7 +23,8 @@ struct Credentials: Sendable {
 
     private static func user(_ fields: [String]) -> Result<Caller, Problem> {
         let longest = ReservationLimits().textLength
-        // Only ASCII: bytes that are no UTF-8 have been replaced by now, so two users could have become one.
+        // Accept only ASCII. Invalid UTF-8 has already been replaced at this point, which could make two users' ids
+        // equal.
         guard fields.count == 1, fields[0].allSatisfy(\.isASCII), let user = fields[0].removingPercentEncoding,
             (1...longest).contains(user.utf8.count), !user.hasControlCharacter
         else {
@@ -37,7 +38,7 @@ struct Credentials: Sendable {
     }
 }
 
-/// Lets only the bearer of a token pass. Without one in the settings there is nothing at these addresses.
+/// Admits only requests with the expected bearer token. If no token is configured, the routes answer 404.
 struct TokenGate: RouterMiddleware {
     let expected: String?
 

@@ -3,15 +3,15 @@ import Hummingbird
 import Logging
 import Reservations
 
-/// What every request goes through, whatever it asks for: who asks, in which language, how often, for how long; and what
-/// becomes of errors.
+/// Handles what all requests have in common: authentication, language, rate limits, timeouts and error responses.
 package struct Front<Inner: HTTPResponder>: HTTPResponder where Inner.Context == ShopContext {
     let inner: Inner
     let limiter: RateLimiter
     let admission: Admissions
     let backendToken: String?
     let isBehindTLS: Bool
-    /// How many stand in front: then the client's address is in `X-Forwarded-For`, and not the peer's.
+    /// The number of proxies in front of the service. If there are any, the client's address comes from
+    /// `X-Forwarded-For`.
     let proxies: Int
     let timeout: RequestTimeout
     let offer: Offer
@@ -29,7 +29,8 @@ package struct Front<Inner: HTTPResponder>: HTTPResponder where Inner.Context ==
         }
         decorate(&response, notes.values)
         record(request, context, response, notes.values, ContinuousClock.now - start)
-        // Problems, too: a body after a HEAD request would be read as the next response.
+        // Remove the body from error responses too, because a body after a HEAD request would be read as the next
+        // response.
         return request.method == .head ? response.createHeadResponse() : response
     }
 
@@ -38,7 +39,7 @@ package struct Front<Inner: HTTPResponder>: HTTPResponder where Inner.Context ==
             try throttle(request, context)
             try refuseOtherSites(request)
             let response = try await admitted(request, context)
-            // The router's own errors lack `Cache-Control`, which all answers of ours have: replace them.
+            // Replace the router's own error responses. Unlike all of ours, they lack `Cache-Control`.
             guard response.status.code >= 400, response.headers[.cacheControl] == nil else { return response }
             return Self.problem(for: response.status).response(in: context.language)
         } catch {
@@ -46,7 +47,7 @@ package struct Front<Inner: HTTPResponder>: HTTPResponder where Inner.Context ==
         }
     }
 
-    /// Not the backend, which speaks for all its users.
+    /// The backend is not rate-limited, because it sends the requests of all its users.
     private func throttle(_ request: Request, _ context: ShopContext) throws {
         guard !context.credentials.isBackend else { return }
         let name = (try? context.requireCaller().holder) ?? peer(request, context)
@@ -57,7 +58,7 @@ package struct Front<Inner: HTTPResponder>: HTTPResponder where Inner.Context ==
         ForwardedFor.client(in: request.headers[values: .forwardedFor], behind: proxies) ?? context.peer
     }
 
-    /// An event stream has its place only until it begins.
+    /// An event stream occupies an admission slot only until its response begins.
     private func admitted(_ request: Request, _ context: ShopContext) async throws -> Response {
         let path = request.uri.path
         guard !RateLimiter.free.contains(path) else { return try await limited(request, context) }
@@ -65,10 +66,10 @@ package struct Front<Inner: HTTPResponder>: HTTPResponder where Inner.Context ==
         return try await room.inside { try await limited(request, context) }
     }
 
-    /// A form or script of another site must not act for whoever has our page open.
+    /// Prevents cross-site request forgery: another site's form or script must not act for a user of our page.
     private func refuseOtherSites(_ request: Request) throws {
         guard request.method != .get, request.method != .head else { return }
-        // The browser's own word, which no page can change. `Host` may be what a proxy calls this service.
+        // Prefer this header, which the browser sets and no page can change. A proxy may have rewritten `Host`.
         if let site = request.headers[.secFetchSite] {
             guard site == "same-origin" || site == "none" else { throw Problem(.crossOrigin) }
             return
@@ -129,7 +130,7 @@ package struct Front<Inner: HTTPResponder>: HTTPResponder where Inner.Context ==
         _ request: Request, _ context: ShopContext, _ response: Response, _ notes: RequestNotes.Values,
         _ duration: Duration
     ) {
-        // The pattern, not the path: that has ids in it.
+        // Record the route's pattern, because the path contains ids.
         let route = context.endpointPath ?? "none"
         metrics.record(method: request.method, route: route, status: response.status.code, duration: duration)
         let level: Logger.Level = request.method == .get ? .debug : .info
@@ -156,7 +157,7 @@ extension HTTPField.Name {
     static let referrerPolicy = constant("Referrer-Policy")
     package static let xAccelBuffering = constant("X-Accel-Buffering")
 
-    /// The names above are tokens, as the type asks.
+    /// The names above are valid HTTP tokens, so this cannot fail.
     private static func constant(_ name: String) -> HTTPField.Name {
         guard let name = HTTPField.Name(name) else { preconditionFailure("\(name) is no field name") }
         return name

@@ -2,12 +2,12 @@ import Foundation
 import Hummingbird
 import Reservations
 
-/// An `Idempotency-Key` as it was sent: bare, or as a string of RFC 8941, in quotes. Both name the same request.
+/// An `Idempotency-Key` as it was sent, either bare or as a quoted RFC 8941 string. Both forms name the same request.
 ///
-/// It is stored bare. A store may also hold keys with their quotes: such a request goes on under that name.
+/// New keys are stored bare. If the store already has a key with its quotes, that request keeps the quoted key.
 struct IdempotencyKey {
     private let sent: String
-    /// `nil` when it is no string in quotes.
+    /// The key without quotes, or `nil` if it was not a quoted string.
     private let bare: String?
 
     init(_ sent: String) {
@@ -32,7 +32,7 @@ struct IdempotencyKey {
         return nil
     }
 
-    /// What a request is for. Each has keys of its own.
+    /// The operation that a key is used for. Each operation has its own namespace of keys.
     enum Use {
         case reserve(holder: String)
         case confirm(ReservationID, holder: String)
@@ -40,10 +40,11 @@ struct IdempotencyKey {
         case restock(Bucket, callers: [String])
     }
 
-    /// For requests that answer the same whenever they are repeated, with whatever key; and for those never stored with quotes.
+    /// The key for requests that are idempotent with any key, and for requests whose keys were never stored with
+    /// quotes.
     var text: String { bare ?? sent }
 
-    /// The key to give to the library. Asks the store only about one in quotes.
+    /// The key to pass to the library. The store is queried only if the key was quoted.
     func text(for use: Use, in shop: Shop) async throws -> String {
         guard let bare else { return sent }
         guard sent.utf8.count <= ReservationLimits().textLength else { return bare }
@@ -55,7 +56,7 @@ struct IdempotencyKey {
         }
     }
 
-    /// As the released library has stored them, which can never change.
+    /// The names under which released versions of the library have stored the key. This format must never change.
     private func storedNames(for use: Use) -> [RequestName] {
         func name(_ caller: String, _ parts: String...) -> RequestName {
             RequestName(caller: caller, key: (parts + [sent]).joined(separator: "\u{1F}"))
@@ -65,7 +66,7 @@ struct IdempotencyKey {
         case .confirm(let id, let holder): return [name(holder, "confirm", Self.purchase(id))]
         case .extend(let id, let holder): return [name(holder, "extend", Self.purchase(id))]
         case .restock(let bucket, let callers):
-            // A name that cannot be stored is refused by the library, in better words.
+            // Leave an invalid name to the library, which refuses it with a better message.
             let parts = bucket.label + bucket.night
             guard parts.utf8.count <= Bucket.maximumLength, parts.utf8.allSatisfy({ $0 >= 0x20 }) else { return [] }
             return callers.map { name($0, "restock", bucket.kind.rawValue, bucket.item, bucket.label, bucket.night) }

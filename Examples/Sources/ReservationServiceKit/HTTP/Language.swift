@@ -1,7 +1,7 @@
 import Reservations
 
 extension ReservationError.Language {
-    /// The language that an `Accept-Language` field prefers among ours; English when it names none of them.
+    /// The supported language that an `Accept-Language` field prefers, or English if it names none.
     package init(acceptLanguage field: String?) {
         var best = (language: Self.english, quality: 0.0)
         for range in (field ?? "").split(separator: ",") {

@@ -1,4 +1,4 @@
-/// What a change, a partial return and an exchange take.
+/// The body of a change, a partial return or an exchange.
 struct LinesRequest: Decodable {
     let lines: [ReservationRequest.Line]
 
@@ -12,7 +12,7 @@ struct LinesRequest: Decodable {
     }
 }
 
-/// Why an operator acts, for the ledger.
+/// The reason for an operator's action, which the ledger records.
 struct Reason: Decodable {
     let text: String
 
@@ -33,7 +33,7 @@ struct Reason: Decodable {
     var actor: String { "operator: \(text)" }
 }
 
-/// An operator's action that needs nothing but its reason.
+/// The body of an operator's action that needs only a reason.
 struct ReasonRequest: Decodable {
     let reason: Reason
 
@@ -63,7 +63,7 @@ struct OperatorConfirmation: Decodable {
 
 struct OperatorReturn: Decodable {
     let reason: Reason
-    /// `nil` for all.
+    /// `nil` returns all units.
     let lines: [ReservationRequest.Line]?
 
     private enum Member: String, CodingKey, CaseIterable {

@@ -1,11 +1,11 @@
 import ReservationPage
 
-/// A file of the page, as it was when this was built.
+/// A file of the web page, embedded at build time.
 package struct PageFile: Sendable {
     package let name: String
     package let type: String
     package let bytes: [UInt8]
-    /// An entity tag: of these bytes, quoted.
+    /// The quoted entity tag of the bytes.
     package let tag: String
 
     private init(_ name: String, _ type: String) {
@@ -13,7 +13,7 @@ package struct PageFile: Sendable {
         self.name = name
         self.type = type
         self.bytes = bytes
-        // FNV-1a: it tells versions apart, nothing more.
+        // FNV-1a is enough, because the tag only has to tell versions apart.
         let digest = bytes.reduce(UInt64(0xcbf2_9ce4_8422_2325)) { ($0 ^ UInt64($1)) &* 0x0000_0100_0000_01b3 }
         tag = "\"" + String(digest, radix: 16) + "\""
     }

@@ -2,7 +2,7 @@ import Hummingbird
 import Reservations
 
 extension Problem {
-    /// - Parameter catalogue: how buyers know the items.
+    /// - Parameter catalogue: Supplies the item titles that buyers see.
     package init(_ error: ReservationError, _ catalogue: Catalogue) {
         self.init(
             code: error.code.name, status: HTTPResponse.Status(code: error.code.httpStatus),
@@ -50,7 +50,8 @@ extension Problem {
     }
 
     private static func outOfStock(_ shortfalls: [ReservationError.Shortfall]) -> [(String, JSON?)] {
-        // One line that is short refuses the whole cart: these numbers are those of the shortest line.
+        // One short line refuses the whole cart. The top-level numbers are those of the line with the largest
+        // shortfall.
         let worst = shortfalls.min { $0.available - $0.requested < $1.available - $1.requested }
         let lines = shortfalls.map { short in
             JSON.members(
@@ -73,21 +74,21 @@ extension Problem {
         .array(flaws.map { .object([("pointer", .string($0.pointer)), ("detail", .string($0.detail))]) })
     }
 
-    /// For a buyer who confirms or returns where only the backend does.
+    /// The problem for a buyer who tries to confirm or return when only the backend may.
     static var leftToBackend: Problem {
         Problem(code: Own.forbidden.rawValue, status: .forbidden, isRetryable: false) { language in
             language == .korean ? "예약 확정과 반품은 판매처에서 처리합니다." : "Only the shop can confirm or return a reservation."
         }
     }
 
-    /// For a buyer who exchanges. Only the shop knows whether the new units cost the same.
+    /// The problem for a buyer who tries to exchange. Only the shop knows whether the new units cost the same.
     static var exchangeLeftToBackend: Problem {
         Problem(code: Own.forbidden.rawValue, status: .forbidden, isRetryable: false) { language in
             language == .korean ? "교환은 판매처에서 처리합니다." : "Only the shop can exchange a reservation."
         }
     }
 
-    /// A flaw in the request that only this service can see.
+    /// An invalid request that this service detects itself, rather than the library.
     static func invalid(_ pointer: String, _ detail: String) -> Problem {
         Problem(
             code: "invalid-request", status: .unprocessableContent, isRetryable: false,
@@ -99,7 +100,7 @@ extension Problem {
 }
 
 extension ReservationError {
-    /// For a read that went to the store directly.
+    /// Converts the error of a read that went directly to the store.
     init(reading error: StoreError) {
         if error.code == .misconfigured {
             self.init(.misconfigured, error.message)
@@ -110,7 +111,7 @@ extension ReservationError {
 }
 
 extension Bucket {
-    /// How the API names it.
+    /// The JSON members that identify the bucket in the API.
     package var members: [(String, JSON?)] {
         [
             ("item", .string(item)), ("seat", kind == .seat ? .string(label) : nil),

@@ -1,9 +1,9 @@
 import Hummingbird
 import Reservations
 
-/// Why a request did not do what it asked for: RFC 9457, with a sentence that a buyer can read.
+/// An error response according to RFC 9457, with a message that a buyer can understand.
 package struct Problem: Error, Sendable {
-    /// What this service itself has to say; everything else comes from ``Reservations/ReservationError``.
+    /// The service's own error codes. All others come from ``Reservations/ReservationError``.
     package enum Own: String, Sendable, CaseIterable {
         case unauthenticated, forbidden
         case crossOrigin = "cross-origin"
@@ -25,9 +25,9 @@ package struct Problem: Error, Sendable {
     package let status: HTTPResponse.Status
     package let isRetryable: Bool
     package var retryAfter: Duration?
-    /// For a method that the address does not have: the list of those that it has.
+    /// The value of the `Allow` header in a 405 response.
     package var allowed: String?
-    /// Members of its own.
+    /// Additional JSON members for this kind of problem.
     package var members: [(String, JSON?)] = []
     private let sentence: @Sendable (ReservationError.Language) -> String
 
@@ -62,7 +62,7 @@ package struct Problem: Error, Sendable {
         return .json(json(in: language), status: status, type: "application/problem+json", headers: headers)
     }
 
-    /// The code in words, the same in every language: for logs and people who debug.
+    /// The code as words, for logs and debugging. It is the same in every language.
     static func title(of code: String) -> String {
         var bytes = code.utf8.map { $0 == UInt8(ascii: "-") ? UInt8(ascii: " ") : $0 }
         // Codes are in lower-case ASCII.
@@ -72,7 +72,7 @@ package struct Problem: Error, Sendable {
 }
 
 extension Duration {
-    /// Rounded up, so that a retry then is not too early.
+    /// The seconds are rounded up, so that a retry after that time is not too early.
     var wholeSecondsUp: Int {
         let (seconds, attoseconds) = components
         return Int(clamping: seconds) + (attoseconds > 0 ? 1 : 0)
@@ -101,7 +101,7 @@ extension Problem {
 }
 
 extension Problem {
-    /// Each caller is told another time, so that those who are refused together do not return together.
+    /// The retry time is random, so that callers who are refused together do not all return together.
     static var overloaded: Problem { Problem(.overloaded, retryAfter: .seconds(Int.random(in: 1...5))) }
 }
 

@@ -1,11 +1,11 @@
 import Foundation
 import Hummingbird
 
-/// The parameters of an address, as forms and client libraries write them: a plus is a space.
+/// The query parameters of a URL. A plus means a space, as in forms and client libraries.
 struct Query {
     private var values: [String: [String]] = [:]
 
-    /// Refuses other names: a search with `user` for `holder` would find everybody's reservations.
+    /// Refuses unknown names. Otherwise a search with `user` instead of `holder` would find everybody's reservations.
     init(_ request: Request, names: [String]) throws(Problem) {
         for pair in (request.uri.query ?? "").split(separator: "&") {
             let name = String(pair.prefix { $0 != "=" })
@@ -24,13 +24,13 @@ struct Query {
 
     func all(_ name: String) -> [String] { values[name] ?? [] }
 
-    /// `nil` for an empty one, too: that is how a form sends a field that nobody has filled in.
+    /// An empty value also returns `nil`, because that is how a form sends a blank field.
     func text(_ name: String) throws(Problem) -> String? {
         guard all(name).count <= 1 else { throw .invalid("?\(name)", "\(name) may be given only once.") }
         return all(name).first { !$0.isEmpty }
     }
 
-    /// Refuses an empty one: with a variable that was not set, a search would find everybody's reservations.
+    /// Refuses an empty value. Otherwise a script with an unset variable would find everybody's reservations.
     func identifier(_ name: String) throws(Problem) -> String? {
         guard !all(name).contains("") else {
             throw .invalid("?\(name)", "\(name) is empty. Give it a value, or leave it out.")
@@ -50,6 +50,6 @@ struct Query {
 }
 
 extension String {
-    /// As the library understands it for holders and keys.
+    /// Uses the library's definition of a control character in holders and keys.
     var hasControlCharacter: Bool { utf8.contains { $0 < 0x20 || $0 == 0x7F } }
 }

@@ -1,6 +1,6 @@
 import Synchronization
 
-/// How often one caller may ask: a bucket of tokens for each.
+/// Limits each caller's rate of requests with a token bucket.
 package final class RateLimiter: Sendable {
     private struct Bucket {
         var tokens: Double
@@ -10,10 +10,10 @@ package final class RateLimiter: Sendable {
     private let perSecond: Double
     private let burst: Double
     private let buckets = Mutex<[String: Bucket]>([:])
-    /// Anybody can make any number of callers: the table must stay small.
+    /// Bounds the table, because anybody can create any number of identities.
     private static let maximumCallers = 65_536
-    /// What is never limited: monitoring, and the page with its files. Without one of them it is dead, and to refuse one costs as
-    /// much as to send it.
+    /// The paths that are never limited: monitoring, and the page with its files. The page breaks if one file is
+    /// missing, and refusing a file costs as much as sending it.
     static let free = Set(
         ["/healthz", "/readyz", "/metrics", "/"] + PageFile.assets.map { "/\($0.name)" })
 
@@ -22,7 +22,7 @@ package final class RateLimiter: Sendable {
         self.burst = burst
     }
 
-    /// `nil` to let it pass, else how long to wait.
+    /// Returns `nil` if the request may pass, and otherwise how long the caller must wait.
     package func admit(
         _ caller: String, path: String = "", at now: ContinuousClock.Instant = .now
     ) -> Duration? {
@@ -39,7 +39,8 @@ package final class RateLimiter: Sendable {
         }
     }
 
-    /// Forgets callers with full buckets. If there are none, forgets all: better than to grow without limit.
+    /// Forgets the callers with full buckets. If that frees no space, forgets all callers rather than grow without
+    /// limit.
     private func forget(_ buckets: inout [String: Bucket], at now: ContinuousClock.Instant) {
         buckets = buckets.filter { $0.value.tokens + (now - $0.value.filled) / .seconds(1) * perSecond < burst }
         if buckets.count >= Self.maximumCallers { buckets = [:] }

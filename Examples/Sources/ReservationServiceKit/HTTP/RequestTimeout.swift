@@ -1,6 +1,7 @@
 import Synchronization
 
-/// Cancels requests whose time is up. One task watches them all: a timer for each would cost as much as a short request does.
+/// Cancels requests that time out. One task watches all of them, because a timer for each would cost as much as a short
+/// request.
 final class RequestTimeout: Sendable {
     private struct State {
         var running: [Int: (end: ContinuousClock.Instant, cancel: @Sendable () -> Void)] = [:]
@@ -15,10 +16,11 @@ final class RequestTimeout: Sendable {
         self.limit = limit
     }
 
-    /// Waits for the answer of `body` even after it has cancelled it: nothing is left half done.
+    /// Waits for `body` to return even after cancelling it, so that nothing is left half done.
     func run<Value: Sendable>(_ body: @escaping @Sendable () async throws -> Value) async throws -> Value {
         let end = ContinuousClock.now + limit
-        // Before the crowd that is only parsed and sent away: this one may get a lock or a turn that others wait for.
+        // Run ahead of the many requests that are only parsed and refused, because others may wait for this one's lock
+        // or turn.
         let work = Task(priority: .high, operation: body)
         let number = state.withLock { state in
             state.count += 1
@@ -39,7 +41,7 @@ final class RequestTimeout: Sendable {
         }
     }
 
-    /// Ends when no request is under way.
+    /// Ends when no request is in progress.
     private func watch() async {
         var isNeeded = true
         while isNeeded {

@@ -4,7 +4,7 @@ import Logging
 import NIOCore
 import Reservations
 
-/// What is known of a request while it is served.
+/// The context of a request while it is served.
 package struct ShopContext: RequestContext {
     package var coreContext: CoreRequestContextStorage
     var credentials = Credentials()
@@ -19,7 +19,7 @@ package struct ShopContext: RequestContext {
     /// The caller; throws a problem if it is unknown.
     func requireCaller() throws -> Caller { try credentials.caller.get() }
 
-    /// The reservation that the address names.
+    /// The reservation id in the path.
     var reservationID: ReservationID {
         get throws {
             guard let id = parameters.get("id").flatMap({ ReservationID($0) }) else { throw Problem(.noSuchResource) }
@@ -27,7 +27,7 @@ package struct ShopContext: RequestContext {
         }
     }
 
-    /// A part of the address that may be any text.
+    /// A percent-decoded path parameter.
     func text(_ name: String) throws -> String {
         guard let text = try parameters.require(name).removingPercentEncoding else { throw Problem(.noSuchResource) }
         return text

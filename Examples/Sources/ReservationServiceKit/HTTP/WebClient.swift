@@ -6,24 +6,24 @@ import Synchronization
     import FoundationNetworking
 #endif
 
-/// Speaks HTTP with a service, by Foundation's own client: nothing has to be built for it.
+/// An HTTP client based on Foundation's, which adds no dependency to the build.
 ///
-/// Redirections are not followed: callers ask for the reservation themselves.
+/// It does not follow redirects, so callers must fetch the reservation themselves.
 package struct WebClient: Sendable {
     package struct Request: Sendable {
         package var method = HTTPMethod.GET
         package var url: String
-        /// Of several fields with one name the last is sent.
+        /// If several fields have the same name, only the last is sent.
         package var headers: [(name: String, value: String)] = []
         /// Sent as JSON, unless the headers say otherwise.
         package var body: String?
-        /// How long the service may be silent; whole seconds, rounded up.
+        /// The idle timeout. It is rounded up to whole seconds.
         package var patience: Duration = .seconds(60)
 
         package init(_ method: HTTPMethod = .GET, _ url: String) { (self.method, self.url) = (method, url) }
     }
 
-    /// The beginning of an answer.
+    /// The status and headers of a response.
     package struct Head: Sendable {
         package let status: Int
         private let response: HTTPURLResponse
@@ -49,14 +49,14 @@ package struct WebClient: Sendable {
         session = URLSession(configuration: configuration, delegate: answers, delegateQueue: nil)
     }
 
-    /// On Linux the environment may name a proxy, as for curl; but an operator's token is for the service alone.
-    /// To be called before there are other threads, which may read the environment.
+    /// Disables proxies. On Linux the environment may name one, as for curl, but only the service may see the
+    /// operator's token. Call this before other threads start, because they may read the environment.
     package static func asksNoProxy() { setenv("no_proxy", "*", 1) }
 
-    /// Ends what is under way. Without it the session stays for ever.
+    /// Cancels the requests in progress. Without this call, the session is never freed.
     package func close() { answers.endAll(in: session) }
 
-    /// What comes, as it comes, the head first. Whoever stops listening closes the connection.
+    /// Streams the response as it arrives, head first. Ending the iteration closes the connection.
     package func listen(_ request: Request) throws -> AsyncThrowingStream<Part, any Error> {
         guard let url = URL(string: request.url) else { throw URLError(.badURL) }
         var wire = URLRequest(url: url)
@@ -74,7 +74,7 @@ package struct WebClient: Sendable {
         }
     }
 
-    /// - Parameter limit: of the answer's bytes.
+    /// - Parameter limit: The maximum size of the response body, in bytes.
     package func send(_ request: Request, upTo limit: Int = 1 << 24) async throws -> (head: Head, body: Data) {
         var head: Head?
         var body = Data()
@@ -92,8 +92,8 @@ package struct WebClient: Sendable {
     }
 }
 
-/// Passes the session's events to the request that they belong to. On Linux only the session's delegate is called, and
-/// no task's; and the process crashes if a cancelled task is told about a redirection, so a lock keeps the two apart.
+/// Passes the session's events to their requests. On Linux, only the session's delegate is called, never a task's. The
+/// process also crashes there if a cancelled task handles a redirect, so a lock keeps the two apart.
 private final class Answers: NSObject, URLSessionDataDelegate, Sendable {
     typealias Answer = AsyncThrowingStream<WebClient.Part, any Error>.Continuation
 
@@ -114,7 +114,7 @@ private final class Answers: NSObject, URLSessionDataDelegate, Sendable {
     func endAll(in session: URLSession) {
         let rest = open.withLock { open in
             defer { open = [:] }
-            // `invalidateAndCancel` reads on Linux what another thread may be changing. Each is cancelled below.
+            // On Linux, `invalidateAndCancel` has a data race, so each task is cancelled below instead.
             session.finishTasksAndInvalidate()
             return open.values
         }

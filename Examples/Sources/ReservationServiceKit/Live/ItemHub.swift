@@ -3,7 +3,7 @@ import Hummingbird
 import Reservations
 import ServiceLifecycle
 
-/// Tells listeners what has changed: at most once in a second for each item, whoever and whatever process changed it.
+/// Streams stock changes to listeners, at most once a second for each item, whichever process made them.
 package actor ItemHub: Service {
     package enum Event: Sendable {
         /// A complete event, as it goes over the wire.
@@ -12,16 +12,16 @@ package actor ItemHub: Service {
     }
 
     private struct Watched {
-        /// Sorted, as the store has them.
+        /// In the store's sort order.
         var states: [BucketState]
         /// The item's version at which each bucket was seen to change.
         var changed: [Bucket: Int64] = [:]
-        /// The version that was seen first: older listeners need everything.
+        /// The first version that was seen. Listeners with an older version need the full state.
         var since: Int64
         var totals: StockTotals
-        /// All buckets as JSON, written once for all who come before the next change.
+        /// The JSON of all buckets, cached until the next change.
         var written: String?
-        /// A large item is not read again before then.
+        /// A large item is not read again before this time.
         var restsUntil = ContinuousClock.now
         var listeners: [Int: AsyncStream<Event>.Continuation] = [:]
 
@@ -33,7 +33,7 @@ package actor ItemHub: Service {
     private let buffered: Int
     private let roundsPerHeartbeat: Int
     private var items: [String: Watched] = [:]
-    /// The listeners' numbers.
+    /// The ids of the listeners.
     private var streams: Set<Int> = []
     private var nextListener = 0
     private var isOver = false
@@ -48,13 +48,13 @@ package actor ItemHub: Service {
 
     package var count: Int { streams.count }
 
-    /// Begins with what has changed since `lastVersion`, or with everything. A version is one item's: whoever listens
-    /// to several always gets everything.
+    /// The stream begins with the changes since `lastVersion`, or with the full state. A version belongs to one item,
+    /// so a stream of several items always begins with the full state.
     package func listen(to names: [String], after lastVersion: Int64?) async throws -> AsyncStream<Event> {
         guard !isOver else { throw Problem(.tooManyStreams, retryAfter: .seconds(3)) }
         try room.enter()
-        // Who falls behind is let go, and asks for what came after the last that he has read: nothing before it may be
-        // missing.
+        // Keep the oldest events. A listener that falls behind is disconnected and resumes after the last event that it
+        // read, so no earlier event may be missing.
         let (stream, continuation) = AsyncStream<Event>.makeStream(
             bufferingPolicy: .bufferingOldest(buffered * names.count))
         let number = nextListener
@@ -75,7 +75,8 @@ package actor ItemHub: Service {
     ) async throws {
         if items[item] == nil {
             let states = try await stock.states(of: item)
-            // All may have been let go meanwhile, or this one, which has listened to another item already.
+            // The hub may have closed meanwhile, or this listener may have been disconnected from an item that it
+            // joined earlier.
             guard streams.contains(number) else { throw Problem(.tooManyStreams, retryAfter: .seconds(3)) }
             let totals = StockTotals(states)
             // Another caller may have added it meanwhile.
@@ -91,7 +92,7 @@ package actor ItemHub: Service {
         if streams.remove(number) != nil { room.leave() }
         for item in names {
             guard items[item]?.listeners.removeValue(forKey: number) != nil else { continue }
-            // Without listeners an item is not watched, and its state is soon outdated: forget it.
+            // Forget an item without listeners. It is no longer polled, so its state would become stale.
             if items[item]?.listeners.isEmpty == true { items[item] = nil }
         }
     }
@@ -127,7 +128,7 @@ package actor ItemHub: Service {
 
     private func look(at item: String) async {
         let start = ContinuousClock.now
-        // A store that is away has no news; the next round asks again.
+        // If the store is unavailable, the next round tries again.
         guard let due = items[item]?.restsUntil, due <= start, let states = try? await stock.states(of: item) else {
             return
         }
@@ -141,12 +142,13 @@ package actor ItemHub: Service {
         guard var watched = items[item] else { return }
         let totals = StockTotals(states)
         guard watched.states.first.map({ $0.bucket.kind == states.first?.bucket.kind }) ?? true else {
-            // An import has taken the name of a demonstration's item: listeners come back, and begin anew.
+            // An import has reused the id of a demo item. Disconnect the listeners, so that they reconnect and start
+            // afresh.
             for listener in watched.listeners.values { listener.finish() }
             return
         }
         guard totals.version > watched.version else { return }
-        // Buckets are never removed and keep their order, so the known ones come up one after the other.
+        // Buckets are never removed and keep their order, so one pass over both lists finds the changes.
         var known = watched.states[...]
         let changes = states.filter { known.first?.bucket != $0.bucket || known.removeFirst() != $0 }
         for state in changes { watched.changed[state.bucket] = totals.version }
@@ -187,15 +189,16 @@ package actor ItemHub: Service {
 }
 
 extension Response {
-    /// Events as they come, until the stream ends.
+    /// A response of server-sent events, which lasts until the stream ends.
     static func events(_ stream: AsyncStream<ItemHub.Event>) -> Response {
         let body = ResponseBody { writer in
-            // At once, so that a browser knows that it is connected.
+            // Write immediately, so that the browser knows that it is connected.
             try await writer.write(ByteBuffer(string: "retry: 2000\n\n"))
             for await event in stream {
                 switch event {
                 case .text(let text): try await writer.write(ByteBuffer(string: text))
-                // An event, not a comment, which a page does not see: it must notice when the connection has died.
+                // Send an event, because a page cannot see comments, and it needs the heartbeat to detect a dead
+                // connection.
                 case .heartbeat: try await writer.write(ByteBuffer(string: "event: heartbeat\ndata: {}\n\n"))
                 }
             }

@@ -4,18 +4,20 @@ import RedislockKit
 import Reservations
 import ServiceLifecycle
 
-/// Finds out whether a service with another store owns our lines, which then never move.
+/// Detects whether a service with a different store owns our waiting lines, which would then never move.
 ///
-/// Who holds a lock cannot be seen, but what an owner does can: it commits its position to its store, and then removes the
-/// entries up to there from the queue. So entries that go while our store's position stays were taken for another store. An owner
-/// that has just won, has crashed or is paused removes nothing, and is not suspected.
+/// We cannot see who holds a lock, but we can see what an owner does: it commits its position to its store, and then
+/// removes the entries up to that position from the queue. So if entries disappear while our store's position stays the
+/// same, they were processed for another store. An owner that has just taken over, has crashed or is paused removes
+/// nothing, and is not suspected.
 ///
-/// `--key-prefix shop: --prefix rsv:` and `--prefix shop:rsv:` give the same locks, but different queues. So a service names its
-/// key prefix in its locks, and an owner is also foreign if it has another key prefix, renews its lock, and ignores our queue.
+/// `--key-prefix shop: --prefix rsv:` and `--prefix shop:rsv:` give the same locks, but different queues. So a service
+/// puts its key prefix in its holder name, and an owner is also foreign if it has another key prefix, renews its lock,
+/// and ignores our queue.
 actor LineCheck: Service {
     private enum Verdict { case ours, foreign, free, unknown }
 
-    /// What changes in the store when one of its owners begins, or decides a batch.
+    /// The store's state for a line, which changes when one of our owners takes over or decides a batch.
     private struct Mark: Equatable {
         let token: Int64
         let state: TakeoverOutcome
@@ -26,13 +28,13 @@ actor LineCheck: Service {
     private let locks: RedisLocks
     private let logger: Logger
     private var marks: [Int: Mark] = [:]
-    /// Lines that no owner of ours was seen to have.
+    /// The lines for which we have not seen an owner with our store.
     private var doubtful: Set<Int>
     private var foreign: Set<Int> = []
     private static let holderLabel: String = "reservation-service under "
-    /// One entry may also go because Redis loses its data.
+    /// How many entries must disappear. One is not enough, because Redis may have lost its data.
     private static let proofs = 3
-    /// How long the owner may take; the start is delayed by this after a crash.
+    /// How long to watch an owner. After a crash, this delays the start.
     private static let patience: Duration = .seconds(3)
 
     init(settings: ServiceSettings, store: any ShopStore, locks: RedisLocks, logger: Logger) {
@@ -50,15 +52,16 @@ actor LineCheck: Service {
             + "and all its processes the same --key-prefix"
     }
 
-    /// Before the line runs, which would take the locks that are free.
+    /// Call this before the waiting line runs, because the line would take the free locks.
     func refuseForeignOwners() async throws(Failure) {
-        // If the store fails, the line says so.
+        // If the store fails, the waiting line reports that.
         guard (try? await store.preparePartitions(settings.linePartitions)) != nil else { return }
         await look()
         guard isClear else { throw Failure(.configuration, advice) }
     }
 
-    /// For two services that start at the same moment, and for one that took the locks while ours stood still.
+    /// Keeps checking, in case two services start at the same moment, or another took the locks while ours was
+    /// suspended.
     func run() async throws {
         await cancelWhenGracefulShutdown {
             var pause = Duration.seconds(1)
@@ -79,7 +82,7 @@ actor LineCheck: Service {
     }
 
     private func look() async {
-        // A queue of its own: the line's reads block.
+        // Use a separate queue client, because the waiting line's reads block.
         guard !doubtful.isEmpty, let queue = try? Shop.makeQueue(settings, logger) else { return }
         await withTaskGroup(of: (Int, Verdict).self) { group in
             for line in doubtful { group.addTask { (line, (try? await self.judge(line, queue)) ?? .unknown) } }
@@ -112,7 +115,7 @@ actor LineCheck: Service {
             }
             awaited = first
             if first == nil {
-                // Owners pass over an entry whose request their store does not have.
+                // Append a probe. Owners skip an entry whose request is not in their store.
                 try await queue.append([WaitingRequest(name: Self.nobody, number: 0)], to: line)
                 guard let last = try await queue.lastPosition(of: line), last > position else { return .unknown }
                 awaited = last
@@ -124,7 +127,7 @@ actor LineCheck: Service {
         return .foreign
     }
 
-    /// How long the lock lasts; `nil` if its holder has our key prefix.
+    /// The lock's remaining time, or `nil` if its holder has our key prefix.
     private func remainingUnderOtherPrefix(_ status: LockStatus) -> Duration? {
         let holder: String? = status.holderNames.first { $0.hasPrefix(Self.holderLabel) }
         guard holder != Self.holderName(under: settings.nodes.keyPrefix) else { return nil }
@@ -134,7 +137,7 @@ actor LineCheck: Service {
 
     private static let nobody = RequestName(caller: "line-check", key: "none")
 
-    /// Changes nothing: no token is below -1, and the one that the store has seen is set to itself.
+    /// This changes nothing in the store: no token is below -1, and the stored token is only set to itself.
     private func mark(of line: Int) async throws(StoreError) -> Mark {
         var token: Int64 = -1
         if case .staleFence(let seen) = try await store.takePartition(line, token: token) { token = seen }

@@ -1,7 +1,7 @@
 import Reservations
 import ServiceLifecycle
 
-/// Tells those who wait in a line how it moves. A buyer who listens counts as present.
+/// Streams their progress to the buyers in a waiting line. A buyer who listens counts as present.
 actor LineHub: Service {
     private struct Listener {
         let holder: String
@@ -14,7 +14,7 @@ actor LineHub: Service {
     private var listeners: [Int: Listener] = [:]
     private var nextListener = 0
     private var isOver = false
-    /// Only the last standing is of interest, and the decision comes last.
+    /// Two events are enough, because only the latest position matters, and the decision comes last.
     private static let buffered = 2
 
     init(limits: ServiceSettings.Limits, room: ListenerRoom) {
@@ -25,7 +25,7 @@ actor LineHub: Service {
 
     var count: Int { listeners.count }
 
-    /// Ends with the decision.
+    /// The stream ends after the decision.
     func listen(
         to ticket: Ticket, of holder: String, as text: @escaping @Sendable (TicketUpdate) -> String
     ) throws -> AsyncStream<ItemHub.Event> {

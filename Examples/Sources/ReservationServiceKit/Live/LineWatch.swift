@@ -1,7 +1,7 @@
 import Metrics
 import Reservations
 
-/// How far the waiting lines are behind: for the operator and for metrics, at most once in a second.
+/// Reads the backlog of the waiting lines for the operator and for metrics, at most once a second.
 package actor LineWatch {
     package struct Lag: Sendable, Equatable {
         package let line: Int
@@ -18,7 +18,7 @@ package actor LineWatch {
         self.line = line
     }
 
-    /// - Throws: ``ReservationError/Code/unavailable``, and other errors of a store that is away or busy.
+    /// - Throws: ``ReservationError/Code/unavailable``, and the other errors of a store that is unreachable or busy.
     package func lags() async throws(ReservationError) -> [Lag] {
         if let last, ContinuousClock.now - last.at < .seconds(1) { return last.lags }
         let lags = try await line.lag().enumerated().map { number, lag in

@@ -1,6 +1,6 @@
 import Synchronization
 
-/// Counts who listens to live events, to whatever: each takes a connection, and others need some to buy.
+/// Limits the total number of event streams of all kinds. Each takes a connection, and buyers need connections too.
 final class ListenerRoom: Sendable {
     private let size: Int
     private let taken = Mutex(0)
@@ -9,7 +9,7 @@ final class ListenerRoom: Sendable {
         self.size = size
     }
 
-    /// Takes a place, which ``leave()`` gives back.
+    /// Takes a slot, which ``leave()`` gives back.
     func enter() throws(Problem) {
         let isIn = taken.withLock { taken in
             guard taken < size else { return false }

@@ -1,22 +1,23 @@
 import Reservations
 import Synchronization
 
-/// How often things happened to each item in this process, for the operator's view.
+/// This process's counters for each item, which the operator's page shows.
 package final class ItemCounters: Sendable {
     package struct Counts: Sendable {
         package var held = 0
         package var refused = 0
-        /// Claims that had to be made again: somebody was faster, or the row was busy.
+        /// Claims that were retried, because of a conflict or a busy row.
         package var retries = 0
         package var staleFences = 0
     }
 
     private static let maximumItems = 10_000
-    /// A limit, since requests that are withdrawn, or that another process decides, are never removed here.
+    /// Bounds `queued`, because requests that are withdrawn, or that another process decides, are never removed from
+    /// it.
     private static let maximumQueued = 200_000
 
     private let items = Mutex<[String: Counts]>([:])
-    /// The items of requests that wait in lines: verdicts name only the request.
+    /// The item of each request in a waiting line, because verdicts name only the request.
     private let queued = Mutex<[RequestName: String]>([:])
 
     package init() {}
@@ -44,7 +45,7 @@ package final class ItemCounters: Sendable {
 
     package func count(_ item: String, _ change: (inout Counts) -> Void) {
         items.withLock { items in
-            // Buyers may ask for names that they make up.
+            // Bound the table, because buyers can make up item names.
             guard items[item] != nil || items.count < Self.maximumItems else { return }
             change(&items[item, default: Counts()])
         }

@@ -1,10 +1,10 @@
 import CoreMetrics
 import Synchronization
 
-/// Collects what is counted in this process, and writes it in Prometheus' text format.
+/// Collects this process's metrics, and writes them in the Prometheus text format.
 ///
-/// Timers are histograms in seconds. Gauges and recorders keep the last value. A metric is never forgotten: its labels must
-/// come from small sets.
+/// Timers are histograms in seconds. Gauges and recorders keep the last value. A metric is never removed, so its labels
+/// must come from small sets.
 package final class PrometheusRegistry: MetricsFactory, Sendable {
     enum Kind: String { case counter, gauge, histogram }
 
@@ -77,7 +77,7 @@ package final class PrometheusRegistry: MetricsFactory, Sendable {
     private func key(_ label: String, _ dimensions: [(String, String)], _ kind: Kind) -> Key {
         let key = Key(name: Self.name(label), labels: Self.labels(dimensions))
         state.withLock { state in
-            // The first says what it is: one name is of one kind.
+            // The first use of a name determines its kind.
             if state.kinds[key.name] == nil { state.kinds[key.name] = kind }
             if kind != .histogram, state.values[key] == nil { state.values[key] = 0 }
         }
@@ -126,7 +126,7 @@ package final class PrometheusRegistry: MetricsFactory, Sendable {
     }
 
     private static func name(_ label: String) -> String {
-        // Asked for several times in each request.
+        // This fast path matters, because each request calls this several times.
         if label.utf8.allSatisfy({ $0 == UInt8(ascii: "_") || (0x61...0x7A).contains($0) }) { return label }
         let name = label.map { $0.isASCII && ($0.isLetter || $0.isNumber) || $0 == "_" || $0 == ":" ? $0 : "_" }
         return (name.first?.isNumber == true ? "_" : "") + String(name)

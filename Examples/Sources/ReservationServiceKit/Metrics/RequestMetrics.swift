@@ -2,7 +2,7 @@ import HTTPTypes
 import Metrics
 import Synchronization
 
-/// Counts and times HTTP requests. Each metric is made once, for that takes longer than to record with it.
+/// Counts and times HTTP requests. The metrics are cached, because creating one takes longer than recording a value.
 final class RequestMetrics: Sendable {
     private struct Labels: Hashable {
         let method: HTTPRequest.Method

@@ -1,16 +1,16 @@
 import Synchronization
 
-/// What became of one request on its way through the store: for response headers and logs.
+/// Records what happened to one request in the store, for response headers and logs.
 ///
-/// It is handed down by the task that serves the request, and ``ShopObserver`` writes into it.
+/// It is a task-local value of the task that serves the request, and ``ShopObserver`` writes to it.
 package final class RequestNotes: Sendable {
     package struct Values: Sendable {
         /// The token of the last claim that was made under a lock.
         package var fencingToken: Int64?
-        /// How often the store was asked to claim.
+        /// The number of claims that were sent to the store.
         package var claims = 0
         package var staleFences = 0
-        /// The answer had been given before.
+        /// Whether the result was replayed from an earlier request with the same key.
         package var isReplayed = false
     }
 

@@ -1,7 +1,7 @@
 import Foundation
 import Reservations
 
-/// Notes what the library does: for each request, for each item, and about the store's clock.
+/// Records the library's events in the request's notes, the item's counters and the estimate of the store's clock.
 package struct ShopObserver: ReservationObserver {
     package let counters = ItemCounters()
     package let clock = StoreClock()

@@ -1,7 +1,7 @@
 import Hummingbird
 import Reservations
 
-/// What an operator does with anybody's reservations. The ledger keeps the reason.
+/// The routes with which an operator acts on any holder's reservations. The ledger records the reason.
 struct AdminOrderRoutes {
     let shop: Shop
 
@@ -44,7 +44,8 @@ struct AdminOrderRoutes {
                 .object([("pseudonym", .string(erasure.pseudonym)), ("reservations", .int(erasure.reservations))]))
         } catch {
             guard error.code == .misconfigured, !error.isLoginOutage else { throw error }
-            // A service usually runs as a user who may only sell. Unlike a buyer, the operator can act on the cause.
+            // The service's database user may usually only sell. Show the cause, because the operator, unlike a buyer,
+            // can act on it.
             throw Problem(code: Problem.Own.forbidden.rawValue, status: .forbidden, isRetryable: false) { _ in
                 "The service is not allowed to erase a holder. Run `reservation-service erase` as the owner of "
                     + "the tables. \(error.message)"

@@ -2,7 +2,7 @@ import HTTPTypes
 import Hummingbird
 import Reservations
 
-/// What an operator does with the stock, and with the service as a whole.
+/// The routes with which an operator manages the stock and the service.
 struct AdminRoutes {
     let shop: Shop
     private static let longestPage = 10_000
@@ -36,7 +36,7 @@ struct AdminRoutes {
         }
     }
 
-    /// `nil` for all. Unknown ids are left out, so `?item=` asks for none.
+    /// Returns `nil` for all items. Unknown ids are left out, so `?item=` selects none.
     private func chosenItems(_ request: Request) throws -> [Catalogue.Item]? {
         guard request.uri.queryParameters.has("item") else { return nil }
         let ids = try Query(request, names: ["item"]).all("item")
@@ -52,7 +52,7 @@ struct AdminRoutes {
         } else {
             try await shop.service.inventory.reopen(id, actor: actor)
         }
-        // So that the operator's next look shows it. It is done even if this fails.
+        // Refresh so that the operator's next request shows the change. The change is committed even if this fails.
         try? await shop.catalogueWatch.refresh()
         return .json(.object([("id", .string(id)), ("closed", .bool(closed))]))
     }
@@ -121,7 +121,7 @@ struct AdminRoutes {
 
     private func startRush(_ request: Request, _ context: ShopContext) async throws -> Response {
         let body = try await request.decoded(RushRequest.self, upTo: shop.settings.limits.bodyBytes)
-        // Virtual buyers must not get real stock, even if it was imported a moment ago.
+        // Refresh first, because virtual buyers must not get real stock, even if it was imported a moment ago.
         try await shop.catalogueWatch.refresh()
         guard let item = shop.catalogue.item(body.item), item.isDemo, !item.isClosed, item.kind == .counted else {
             throw Problem.invalid("/item", "A load test needs an open, counted item of the demonstration.")

@@ -3,7 +3,8 @@ import Hummingbird
 import Reservations
 import ServiceLifecycle
 
-/// What a shop's own server asks about all its users. For one of them it uses the buyers' routes.
+/// The routes with which a shop's own server reads about all its users. To act for one user, it calls the buyers'
+/// routes.
 struct BackendRoutes {
     let shop: Shop
 
@@ -21,7 +22,7 @@ struct BackendRoutes {
         router.get("/v1/backend/events") { request, _ in try await events(request) }
     }
 
-    /// A backend that names a user must not be shown a stranger's orders.
+    /// If the backend names a user, it must see only that user's orders.
     private func user(_ request: Request, _ context: ShopContext) throws -> Caller? {
         request.headers.contains(.onBehalfOf) ? try context.requireCaller() : nil
     }
@@ -30,7 +31,7 @@ struct BackendRoutes {
         let query = try Query(request, names: ["after", "limit", "wait"])
         let after = try query.text("after") ?? "0"
         let limit = try query.number("limit") ?? 100
-        // The rest of the request's time is for the last read.
+        // Leave a quarter of the request's time limit for the last read.
         let wait = min(.seconds(try query.number("wait") ?? 0), shop.settings.limits.requestTime * 0.75)
         do {
             return answer(

@@ -3,7 +3,7 @@ import HTTPTypes
 import Hummingbird
 import Reservations
 
-/// What is on offer, and how much of it is left.
+/// The routes that show the items on offer and their stock.
 struct ItemRoutes {
     let shop: Shop
     private static let itemsPerStream = 100
@@ -40,7 +40,7 @@ struct ItemRoutes {
         return .json(.object([("items", .array(items)), ("serverTime", .time(Date()))]))
     }
 
-    /// - Parameter more: the members that tell of its buckets.
+    /// - Parameter more: Returns the additional JSON members that describe the item's buckets.
     private func item(
         _ request: Request, _ context: ShopContext, of kind: Bucket.Kind? = nil,
         more: ([BucketState]) throws -> [(String, JSON?)]
@@ -54,7 +54,7 @@ struct ItemRoutes {
         }
     }
 
-    /// From and to are the first and the last night, as ISO dates; dates compare as text.
+    /// `from` and `to` are the first and the last night. They are ISO dates, so they can be compared as text.
     private func nights(_ request: Request, _ context: ShopContext) async throws -> Response {
         try await item(request, context, of: .night) { states in
             let from = try date("from", of: request)
@@ -66,7 +66,7 @@ struct ItemRoutes {
         }
     }
 
-    /// Anything else would compare as text, too, and the answer would be that there are no such nights.
+    /// Refuses other formats, which would also be compared as text and silently match no nights.
     private func date(_ name: String, of request: Request) throws -> String? {
         guard let text = request.uri.queryParameters[Substring(name)].map(String.init) else { return nil }
         guard text.wholeMatch(of: /[0-9]{4}-[0-9]{2}-[0-9]{2}/) != nil else {

@@ -1,7 +1,7 @@
 import Foundation
 import Reservations
 
-/// Everything that an operator sees at one glance.
+/// Builds the overview for the operator's page.
 struct OperatorView {
     let shop: Shop
 
@@ -57,7 +57,7 @@ struct OperatorView {
 }
 
 extension AuditReport {
-    /// Those about stock, and those about orders.
+    /// The findings about stock, followed by those about orders.
     package var allFindings: [(rule: String, detail: String)] {
         findings.map { ($0.rule.rawValue, $0.detail) } + orderFindings.map { ($0.rule.rawValue, $0.detail) }
     }

@@ -1,7 +1,7 @@
 import HTTPTypes
 import Hummingbird
 
-/// The pages, and the files that they need: all of them from here.
+/// Serves the pages and all the files that they need.
 struct PageRoutes {
     let shop: Shop
 
@@ -14,7 +14,7 @@ struct PageRoutes {
         router.get("/favicon.ico") { _, _ in Response(status: .noContent, headers: [.cacheControl: "max-age=86400"]) }
     }
 
-    /// Sets the buyer's cookie: a new one on the first visit, later the same one, whose lifetime begins again.
+    /// Sets the buyer's cookie. The first visit gets a new one, and later visits renew its lifetime.
     private func page(_ file: PageFile, _ request: Request) -> Response {
         var response = asset(file, nil)
         let isBehindTLS = shop.settings.isBehindTLS

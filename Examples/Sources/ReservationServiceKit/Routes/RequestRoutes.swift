@@ -3,7 +3,8 @@ import HTTPTypes
 import Hummingbird
 import Reservations
 
-/// A request that waits in a line: where it stands, what became of it, and how to leave. Other callers' are not found.
+/// The routes for a request in a waiting line: its position, its result, and its withdrawal. Other callers' requests
+/// are reported as not found.
 struct RequestRoutes {
     let shop: Shop
 
@@ -95,7 +96,7 @@ struct RequestRoutes {
     ) -> JSON {
         switch result {
         case .success(let reservation):
-            // What was decided; `reservation` says what has become of it since.
+            // `state` is the original decision, while `reservation` has the current state.
             .object([
                 ("state", .string("held")), ("location", .string("/v1/reservations/\(reservation.id)")),
                 ("reservation", shop.json(reservation, for: caller)),
@@ -120,7 +121,7 @@ struct RequestRoutes {
         "event: \(name)\ndata: \(data.text)\n\n"
     }
 
-    /// A key may have any characters; an address may not.
+    /// Percent-encodes the key, which may contain characters that a URL may not.
     static func path(of key: String) -> String {
         "/v1/requests/" + (key.addingPercentEncoding(withAllowedCharacters: unreserved) ?? key)
     }
@@ -128,7 +129,8 @@ struct RequestRoutes {
     private static let unreserved = CharacterSet(
         charactersIn: "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~")
 
-    /// In seconds: soon near the turn, and always in time for the buyer to count as present.
+    /// The seconds until the next poll. It is shorter near the buyer's turn, and always short enough to count as
+    /// present.
     private static func askAgain(_ standing: QueueStanding) -> Int {
         min(15, max(1, (standing.estimate?.lowerBound.wholeSecondsUp ?? 1) / 2))
     }

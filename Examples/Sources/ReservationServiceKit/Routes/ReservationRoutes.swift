@@ -2,7 +2,8 @@ import HTTPTypes
 import Hummingbird
 import Reservations
 
-/// What a buyer does, or the backend for one. Other buyers' reservations are answered as not found.
+/// The routes for a buyer, or for the backend on a buyer's behalf. Other buyers' reservations are reported as not
+/// found.
 struct ReservationRoutes {
     let shop: Shop
 
@@ -25,7 +26,7 @@ struct ReservationRoutes {
             try requireRightToConfirm(context)
             try await request.refuseParts(upTo: shop.settings.limits.bodyBytes)
             return try await one(request, context) { id, holder, key in
-                // Without it, a second payment would look like a success.
+                // Without a key, a second payment would look like a success.
                 if key == nil, try context.requireCaller().isBackend { throw Problem(.idempotencyKeyMissing) }
                 let key = try await key?.text(for: .confirm(id, holder: holder), in: shop)
                 return try await shop.service.confirm(id, for: holder, key: key)
@@ -54,7 +55,7 @@ struct ReservationRoutes {
         }
     }
 
-    /// An identity for a program; a browser gets one with the page.
+    /// Creates an identity for an API client. A browser gets one with the page.
     private func session() -> Response {
         let secret = Caller.makeSecret()
         return .json(
@@ -123,7 +124,8 @@ struct ReservationRoutes {
         }
     }
 
-    /// The key of a request that a waiting line has refused is known, too, but may be used again.
+    /// A request that a waiting line has refused does not count. The store knows its key, but the key may be used
+    /// again.
     private func wasAccepted(_ name: RequestName) async throws -> Bool {
         do throws(StoreError) {
             guard try await shop.store.hasRequest(name) else { return false }

@@ -2,12 +2,12 @@ import HTTPTypes
 import Hummingbird
 import Reservations
 
-/// Finds reservations by the parameters of an address, for buyers, the backend and the operator alike.
+/// Finds reservations by query parameters, for buyers, the backend and the operator.
 struct ReservationSearch {
     let shop: Shop
     private static let filters = ["state", "item", "reference"]
 
-    /// - Parameter caller: whose reservations; `nil` for everybody's.
+    /// - Parameter caller: The holder whose reservations are found, or `nil` for all holders.
     func page(_ request: Request, of caller: Caller? = nil) async throws -> Response {
         let query = try Query(request, names: (caller == nil ? ["holder"] : []) + Self.filters + ["after", "limit"])
         let after = try query.value("after", mustBe: "the \"next\" value of the previous page") { ReservationID($0) }
@@ -20,10 +20,10 @@ struct ReservationSearch {
             ]))
     }
 
-    /// The body is written as it is read, after the request's time limit has ceased to count.
+    /// The body is streamed as it is read, and the request's time limit does not apply to it.
     func export(_ request: Request) async throws -> Response {
         let filter = try Self.filter(Query(request, names: ["holder"] + Self.filters), holder: nil)
-        // Once the head is sent, a refusal can only break the connection.
+        // Try the query first, because once the head is sent, an error can only break the connection.
         _ = try await shop.service.orders.find(filter, limit: 1)
         let body = ResponseBody { [shop] writer in
             try await ReservationExport(orders: shop.service.orders, query: filter).write {

@@ -1,7 +1,7 @@
 import HTTPTypes
 import Hummingbird
 
-/// All routes. What is here stands in `openapi.json` as well; a test compares.
+/// Registers all routes. A test checks that they match `openapi.json`.
 package enum ShopRouter {
     package static func make(_ shop: Shop) -> Router<ShopContext> {
         let router = Router(context: ShopContext.self, options: .autoGenerateHeadEndpoints)
@@ -18,7 +18,7 @@ package enum ShopRouter {
         return router
     }
 
-    /// Without this, the router answers 404 and not 405 when an address does not have the method.
+    /// Without these routes, the router answers 404 instead of 405 when a path does not support a method.
     private static func refuseOtherMethods(_ router: Router<ShopContext>) {
         for (path, routes) in Dictionary(grouping: router.routes, by: \.path.description) {
             var methods = Set(routes.map(\.method))

@@ -4,7 +4,7 @@ import Hummingbird
 import RedisLocks
 import Reservations
 
-/// For monitoring and tools.
+/// The routes for monitoring and tools.
 struct SystemRoutes {
     let shop: Shop
     private let lockProbe: SharedReading<Void>
@@ -22,7 +22,7 @@ struct SystemRoutes {
         router.get("/healthz") { _, _ in Response.json(.object([("status", .string("ok"))])) }
         router.get("/readyz") { _, _ in await ready() }
         router.get("/metrics") { _, _ in
-            // Without the store's part if it does not answer in time: then the other metrics are needed most.
+            // If the store does not answer in time, omit its metrics, because that is when the others are needed most.
             _ = await check { _ = try await shop.lineWatch.lags() }
             return Response(
                 status: .ok,
@@ -43,7 +43,7 @@ struct SystemRoutes {
         // Both checks of Redis write, because a server that is full or lacks replicas still answers reads.
         async let canLock: Bool = check { try await lockProbe.fresh() }
         let strategies = Set(shop.catalogue.openItems.map { shop.offer.strategy(of: $0) })
-        // Before its lines are open, a service that has just begun can take no request for them.
+        // A service that has just started cannot accept queued requests until its waiting lines are open.
         var lines = await shop.lineCheck.isClear && shop.line.isRunning
         if lines, strategies.contains(.queued) {
             lines = await check { try await shop.queue.touch([RequestName(caller: "ready?", key: "none")], in: 0) }
@@ -83,7 +83,7 @@ struct SystemRoutes {
         return await results.first { _ in true } ?? false
     }
 
-    /// Where the types of problems lead.
+    /// Serves the URL in a problem's `type`.
     private func problem(_ context: ShopContext) throws -> Response {
         let code = try context.parameters.require("code")
         guard ProblemCodes.all.contains(code) else { throw Problem(.noSuchResource) }

@@ -4,7 +4,8 @@ import NIOHTTP1
 import NIOPosix
 import Synchronization
 
-/// HTTP/1.1 with one service, over connections that are kept. Foundation's client takes more time than the service that it asks.
+/// An HTTP/1.1 client with a pool of connections to one service. Foundation's client is slower than the service under
+/// test.
 package final class KeptConnections: Sendable {
     package struct Answer: Sendable {
         package let head: HTTPResponseHead
@@ -13,7 +14,7 @@ package final class KeptConnections: Sendable {
 
     private struct State {
         var idle: [any Channel] = []
-        /// Requests that have a connection, or may open one.
+        /// The number of requests that have a connection or may open one.
         var busy = 0
         var waiting = CircularBuffer<CheckedContinuation<Void, Never>>()
     }
@@ -25,7 +26,7 @@ package final class KeptConnections: Sendable {
     private let most: Int
     private let state = Mutex(State())
 
-    /// `nil` for a URL that is more than plain HTTP.
+    /// Fails unless the URL is plain HTTP, without a user or a query.
     package init?(_ url: String, most: Int) {
         guard let parts = URLComponents(string: url), parts.scheme == "http", parts.user == nil, parts.query == nil,
             let name = parts.encodedHost, !name.isEmpty, (1...65_535).contains(parts.port ?? 80)
@@ -37,12 +38,12 @@ package final class KeptConnections: Sendable {
         self.most = max(1, most)
     }
 
-    /// When no request is under way any more.
+    /// Call this when no request is in progress.
     package func close() {
         for channel in state.withLock({ exchange(&$0.idle, with: []) }) { channel.close(promise: nil) }
     }
 
-    /// The request must be safe to repeat: the service may have closed a connection just when it is used again.
+    /// The request must be safe to repeat, because the service may close a pooled connection just as it is reused.
     package func send(
         _ method: HTTPMethod, _ path: String, headers: HTTPHeaders = [:], body: String? = nil, within time: Duration
     ) async throws -> Answer {
@@ -106,7 +107,7 @@ package final class KeptConnections: Sendable {
         }
     }
 
-    /// A cancelled task waits, too: not for long, as a rush is cancelled as a whole.
+    /// Cancellation does not end this wait. It is short nonetheless, because a load test is cancelled as a whole.
     private func enter() async {
         await withCheckedContinuation { turn in
             state.withLock { state in

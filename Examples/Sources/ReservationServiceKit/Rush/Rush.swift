@@ -1,6 +1,6 @@
 import Foundation
 
-/// Lets the buyers in, in an open loop: they come when they come, however long the others take. Then counts.
+/// An open-loop load test: buyers arrive on schedule, however long earlier ones take. Afterwards it checks the results.
 package struct Rush: Sendable {
     package let plan: RushPlan
     private let book = RushBook()
@@ -12,8 +12,8 @@ package struct Rush: Sendable {
     package var progress: RushProgress { book.progress }
 
     /// - Parameters:
-    ///   - report: told twice in a second.
-    ///   - beforeCounting: what has to be over before buyers without an answer ask for the last time.
+    ///   - report: Called twice a second.
+    ///   - beforeCounting: Runs after the load, before buyers without a response retry for the last time.
     package func run(
         report: @escaping @Sendable (RushProgress) -> Void = { _ in },
         beforeCounting: @Sendable () async throws -> Void = {}
@@ -35,7 +35,7 @@ package struct Rush: Sendable {
                         report(timed(since: start))
                     }
                 }
-                // The buyers; the reporter goes on until it is told.
+                // Wait for the buyers. The reporting task runs until it is cancelled.
                 await group.next()
                 group.cancelAll()
             }
@@ -99,9 +99,9 @@ package struct Rush: Sendable {
         return Bool.random() ? .atOnce : .later
     }
 
-    /// After the crowd, buyers without an answer ask again: their request may have been carried out. Then buyers with a
-    /// reservation ask again, and must get the same one. With several processes all others do, too, for one process may
-    /// have forgotten what another knew.
+    /// After the load, buyers without a response retry, because their request may have been carried out. Then buyers
+    /// with a reservation retry, and must get the same one. With several processes, all other buyers retry too, because
+    /// one process may not know what another has done.
     private func askOnceMore() async {
         _ = await Self.map(book.stories.filter { $0.story.end == .unanswered }) { buyer, _ in
             book.corrected(buyer.number, await buyer.runAgain())
@@ -115,7 +115,7 @@ package struct Rush: Sendable {
         }
     }
 
-    /// A few at a time; what comes of them in any order.
+    /// Maps up to 32 elements concurrently, and returns the results in any order.
     static func map<Element: Sendable, Output: Sendable>(
         _ elements: [Element], _ body: @escaping @Sendable (Element) async -> Output
     ) async -> [Output] {

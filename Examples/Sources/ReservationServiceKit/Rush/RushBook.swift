@@ -1,6 +1,6 @@
 import Synchronization
 
-/// What buyers write down, all at once.
+/// The thread-safe record of what happens to the virtual buyers.
 final class RushBook: Sendable {
     private struct State {
         var progress = RushProgress()
@@ -9,7 +9,7 @@ final class RushBook: Sendable {
         var stories: [Int: RushBuyer.Story] = [:]
         var accepted: Set<Int> = []
         var rejected: Set<Int> = []
-        /// The crowd is gone: answers from now on are not counted as latencies.
+        /// Whether the load has ended. Later responses do not count towards the latencies.
         var isOver = false
     }
 
@@ -17,14 +17,14 @@ final class RushBook: Sendable {
 
     var progress: RushProgress { state.withLock { $0.progress } }
 
-    /// All that have come and were not dropped, with what became of them.
+    /// All buyers that arrived and were not dropped, with their outcomes.
     var stories: [(buyer: RushBuyer, story: RushBuyer.Story)] {
         state.withLock { state in
             state.stories.compactMap { number, story in state.buyers[number].map { ($0, story) } }
         }
     }
 
-    /// `false` when there are too many on their way already.
+    /// Returns `false` if too many buyers are already active.
     func arrived(_ buyer: RushBuyer, limit: Int) -> Bool {
         state.withLock { state in
             state.progress.arrived += 1
@@ -40,7 +40,7 @@ final class RushBook: Sendable {
         }
     }
 
-    /// Of several answers to the same buyer the first counts.
+    /// If a buyer gets several responses, only the first counts.
     func accepted(_ number: Int, after latency: Duration) {
         state.withLock { state in
             guard state.accepted.insert(number).inserted else { return }
@@ -56,7 +56,6 @@ final class RushBook: Sendable {
         }
     }
 
-    /// The crowd is gone.
     func crowdIsOver() {
         state.withLock { $0.isOver = true }
     }
@@ -68,7 +67,7 @@ final class RushBook: Sendable {
         }
     }
 
-    /// Two answers to one request must be of one reservation.
+    /// Checks that two responses to one request name the same reservation.
     func compare(_ first: RushClient.Answer?, _ second: RushClient.Answer?) {
         guard let first, let second, first.status == 201, second.status == 201 else { return }
         state.withLock { state in
@@ -88,7 +87,7 @@ final class RushBook: Sendable {
         }
     }
 
-    /// What a buyer was told at last, after all others were done.
+    /// Records the outcome of a buyer's final retry, after the load.
     func corrected(_ number: Int, _ story: RushBuyer.Story) {
         state.withLock { state in
             if state.stories[number]?.end == .unanswered, story.end != .unanswered { state.result.answeredLate += 1 }
@@ -96,7 +95,7 @@ final class RushBook: Sendable {
         }
     }
 
-    /// Whether a request that was sent again had the same answer; `nil` when it had none.
+    /// Records whether a repeated request got the same response, or `nil` if it got none.
     func repeated(_ isSame: Bool?) {
         state.withLock { state in
             switch isSame {
@@ -107,7 +106,7 @@ final class RushBook: Sendable {
         }
     }
 
-    /// The ends of all buyers, counted.
+    /// The result, with the outcomes of all buyers added up.
     var result: RushResult {
         state.withLock { state in
             var result = state.result

@@ -1,6 +1,6 @@
 import Foundation
 
-/// One buyer: comes, wants one, tries again when told to, and decides what to do with it.
+/// A virtual buyer, who requests one unit, retries when told to, and then confirms, cancels or abandons the hold.
 struct RushBuyer: Sendable {
     enum Fate: Sendable { case confirm, cancel, leave }
 
@@ -9,20 +9,20 @@ struct RushBuyer: Sendable {
 
     enum End: Sendable, Equatable {
         case confirmed, cancelled, left
-        /// The hold was over before it could be decided.
+        /// The hold expired before the buyer could confirm or cancel it.
         case overtaken
         case soldOut
         case refused(String)
-        /// Nobody has told what became of it.
+        /// The buyer never got a definite response.
         case unanswered
     }
 
-    /// What became of a buyer, and the reservation that the answers named.
+    /// A buyer's outcome, and the reservation that the responses named.
     struct Story: Sendable {
         var id: String?
         var end: End
 
-        /// The state that the reservation must have once all holds are over; `nil` if that is unknown.
+        /// The state that the reservation must have once all holds have ended, or `nil` if that is unknown.
         var state: String? {
             switch end {
             case .confirmed: "confirmed"
@@ -52,7 +52,7 @@ struct RushBuyer: Sendable {
         let answer: RushClient.Answer?
         if repetition == .atOnce {
             async let first = reserve()
-            // By another process, where there are several.
+            // Send the duplicate to another process, if there are several.
             async let second = reserve(turn: number + 1)
             let both = await (first, second)
             book.compare(both.0, both.1)
@@ -65,16 +65,16 @@ struct RushBuyer: Sendable {
             try? await Task.sleep(for: .milliseconds(Int.random(in: 0...1_000)))
             let again = await reserve(turn: number + 1)
             book.compare(answer, again)
-            // A refusal is no answer for good: what others held may be free by now.
+            // A refusal is not final, because units that others held may be free by now.
             if story.id == nil, again?.status == 201 { story = await goOn(again) }
         }
         return story
     }
 
-    /// Asks again as if nothing had been answered: the keys are the same, and so must be what comes of it.
+    /// Repeats the buyer's requests from the start. The keys are the same, so the outcome must be the same too.
     func runAgain() async -> Story { await goOn(await reserve(turn: number + 2)) }
 
-    /// Sends a request again that was answered with this reservation. `nil` when there is no answer.
+    /// Repeats the request, and returns whether it gets this reservation again, or `nil` without a definite response.
     func finds(_ id: String) async -> Bool? {
         guard let answer = await reserve(turn: number + 1), answer.isDefinite else { return nil }
         return answer.status == 201 && answer.id == id
@@ -122,7 +122,7 @@ struct RushBuyer: Sendable {
         return await waitInLine(place)
     }
 
-    /// Asks where it stands until it is decided. The result looks as if there had been no line.
+    /// Polls a request in a waiting line until it is decided. The result looks as if there had been no line.
     private func waitInLine(_ place: String) async -> RushClient.Answer? {
         let end = ContinuousClock.now + plan.linePatience
         // An idle line decides at once.
@@ -142,8 +142,8 @@ struct RushBuyer: Sendable {
         return nil
     }
 
-    /// Sends the same request until there is a definite answer. Without any answer it goes to the next process, where
-    /// there are several: the key makes it the same request.
+    /// Repeats a request until it gets a definite response. Each retry goes to the next process, if there are several,
+    /// and the key makes it the same request.
     private func patiently(
         from turn: Int? = nil, _ ask: (Int) async throws -> RushClient.Answer
     ) async -> RushClient.Answer? {
@@ -167,6 +167,6 @@ struct RushBuyer: Sendable {
 }
 
 extension RushClient.Answer {
-    /// Whether it says what became of the request, and not only that it may be sent again.
+    /// Whether the response gives the request's outcome, instead of only allowing a retry.
     var isDefinite: Bool { ![429, 500, 502, 503, 504].contains(status) && code != "idempotency-in-progress" }
 }

@@ -2,12 +2,12 @@ import Foundation
 import NIOCore
 import NIOHTTP1
 
-/// The API as a buyer's program sees it.
+/// The HTTP client of the virtual buyers.
 struct RushClient: Sendable {
     struct Answer: Sendable {
         var status: Int
         var body = Data()
-        /// Read once.
+        /// The body, decoded once.
         var summary: Summary?
         var retryAfter: Duration?
         var location: String?
@@ -26,12 +26,12 @@ struct RushClient: Sendable {
             return Answer(status: problem.status, summary: Summary(code: problem.code))
         }
 
-        /// Of a reservation.
+        /// The id of the reservation.
         var id: String? { summary?.id }
         var code: String { summary?.code ?? "status-\(status)" }
     }
 
-    /// What buyers want to know of a reservation, a problem or a request in a line.
+    /// The fields that buyers need from a reservation, a problem or a request in a waiting line.
     struct Summary: Decodable {
         struct Refusal: Decodable {
             let status: Int
@@ -50,7 +50,7 @@ struct RushClient: Sendable {
         let held: Int
         let sold: Int
         let available: Int
-        /// Version 0.1.0 does not say: it has only the demonstration's items.
+        /// Version 0.1.0 omits this field, and has only the demo's items.
         let demo: Bool?
     }
 
@@ -70,7 +70,7 @@ struct RushClient: Sendable {
 
     private enum Wire {
         case plain(KeptConnections)
-        /// For TLS, which SwiftNIO alone does not have.
+        /// Used for TLS, which SwiftNIO alone does not support.
         case foundation(WebClient, url: String)
     }
 
@@ -79,7 +79,7 @@ struct RushClient: Sendable {
     let answerTime: Duration
     static let longestAnswer = 1 << 22
 
-    /// Runs `body` with a client of its own.
+    /// Runs `body` with a new client, and closes its connections afterwards.
     static func with<Result: Sendable>(
         _ plan: RushPlan, _ body: @Sendable (RushClient) async throws -> Result
     ) async throws -> Result {
@@ -99,7 +99,7 @@ struct RushClient: Sendable {
         return try await body(RushClient(wires: wires, urls: plan.urls, answerTime: plan.answerTime))
     }
 
-    /// - Parameter turn: which of the processes is asked, one after the other.
+    /// - Parameter turn: Selects the process, in round-robin order.
     func send(
         _ method: HTTPMethod, _ path: String, turn: Int = 0, token: String? = nil, key: String? = nil,
         body: String? = nil
@@ -128,7 +128,7 @@ struct RushClient: Sendable {
             retryAfter: header("Retry-After").flatMap { Int($0) }.map { .seconds($0) }, location: header("Location"))
     }
 
-    /// Asks one process after the other, for a while, until one is able to answer.
+    /// Tries one process after another, for a limited time, until one can answer.
     func ask(
         _ method: HTTPMethod, _ path: String, token: String? = nil, key: String? = nil, body: String? = nil
     ) async throws -> Answer {
@@ -148,7 +148,7 @@ struct RushClient: Sendable {
 
     private static let maximumTurns = 40
 
-    /// The name was typed, and may have what an address may not.
+    /// Percent-encodes the item's name, which the user has typed.
     static func path(of item: String, under start: String = "/v1") -> String {
         let allowed = CharacterSet.urlPathAllowed.subtracting(CharacterSet(charactersIn: "/,"))
         return "\(start)/items/\(item.addingPercentEncoding(withAllowedCharacters: allowed) ?? item)"
@@ -164,7 +164,7 @@ struct RushClient: Sendable {
         return item
     }
 
-    /// The entries of an item's book behind this one.
+    /// The entries of an item's ledger after the sequence number `last`.
     func ledger(of item: String, after last: Int64, token: String) async throws -> [Ledger.Entry] {
         var entries: [Ledger.Entry] = []
         while true {
@@ -183,7 +183,7 @@ struct RushClient: Sendable {
     private static let page = 5_000
 }
 
-/// Why a rush could not take place.
+/// The reason why a load test could not run.
 package struct RushFailure: Error, CustomStringConvertible {
     package let description: String
 

@@ -1,13 +1,13 @@
-/// Compares what the buyers were told with what the service has: item, book, reservations and guarantee check.
+/// Compares what the buyers were told with the service's item, ledger, reservations and audit.
 struct RushCount: Sendable {
     private let plan: RushPlan
     private let client: RushClient
     private let book: RushBook
     private let before: RushClient.Item
-    /// The last entry of the item's book that is not of this rush.
+    /// The last entry of the item's ledger before this load test.
     private let lastEntry: Int64
 
-    /// Looks at the item as it is before.
+    /// Records the item's state before the load test.
     init(plan: RushPlan, client: RushClient, book: RushBook) async throws {
         (self.plan, self.client, self.book) = (plan, client, book)
         before = try await client.item(plan.item)
@@ -26,7 +26,8 @@ struct RushCount: Sendable {
         result.capacity = after.capacity
         result.available = before.available
         result.stillHeld = max(0, after.held - before.held)
-        // Includes holds of buyers who gave up. They are stuck only if we waited until every hold must be over.
+        // `stillHeld` includes the holds of buyers who gave up. They are stuck only if we have waited for all holds to
+        // expire.
         result.stuck = plan.isLifecycle ? result.stillHeld : 0
         result.oversell = max(0, after.held + after.sold - after.capacity) + max(0, result.confirmed - before.available)
         result.lost = await changed()
@@ -44,7 +45,7 @@ struct RushCount: Sendable {
         return result
     }
 
-    /// The item once the holds that were left behind are over; after a while as it is.
+    /// Returns the item once the abandoned holds have expired, or in its current state after a timeout.
     private func settled() async throws -> RushClient.Item {
         let end = ContinuousClock.now + (plan.isLifecycle ? plan.hold + .seconds(60) : .zero)
         while true {

@@ -1,7 +1,7 @@
 import Reservations
 import ServiceLifecycle
 
-/// Runs rushes that an operator asks for, one after the other, against this very service over HTTP.
+/// Runs the load tests that an operator starts, one at a time, against this service over HTTP.
 actor RushDesk: Service {
     private enum State {
         case none
@@ -21,7 +21,7 @@ actor RushDesk: Service {
 
     func listens(at url: String) { ownURL = url }
 
-    /// `false` when one is running.
+    /// Returns `false` if a load test is already running.
     func start(_ plan: RushPlan) -> Bool {
         if case .running = state { return false }
         state = .running(Rush(plan), since: .now)

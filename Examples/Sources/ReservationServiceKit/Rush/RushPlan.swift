@@ -1,38 +1,41 @@
-/// Many virtual buyers who want the same at the same time.
+/// The settings of a load test (a rush), in which many virtual buyers want the same item at the same time.
 package struct RushPlan: Sendable {
-    /// Where the service is. Several processes get the buyers in turn; a buyer without an answer asks the next one.
+    /// The URLs of the service's processes. Buyers are assigned in turn, and a buyer without a response tries the next
+    /// one.
     package var urls: [String]
-    /// A counted item that nobody else wants meanwhile.
+    /// A counted item that nobody else buys during the test.
     package var item: String
-    /// How many units are added before; 0 to take what is there. More than 0 needs the token.
+    /// The number of units to add before the test, or 0 to sell the existing stock. Adding units needs ``adminToken``.
     package var units = 1_000
     package var buyers = 20_000
-    /// Over how long they come.
+    /// The time over which the buyers arrive.
     package var seconds = 10.0
-    /// How many come at the same moment.
+    /// The number of buyers who arrive at the same moment.
     package var burst = 1
-    /// How many of 100 send their request twice: half of them at once, the others when they have been answered.
+    /// The percentage of buyers who send their request twice: half of them concurrently, and half after the response.
     package var duplicatePercent = 5.0
-    /// 40 of 100 confirm, 30 cancel and 30 let their hold end; else all confirm.
+    /// Whether 40% of the buyers confirm, 30% cancel and 30% let their hold expire. Otherwise all confirm.
     package var isLifecycle = false
-    /// How long a hold of a lifecycle lasts: long enough to confirm, short enough to wait for. In whole seconds.
+    /// The length of a hold with ``isLifecycle``, in whole seconds: long enough to confirm, and short enough to wait
+    /// for.
     package var hold: Duration = .seconds(5)
-    /// An empty one is none, as for the service.
+    /// An empty token counts as none, as in the service.
     package var adminToken: String? {
         didSet { if adminToken?.isEmpty == true { adminToken = nil } }
     }
     /// How long a buyer tries again while the service is busy. Buyers without an answer ask once more at the end.
     package var patience: Duration = .seconds(30)
-    /// How long one answer is waited for.
+    /// The timeout for one response.
     package var answerTime: Duration = .seconds(40)
     /// How long a buyer waits in a line.
     package var linePatience: Duration = .seconds(300)
     /// How many buyers may be active at once; any more are dropped, and counted.
     package var maximumOutstanding = 8_192
-    /// To all processes together. The buyers' other requests wait for one.
+    /// The total number of connections to all processes. Further requests wait for a free connection.
     package var connections = min(Self.mostConnections, OpenFiles.limit - min(64, OpenFiles.limit / 2))
 
-    /// More than a service has requests under way, so that it is the one that queues or refuses; fewer than it accepts.
+    /// This is more than the requests that a service admits at once, so that the service does the queueing or refusing,
+    /// but fewer than the connections that it accepts.
     static let mostConnections = 4_096
 
     package init(urls: [String], item: String) {
@@ -43,7 +46,7 @@ package struct RushPlan: Sendable {
     package init(url: String, item: String) { self.init(urls: [url], item: item) }
 }
 
-/// How far a rush has come.
+/// The progress of a load test.
 package struct RushProgress: Sendable {
     package var arrived = 0
     package var held = 0

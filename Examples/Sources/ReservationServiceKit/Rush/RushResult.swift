@@ -1,49 +1,50 @@
-/// What came of a rush. What ``isClean`` names must be 0.
+/// The results of a load test. The counts that ``isClean`` checks must be 0.
 package struct RushResult: Sendable {
-    /// More sold than there was.
+    /// Units that were sold or held beyond the stock.
     package var oversell = 0
     /// Reservations that buyers were told of, and that were missing or in another state afterwards.
     package var lost = 0
     /// Two reservations for one request, or reservations that nobody was told of.
     package var duplicates = 0
-    /// What the guarantee check found; `nil` without a token.
+    /// The number of findings of the audit, or `nil` without the operator's token.
     package var findings: Int?
-    /// Holds that were still there long after their time.
+    /// Holds that remained long after their expiry.
     package var stuck = 0
-    /// Requests that had no answer for good, however often they were sent.
+    /// Requests that never got a definite response, despite retries.
     package var unanswered = 0
-    /// By how much the book does not add up: every hold ends as sold, released or expired. Without a token it is not read.
+    /// The units by which the ledger does not add up, given that every hold ends as sold, released or expired. The
+    /// ledger is read only with the operator's token.
     package var unaccounted = 0
-    /// The item's book over the rush; `nil` without a token.
+    /// The ledger's totals for this load test, or `nil` without the operator's token.
     package var book: RushLedger?
 
-    /// Holds that were there at the end: their buyers left them to expire.
+    /// Holds that remained at the end, because their buyers left them to expire.
     package var stillHeld = 0
     package var strategy = ""
     package var offered = 0
     package var confirmed = 0
     package var cancelled = 0
     package var leftToExpire = 0
-    /// Holds whose time was over before their buyers could decide.
+    /// Holds that expired before their buyers could confirm or cancel them.
     package var overtaken = 0
     package var soldOut = 0
     /// Other refusals, by their code.
     package var gaveUp: [String: Int] = [:]
     package var retries = 0
-    /// Buyers whose patience was over before they had an answer, and who got it when they asked again in the end.
+    /// Buyers who ran out of patience without a response, and got one in the final retry.
     package var answeredLate = 0
-    /// Requests that were sent twice while the buyers came.
+    /// Requests that were sent twice during the load.
     package var sentTwice = 0
-    /// Those of them that had a reservation, the same both times.
+    /// Requests that were sent twice, and got the same reservation both times.
     package var repeated = 0
-    /// Requests that were sent again in the end, and had the same answer.
+    /// Requests that were repeated after the load, and got the same reservation.
     package var confirmedByRepetition = 0
     package var droppedByGenerator = 0
     package var capacity = 0
     package var available = 0
     package var accepted = Latencies()
     package var rejected = Latencies()
-    /// From the first buyer until the last was answered.
+    /// The time from the first buyer's arrival until the last response.
     package var duration: Duration = .zero
 
     package init() {}
@@ -52,14 +53,15 @@ package struct RushResult: Sendable {
         [oversell, lost, duplicates, stuck, unanswered, unaccounted, findings ?? 0].allSatisfy { $0 == 0 }
     }
 
-    /// Everybody who was not dropped has come to one end.
+    /// The number of buyers with an outcome, which includes every buyer who was not dropped.
     package var ended: Int {
         confirmed + cancelled + leftToExpire + overtaken + soldOut + gaveUp.values.reduce(0, +) + unanswered
     }
 
-    /// Every hold has one end, and there are as many of each kind as buyers were told of; where somebody had no answer, more.
+    /// Checks that every hold has exactly one outcome, and that the ledger matches what the buyers were told. The
+    /// ledger may have more holds if some buyers got no response.
     ///
-    /// - Parameter told: how many buyers were told of a hold.
+    /// - Parameter told: How many buyers were told of a hold.
     package mutating func compare(with ledger: RushLedger, told: Int) {
         book = ledger
         unaccounted = abs(ledger.held - ledger.confirmed - ledger.cancelled - ledger.expired - stillHeld)
@@ -69,7 +71,7 @@ package struct RushResult: Sendable {
     }
 }
 
-/// What the item's book says of a rush, in units.
+/// The totals of an item's ledger for one load test, in units.
 package struct RushLedger: Sendable, Equatable {
     package var held = 0
     package var confirmed = 0
@@ -81,7 +83,7 @@ package struct RushLedger: Sendable, Equatable {
     }
 }
 
-/// Milliseconds, each counted from when the buyer came and not from when there was time to send.
+/// Latencies in milliseconds. Each is measured from the buyer's scheduled arrival, even if the request was sent later.
 package struct Latencies: Sendable {
     private var values: [Double] = []
 

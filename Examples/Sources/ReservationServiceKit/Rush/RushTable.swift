@@ -1,6 +1,6 @@
 import Reservations
 
-/// The end of a rush, for people.
+/// Formats the results of a load test as a table.
 extension RushResult {
     package var table: String {
         let width = rows.map(\.0.count).max() ?? 0

@@ -1,11 +1,12 @@
 import Reservations
 import Synchronization
 
-/// One version of the catalogue as JSON. Each document is written once, since every open page asks for it every few seconds.
+/// One version of the catalogue as JSON. Each document is cached, because every open page requests it every few
+/// seconds.
 final class CatalogueDocuments: Sendable {
     enum Audience {
         case buyers
-        /// Sees closed items, too.
+        /// The operator sees closed items too.
         case `operator`
     }
 

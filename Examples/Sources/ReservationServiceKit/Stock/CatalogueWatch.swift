@@ -3,13 +3,14 @@ import Reservations
 @_spi(ReservationService) import ReservationsSQLite
 import ServiceLifecycle
 
-/// Keeps the offer as the store has it, whichever process imports or closes an item.
+/// Keeps the offer in sync with the store, whichever process imports or closes an item.
 struct CatalogueWatch: Service {
-    /// An import that was under way during the schema's upgrade leaves the version unchanged.
+    /// The catalogue is read at least this often, because an import that ran during a schema upgrade leaves the version
+    /// unchanged.
     private static let maximumAge: Duration = .seconds(300)
 
     private let offer: Offer
-    /// Tells how many items there are.
+    /// Reads the catalogue, and returns the number of items.
     private let reading: SharedReading<Int>
 
     init(offer: Offer) {
@@ -18,9 +19,9 @@ struct CatalogueWatch: Service {
             keeps: { $0 > StockReader.fewBuckets },
             read: {
                 do {
-                    // Not by the service, which would log and count a failure every second.
+                    // Read from the store directly, because the service would log and count a failure every second.
                     let start = ContinuousClock.now
-                    // Read before the terms, so that a change in between is not missed.
+                    // Read the version before the terms, so that a change in between is not missed.
                     let version = try await Self.termsVersion(of: offer.store)
                     if version == nil || version != offer.termsVersion || start - offer.readAt > Self.maximumAge {
                         let stored = try await offer.store.itemStates(after: nil, limit: Int(Int32.max))
@@ -33,7 +34,7 @@ struct CatalogueWatch: Service {
             })
     }
 
-    /// `nil` if the store cannot tell, as before its owner has migrated.
+    /// Returns `nil` if the store has no version, as before its schema has been migrated.
     private static func termsVersion(of store: any ShopStore) async throws(StoreError) -> String? {
         do throws(StoreError) {
             if let store = store as? SQLiteReservationStore { return try await store.termsVersion() }
@@ -45,7 +46,7 @@ struct CatalogueWatch: Service {
 
     func refresh() async throws { _ = try await reading.fresh() }
 
-    /// Looks again if an item is unknown: one that was imported just now must not be sold past its waiting line.
+    /// Reads the catalogue again if an item is unknown, so that a newly imported item cannot bypass its waiting line.
     func catalogue(for ids: [String]) async -> Catalogue {
         let known = offer.catalogue
         guard ids.contains(where: { known.item($0) == nil }) else { return known }
@@ -57,7 +58,7 @@ struct CatalogueWatch: Service {
         try? await cancelWhenGracefulShutdown {
             while true {
                 try await Task.sleep(for: .seconds(1))
-                // While the store is away, the catalogue stays as it is.
+                // While the store is unavailable, the catalogue stays unchanged.
                 _ = try? await reading.paced()
             }
         }

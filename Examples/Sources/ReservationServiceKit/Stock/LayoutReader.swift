@@ -1,7 +1,7 @@
 import Reservations
 import Synchronization
 
-/// Reads the layouts of halls as JSON, so that a crowd costs the store no more than one reader.
+/// Reads the layouts of halls as JSON. Concurrent requests share one read of the store.
 final class LayoutReader: Sendable {
     private typealias Reading = SharedReading<(document: CatalogueDocuments.Document, seats: Int)>
 
@@ -12,7 +12,7 @@ final class LayoutReader: Sendable {
         self.offer = offer
     }
 
-    /// That of a large hall may be a moment old.
+    /// The layout of a large hall may be slightly stale.
     func document(of id: String) async throws -> CatalogueDocuments.Document {
         let reading = readings.withLock { [offer] readings in
             let reading =

@@ -3,7 +3,7 @@ import RedisLocks
 import Reservations
 import Synchronization
 
-/// The catalogue of this moment, and the reservation service that claims its items by their strategies.
+/// The current catalogue, and the reservation service that uses each item's strategy.
 final class Offer: Sendable {
     private struct State {
         var stored: [ItemState] = []
@@ -23,7 +23,7 @@ final class Offer: Sendable {
         settings: ServiceSettings, store: any ShopStore, locks: RedisLocks, line: WaitingLine, observer: ShopObserver,
         logger: Logger
     ) throws {
-        // Made once, for they know whose turn it is.
+        // Create the strategies only once, because they keep track of whose turn it is.
         let strategies = Dictionary(
             uniqueKeysWithValues: StrategyName.allCases.map { ($0, Self.strategy($0, settings, locks, line)) })
         let catalogue = Catalogue(stored: [], strategies: settings.itemStrategies)
@@ -47,7 +47,7 @@ final class Offer: Sendable {
 
     func strategy(of item: Catalogue.Item?) -> StrategyName { item?.strategy ?? settings.strategy }
 
-    /// Requests under way go on with the service that they have. An old list never replaces a newer one.
+    /// Requests in progress continue with the old service. An older list of items never replaces a newer one.
     func adopt(_ stored: [ItemState], version: String?, readAt: ContinuousClock.Instant) throws {
         let known: [ItemState] = state.withLock { state in
             state.readAt = max(state.readAt, readAt)

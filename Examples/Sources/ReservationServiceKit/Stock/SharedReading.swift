@@ -1,6 +1,7 @@
-/// A read that may be long, so there is one at a time, for all who wait for it.
+/// Shares one potentially slow read among all callers who wait for it.
 ///
-/// If a read takes much longer than usual, its connection may be silent. Later callers then get a second read beside it.
+/// If a read takes much longer than usual, its connection may be dead. Later callers then start a second read beside
+/// it.
 actor SharedReading<Value: Sendable> {
     private let read: @Sendable () async throws -> Value
     private let keeps: @Sendable (Value) -> Bool
@@ -9,11 +10,11 @@ actor SharedReading<Value: Sendable> {
     private(set) var last: Value?
     /// The reads that have not ended, the oldest first.
     private var running: [(task: Task<Value, any Error>, begun: ContinuousClock.Instant)] = []
-    /// When the latest of the reads that have ended began.
+    /// The start time of the most recently started read that has ended.
     private var begun: ContinuousClock.Instant?
     private var took = Duration.zero
 
-    /// - Parameter keeps: whether a value is remembered, for those who can do with an old one.
+    /// - Parameter keeps: Whether to cache a value, for callers who can use a stale one.
     init(
         maximumReads: Int = 2, keeps: @escaping @Sendable (Value) -> Bool = { _ in false },
         read: @escaping @Sendable () async throws -> Value
@@ -34,8 +35,8 @@ actor SharedReading<Value: Sendable> {
 
     private var stallTime: Duration { .milliseconds(500) + min(took * 2, .seconds(5)) }
 
-    /// The value of this moment. Whoever asks during a read gets the next, for that one does not know what has happened since
-    /// it began.
+    /// Returns an up-to-date value. A caller who arrives during a read waits for the next one, because the current read
+    /// may miss recent changes.
     func fresh() async throws -> Value {
         let asked = ContinuousClock.now
         while let current, current.begun < asked {
@@ -51,14 +52,15 @@ actor SharedReading<Value: Sendable> {
         return try await Self.value(of: current?.task ?? begin())
     }
 
-    /// The kept value while it is young, else a new one: reads take a fifth of the time at most.
+    /// Returns the cached value if it is recent, and a new one otherwise, so that reads take at most a fifth of the
+    /// time.
     func paced() async throws -> Value {
         guard let last, let begun else { return try await fresh() }
         if current == nil, ContinuousClock.now - begun < took * 5 { return last }
         return try await Self.value(of: current?.task ?? begin())
     }
 
-    /// The read goes on when whoever waits for it is cancelled, but the wait ends.
+    /// Cancellation ends the wait, but not the read.
     private static func value(of read: Task<Value, any Error>) async throws -> Value {
         let (values, teller) = AsyncThrowingStream<Value, any Error>.makeStream()
         Task {
@@ -69,7 +71,7 @@ actor SharedReading<Value: Sendable> {
         throw CancellationError()
     }
 
-    /// Not part of the request: if that has run out of time, the value is there for the next one.
+    /// The read runs in its own task, so that its value is available to the next request even if this one times out.
     private func begin() -> Task<Value, any Error> {
         let start = ContinuousClock.now
         let task = Task {

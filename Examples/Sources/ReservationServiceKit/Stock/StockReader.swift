@@ -7,7 +7,7 @@ struct StockTotals: Sendable {
     private(set) var capacity = 0
     private(set) var held = 0
     private(set) var sold = 0
-    /// Rises with every change, for the versions of the buckets do.
+    /// The sum of the buckets' versions, which increases with every change.
     private(set) var version: Int64 = 0
 
     init(_ states: [BucketState]) {
@@ -28,9 +28,9 @@ struct StockTotals: Sendable {
     }
 }
 
-/// Reads the stock of the catalogue's items, so that a crowd costs the store no more than one reader.
+/// Reads the stock of the catalogue's items. Concurrent requests share one read of the store.
 final class StockReader: Sendable {
-    /// Up to so many buckets are read whenever somebody wants them.
+    /// Up to this many buckets are read afresh on every request. Larger results are cached briefly.
     static let fewBuckets = 5_000
 
     private let offer: Offer
@@ -45,7 +45,7 @@ final class StockReader: Sendable {
             read: { try await Self.totals(of: offer.catalogue.items, in: offer) })
     }
 
-    /// The buckets of an item of the catalogue, as they stand.
+    /// The current state of an item's buckets.
     func states(of id: String) async throws -> [BucketState] {
         let reading = items.withLock { [offer] items in
             let reading = items[id] ?? SharedReading(read: { try await Self.states(of: id, in: offer) })
@@ -55,7 +55,7 @@ final class StockReader: Sendable {
         return try await reading.fresh()
     }
 
-    /// In a large shop the sums may be a moment old.
+    /// In a large shop, the totals may be slightly stale.
     func snapshots(of items: [Catalogue.Item]) async throws -> [ItemSnapshot] {
         var totals = try await all.paced()
         if items.contains(where: { totals[$0.id] == nil }) { totals = try await all.fresh() }
@@ -64,7 +64,7 @@ final class StockReader: Sendable {
         }
     }
 
-    /// Reads only these items, however many the shop has. The sums of a large hall may be a moment old.
+    /// Reads only these items, however many the shop has. The totals of a large hall may be slightly stale.
     func snapshots(ofFew items: [Catalogue.Item]) async throws -> [ItemSnapshot] {
         var totals = try await Self.totals(of: items.filter { $0.kind == .counted }, in: offer)
         for item in items where item.kind != .counted { totals[item.id] = try await sum(of: item.id).paced() }
@@ -88,7 +88,7 @@ final class StockReader: Sendable {
     private static func states(of id: String, in offer: Offer) async throws -> [BucketState] {
         let states = try await offer.service.allBuckets(of: id)
         guard let item = offer.catalogue.item(id), !item.isDemo else { return states }
-        // The demonstration may have left buckets of another kind under this name.
+        // The demo may have left buckets of another kind under this id.
         return states.filter { $0.bucket.kind == item.kind }
     }
 
@@ -102,7 +102,7 @@ final class StockReader: Sendable {
                 totals[item.id] = StockTotals(try await states(of: item.id, in: offer))
             }
         }
-        // There may be thousands, each with one bucket.
+        // Read counted items in batches, because there may be thousands, each with one bucket.
         for start in stride(from: 0, to: counted.count, by: 500) {
             for state in try await offer.store.states(of: Array(counted[start...].prefix(500))) {
                 totals[state.bucket.item] = StockTotals([state])

@@ -6,12 +6,13 @@ import Reservations
 @_spi(ReservationService) import ReservationsPostgreSQL
 import ReservationsSQLite
 
-/// All that the service needs of a store.
+/// The store protocols that the service needs.
 package typealias ShopStore = QueueingReservationStore & OrderStore & InventoryStore
 
 /// Opens the store that an argument names.
 package enum StoreChoice {
-    /// - Parameter createsFile: whether SQLite may make a file that does not exist. For who only reads, that is a mistyped path.
+    /// - Parameter createsFile: Whether SQLite may create a missing file. For a command that only reads, a missing file
+    ///   means a mistyped path.
     package static func open(
         _ argument: String, schema: String? = nil, createsFile: Bool = true, poolSize: Int? = nil
     ) async throws(Failure) -> any ShopStore {
@@ -67,7 +68,8 @@ package enum StoreChoice {
         }
     }
 
-    /// The command `migrate`. Unlike a service that starts, it adopts a schema without rows, and must not leave an older one.
+    /// Implements the command `migrate`. Unlike a starting service, it adopts a schema without rows, and fails if the
+    /// database user cannot upgrade the schema.
     package static func migrate(_ argument: String, schema: String?) async throws {
         let opened = argument.hasPrefix("sqlite:") ? nil : try await open(argument, schema: schema)
         guard let store = opened as? PostgreSQLReservationStore else {
@@ -82,12 +84,12 @@ package enum StoreChoice {
         await store.close()
     }
 
-    /// Under row-level security, a command would otherwise find an empty store, and succeed.
+    /// Under row-level security, a command would otherwise see an empty store and wrongly succeed.
     package static func requireVisibleRows(in store: any ReservationStore) async throws {
         try await (store as? PostgreSQLReservationStore)?.requireVisibleRows()
     }
 
-    /// For a schema that another tool migrates.
+    /// Opens a store whose schema another tool migrates, and only checks the schema.
     package static func openAndVerify(_ argument: String, schema: String?, poolSize: Int? = nil) async throws
         -> any ShopStore
     {
@@ -104,7 +106,7 @@ package enum StoreChoice {
         }
     }
 
-    /// - Parameter argument: the store that was named, if any. Nothing connects to it.
+    /// - Parameter argument: The store that was named, if any. No connection is made.
     package static func migrationScript(for argument: String?, schema: String?) throws -> String {
         guard argument?.hasPrefix("sqlite:") != true else { throw Failure(.usage, "--print is only for PostgreSQL") }
         return try PostgreSQLReservationStore.migrationScript(
@@ -145,7 +147,7 @@ package enum StoreChoice {
 }
 
 extension Failure {
-    /// What an error that ends a command means; `nil` when it is none of this service or its libraries.
+    /// Converts an error that ends a command. Fails if the error comes from neither this service nor its libraries.
     package init?(ending error: any Error) {
         switch error {
         case let failure as Failure: self = failure

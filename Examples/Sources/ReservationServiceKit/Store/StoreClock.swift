@@ -2,26 +2,27 @@ import Foundation
 import Reservations
 import Synchronization
 
-/// Estimates the store's clock, by which holds end, from the times in its answers. It may be another machine's than
-/// ours.
+/// Estimates the store's clock from the times in its responses. Holds expire by that clock, which may be on another
+/// machine.
 package final class StoreClock: Sendable {
-    /// In seconds: what has to be added to our time.
+    /// The seconds to add to our time.
     private let difference = Mutex(0.0)
 
     package init() {}
 
-    /// The time by the store's clock: as exact as the quickest of its answers, and ours until there is one.
+    /// The time by the store's clock, accurate to the fastest round trip. Before the first response, it is our own
+    /// time.
     package var now: Date { Date().addingTimeInterval(difference.withLock { $0 }) }
 
-    /// The store's clock showed `time` between these two times of ours. Changes the difference only as far as that
-    /// proves.
+    /// Records that the store's clock showed `time` between `askedAt` and `answeredAt` by our clock. The estimate moves
+    /// only as far as is needed to agree with that.
     package func note(_ time: Date, askedAt: Date, answeredAt: Date) {
         let (least, most) = (time.timeIntervalSince(answeredAt), time.timeIntervalSince(askedAt))
         difference.withLock { $0 = min(max($0, least), most) }
     }
 
-    /// Reads the clock before there is any reservation: the shortage of an unknown item tells the time. If the store is away, a
-    /// later answer tells it.
+    /// Reads the clock at startup, from the timestamp of a shortage of an unknown item. If the store is unavailable, a
+    /// later response supplies the time.
     func read(from store: any ReservationStore) async {
         let id = ReservationID.make()
         guard let cart = try? Cart(merging: [Line(.counted("\(id)"))], limits: ReservationLimits()) else { return }
@@ -34,7 +35,7 @@ package final class StoreClock: Sendable {
 }
 
 extension ClaimOutcome {
-    /// When the store looked, where it says so.
+    /// The store's time of the decision, if the outcome includes it.
     var storeTime: Date? {
         switch self {
         case .held(let reservation): reservation.createdAt

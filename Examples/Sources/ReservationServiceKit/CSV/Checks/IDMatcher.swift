@@ -4,7 +4,7 @@
 struct IDMatcher {
     private typealias Value = SpreadsheetReading.Value
 
-    /// The stored ids that the file does not list, by what a spreadsheet may make of them.
+    /// The stored ids that the file does not list, indexed by the values to which a spreadsheet may convert them.
     private struct Readings {
         var byValue: [Value: [(id: String, form: String)]] = [:]
         var byRelative: [Value: [(id: String, form: String)]] = [:]
@@ -16,7 +16,7 @@ struct IDMatcher {
 
     private let column: StockColumn
     private let stored: Set<String>
-    /// For ids that a program has stored with characters that a cell loses.
+    /// Finds ids that a program has stored with characters that `CellText.tidy` removes or replaces.
     private let storedByTidyText: [String: String]
     private let allowsSimilar: Bool
     private var listed: Set<String> = []
@@ -39,7 +39,8 @@ struct IDMatcher {
         listed = Set(cells.map(id))
     }
 
-    /// The id that a cell stands for. The apostrophe of an export is no part of it, unless the store has it only so.
+    /// The id that a cell stands for. The apostrophe that an export adds is removed, unless the store has the id only
+    /// with it.
     func id(in cell: String) -> String {
         let plain = SpreadsheetText.unprotecting(cell)
         for text in [plain, cell] {
@@ -50,7 +51,7 @@ struct IDMatcher {
 
     func isStored(_ id: String) -> Bool { stored.contains(id) }
 
-    /// Why this id must not be added. Call it once for each id of the file.
+    /// Returns the reason why this id must not be added, if any. Call this once for each id of the file.
     mutating func flaw(of id: String, row: Int) -> String? {
         guard !allowsSimilar, !isStored(id) else { return nil }
         let quoted = CellText.quoted(id)
@@ -71,7 +72,8 @@ struct IDMatcher {
             + "column as text, and retype the id. If it really is correct, pass --allow-similar-ids"
     }
 
-    /// An id that the file lists as well was evidently not converted.
+    /// The stored id that a spreadsheet may have converted to `id`. Ids that the file also lists do not count, because
+    /// they were evidently not converted.
     private mutating func storedOriginal(of id: String) -> String? {
         guard !readings.byValue.isEmpty else { return nil }
         let reading = SpreadsheetReading(id)
@@ -86,7 +88,8 @@ struct IDMatcher {
         return nil
     }
 
-    /// The same for `1A`, `1a`, `01A`, `'1A` and the formula `="1A"`. The items `dress-0` and `dress-00` stay apart.
+    /// Returns the same text for `1A`, `1a`, `01A`, `'1A` and the formula `="1A"`. The items `dress-0` and `dress-00`
+    /// stay distinct.
     private static func spelling(of id: String, in column: StockColumn) -> String {
         var text = CellText.likeness(id).drop { $0 == "'" }
         if text.hasPrefix("=\""), text.hasSuffix("\"") { text = text.dropFirst(2).dropLast() }
@@ -99,7 +102,7 @@ struct IDMatcher {
         return result
     }
 
-    /// What a spreadsheet makes of a bar code, or of the seats 1E5 and 1-2.
+    /// Whether the id looks like a spreadsheet's conversion of a bar code, or of a seat such as 1E5 or 1-2.
     private static func looksConverted(_ id: String) -> Bool {
         guard id.first?.isNumber == true, id.utf8.count > 4, id.utf8.contains(where: { "+- .,".utf8.contains($0) })
         else {

@@ -1,4 +1,4 @@
-/// Why a file is not imported: all that is wrong with it, so that it can be mended in one go.
+/// All the reasons why a file is not imported, so that the user can fix them in one go.
 package struct ImportRefusal: Error {
     private static let shown = 50
 
@@ -10,7 +10,7 @@ package struct ImportRefusal: Error {
 
     init() {}
 
-    /// About the file as a whole.
+    /// Creates a refusal that concerns the whole file.
     init(_ sentence: String) { (first, count) = ([(0, sentence)], 1) }
 
     init(row: Int, _ sentence: String) { add(row: row, sentence) }
@@ -23,7 +23,7 @@ package struct ImportRefusal: Error {
         first.append((row, "row \(row)\(column.map { ", column \($0)" } ?? ""): \(sentence)"))
     }
 
-    /// Adds a cause that is only likely, unless the caller has overruled such causes.
+    /// Adds a probable mistake, unless the caller has passed `--as-written`.
     mutating func addGuess(row: Int, _ column: StockColumn?, _ sentence: String) {
         if !takesRowsAsWritten { add(row: row, column, "\(sentence). If the file is correct, pass --as-written") }
     }
@@ -39,7 +39,7 @@ package struct ImportRefusal: Error {
     }
 }
 
-/// What is wrong with one cell, wherever it is.
+/// A mistake in one cell, without the cell's location.
 struct CellFlaw: Error {
     let sentence: String
 

@@ -6,7 +6,7 @@ struct MergedCells {
 
     private struct Entry {
         let row: StockRow
-        /// Its section, its row and its number.
+        /// The seat's section, row and number.
         let identity: [Words]
     }
 
@@ -14,8 +14,8 @@ struct MergedCells {
     private let stored: [Seat]
 
     /// - Parameters:
-    ///   - rows: those of one item, with their labels.
-    ///   - stored: that item's seats.
+    ///   - rows: The rows of one item, with their labels.
+    ///   - stored: That item's stored seats.
     init(_ rows: [StockRow], stored: [Seat]) {
         self.stored = stored
         let seats: [StockRow] = rows.contains { $0.seating != nil } ? rows.filter { $0.bucket.kind == .seat } : []
@@ -55,7 +55,8 @@ struct MergedCells {
             guard sizes[above.identity.prefix(2)] == 1, !unnamed.contains(twin),
                 [[], above.identity[1 - level]].contains(entry.identity[1 - level])
             else { continue }
-            // An export shows that these are two rows of the hall, and so does a store that has them.
+            // These are two separate rows of the hall if `row_order` differs, as in an export, or if the store has them
+            // so.
             let isStoredApart: Bool =
                 isNamedInStore[above.row.bucket.label] == true && isNamedInStore[entry.row.bucket.label] == false
             let lacksOrder: Bool = entry.row.seating != nil && entry.row.seating?.rowOrder == nil

@@ -1,14 +1,14 @@
 import Foundation
 import Reservations
 
-/// An ignored column whose title suggests one that the file lacks: `opensAt`, `limt`, `on hand`.
+/// An ignored column whose title suggests a column that the file lacks, such as `opensAt`, `limt` or `on hand`.
 struct NearMiss {
-    /// Shops write such a number for "no limit".
+    /// Shops write a number of at least this size for "no limit".
     private static let unlimited: Int = 999
 
     let sentence: String
     private let column: StockColumn
-    /// By row, the cell's number, or the seconds until its day begins.
+    /// For each row, the number in the cell, or the seconds until the cell's date begins.
     private var values: [Int: Int] = [:]
 
     static func all(in table: StockTable, decimalMark: Character?) -> [NearMiss] {
@@ -35,13 +35,13 @@ struct NearMiss {
             read[cell] = isTime ? TimeReader.secondsUntilDay(cell) : try? numbers.read(cell, in: -1...Int.max)
         }
         guard !cells.isEmpty else { return nil }
-        // Beside a sale price, the start of a sale is that of a discount.
+        // In a file with a sale price, "sale start" means the start of a discount.
         let isDiscount: Bool = isTime && table.header.titles.contains { $0.starts(with: #/(?i)sale.?price/#) }
         guard read.count * 2 >= cells.count, !isDiscount, !title.isAmbiguous else { return }
         for row in table.rows { values[row.number] = read[row[position]] }
     }
 
-    /// Whether the cells restrict the item's sale, and the store would not.
+    /// Whether the ignored cells restrict the item's sale in a way that the store would not enforce.
     func sellsWrongly(_ update: ItemUpdate) -> Bool {
         let values: Set<Int> = Set(update.item.rows.compactMap { self.values[$0.number] })
         switch column {

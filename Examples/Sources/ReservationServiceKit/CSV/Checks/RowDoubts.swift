@@ -3,7 +3,7 @@ enum RowDoubts {
     private static let totals: Set<Substring> = ["total", "totals", "subtotal", "합계", "총계", "소계", "총합계"]
     private static let placeholders: Set<String> = ["-", "–", "—", "n/a", "null", "none", "nan", "\\n"]
 
-    /// Returns the reasons, under the column `item` or `seat`.
+    /// Returns the reasons for doubt, keyed by the column `item` or `seat`.
     static func find(in row: StockTable.Row, of table: StockTable, sections: Set<String>) -> [StockColumn: String] {
         var doubts: [StockColumn: String] = [:]
         let item: String = table[row, .item]
@@ -40,7 +40,7 @@ enum RowDoubts {
         return totals.contains(text) || text == "sum" || text == "grand total"
     }
 
-    /// Also `Stalls total` and `Total seats`, but not `Total Lounge`.
+    /// Also matches `Stalls total` and `Total seats`, but not `Total Lounge`.
     private static func isTotal(_ cell: String, of sections: Set<String>) -> Bool {
         let rest: String = cell.split(separator: " ").filter { !isTotal(String($0)) }.joined(separator: " ")
         return isTotal(cell) || rest.count + 2 < cell.count && (sections.contains(rest) || rest.lowercased() == "seats")

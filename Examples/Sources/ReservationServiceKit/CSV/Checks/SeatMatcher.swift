@@ -9,7 +9,7 @@ struct SeatMatcher {
         + "different seat, pass --allow-similar-ids"
 
     private let stored: [String: Seat]
-    /// Without those that were withdrawn.
+    /// The labels of the stored seats, except for withdrawn ones.
     private let onSale: Set<String>
     private let allowsSimilar: Bool
     private var byAddress: [[Words]: [String]] = [:]
@@ -48,9 +48,9 @@ struct SeatMatcher {
     }
 
     /// - Parameters:
-    ///   - isUnique: for each row, whether no other row has the same seat cell.
-    ///   - isWholeHall: whether a stored seat may be recognized without its section. In a part of a hall, `Balcony A1` may
-    ///     as well be a new seat as the stored `A1`.
+    ///   - isUnique: For each row, whether no other row has the same seat cell.
+    ///   - isWholeHall: Whether a stored seat may be recognized without its section. If the file lists only part of a
+    ///     hall, `Balcony A1` could be either a new seat or the stored `A1`.
     private func label(_ rows: [StockRow], isUnique: [Bool], isWholeHall: Bool) -> [StockRow] {
         let seatings = stored.isEmpty ? [] : rows.compactMap(\.seating)
         let spellings = seatings.flatMap { Set($0.address.spellings.prefix(isWholeHall ? 3 : 1)) }
@@ -60,7 +60,7 @@ struct SeatMatcher {
             return seating.id
                 ?? storedLabel(of: seating.address, cell: isUnique ? Self.label(of: row) : nil, uses: uses)
         }
-        // A hall that needs no rows to tell its seats apart has its cells as labels.
+        // If the seat cells alone tell all seats of the hall apart, they serve as the labels.
         let areCellsLabels =
             !isUnique.contains(false) && stored.values.allSatisfy { $0.label == $0.location?.number ?? $0.label }
             && zip(rows, known).allSatisfy { $1 != nil || stored[Self.label(of: $0)] == nil }
@@ -76,12 +76,12 @@ struct SeatMatcher {
         }
     }
 
-    /// - Parameter uses: how many seats of the file each spelling may mean.
+    /// - Parameter uses: For each spelling, the number of seats in the file that it could mean.
     private func storedLabel(of address: SeatAddress, cell: String?, uses: [Words: Int]) -> String? {
         guard !stored.isEmpty else { return nil }
         if let label = byAddress[address.identity]?.first { return label }
         if let cell, let seat = stored[cell], seat.location == nil { return cell }
-        // The hall gets its sections only now.
+        // The stored seats may have no sections yet.
         if uses[address.spellings[1]] == 1, let label = byAddress[[[]] + address.identity.dropFirst()]?.first {
             return label
         }
@@ -97,7 +97,7 @@ struct SeatMatcher {
         let unlisted = unlisted(by: rows)
         guard !unlisted.isEmpty else { return }
         let listsStoredSeats = new.count < rows.count
-        // The new seats could be the missing ones, with another name for their section or their row.
+        // The new seats could be the unlisted ones, with a renamed section or row.
         let mayRename = listsStoredSeats ? new.count * 2 >= unlisted.count : new.count == unlisted.count
         var anywhere: [Words: String] = [:]
         var withoutSection: [Words: String] = [:]
@@ -115,7 +115,7 @@ struct SeatMatcher {
             if address.section.isEmpty { withoutSection[address.spellings[1]] = seat.label }
             if mayRename, listsStoredSeats { inOtherRow[[address.identity[0], address.identity[2]]] = seat.label }
         }
-        // The first layout of a hall may name its seats in any other way than their labels do.
+        // In a hall's first layout, the names of the seats may be unrelated to their stored labels.
         let anyOther = byAddress.isEmpty && !areCellsUnique ? unlisted.first?.label : nil
         for row in new {
             var others = [anywhere[SeatAddress.words(of: Self.label(of: row))]]

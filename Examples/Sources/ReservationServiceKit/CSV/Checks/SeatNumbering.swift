@@ -6,7 +6,7 @@ struct SeatNumbering {
     struct Entry {
         let row: Int
         let address: SeatAddress
-        /// Whether the store has no position for it either.
+        /// Whether the store has no position for the seat either.
         let isNew: Bool
     }
 
@@ -20,12 +20,13 @@ struct SeatNumbering {
         let seats: Line = entries.enumerated().compactMap { index, entry in
             Int(entry.address.number).map { (index, $0, entry) }
         }
-        // A block in the middle often has numbers from 101 on, between sides with odd and even numbers.
+        // Group by hundreds, because a centre block is often numbered from 101, between sides with odd and even
+        // numbers.
         lines = Dictionary(grouping: seats) { $0.entry.address.identity.prefix(2) + [["\($0.number / 100)"]] }.values
             .filter { $0.contains(where: \.entry.isNew) }.sorted { $0[0].index < $1[0].index }
     }
 
-    /// For a new hall without a layout, whose rows and numbers the library takes from the labels.
+    /// The entries of a new hall without a layout, for which the library derives rows and numbers from the labels.
     static func entries(ofLabels rows: [StockRow]) -> [Entry] {
         let places = SeatLayout(rows.map { Seat($0.bucket.label) }).rows.flatMap(\.seats)
         let locations = Dictionary(places.map { ($0.label, $0.location) }) { first, _ in first }
@@ -34,7 +35,7 @@ struct SeatNumbering {
         }
     }
 
-    /// Refuses a row that is listed side by side, as in 7 5 3 1 2 4 6.
+    /// Refuses a row with odd numbers on one side and even numbers on the other, as in 7 5 3 1 2 4 6.
     func check(refusal: inout ImportRefusal) {
         let unsorted: [Line] = lines.filter { line in
             !Self.isMonotonic(line.map(\.number)) && !Self.isMonotonic(line.map { "\($0.number)" })
@@ -49,7 +50,7 @@ struct SeatNumbering {
                 + "left, and the column row if it is missing")
     }
 
-    /// For a new row that skips every other number. It may have gaps, or be one side of the hall.
+    /// Warns about a new row that skips every other number. It may have gaps, or be one side of the hall.
     func warning(stored: [Seat]) -> String? {
         let skipping: [Line] = lines.filter { line in
             let last: [Int] = line.map(\.number).sorted().suffix(3)

@@ -1,10 +1,12 @@
 import Foundation
 
-/// What a spreadsheet may take an id for. It saves that value in its own spelling, which is then another id.
+/// The values as which a spreadsheet may interpret an id. It saves such a value in its own format, which changes the
+/// id.
 struct SpreadsheetReading {
     enum Value: Hashable {
         case number(String)
-        /// A number with an exponent, which may have any precision. Plain digits may not: bar codes that end in 0 and 3 are neighbours.
+        /// A number with an exponent, which may have been rounded to any precision. Plain digits are not matched in
+        /// this way, because similar bar codes that end in 0 and 3 are different ids.
         case rounded(Double)
         /// A month, and a day or the last two digits of a year.
         case monthAnd(Int, Int)
@@ -13,7 +15,8 @@ struct SpreadsheetReading {
         case minuteOfDay(Int)
         case text(String)
 
-        /// `1-2` and `2-1` may be the same day, but neither is what a spreadsheet makes of the other.
+        /// Whether a match also needs a different `form`. `1-2` and `2-1` may be the same day, but a spreadsheet
+        /// converts neither to the other.
         var needsAnotherForm: Bool {
             switch self {
             case .number, .rounded, .text: false
@@ -28,11 +31,12 @@ struct SpreadsheetReading {
         "giu": 6, "juil": 7, "lug": 7, "ago": 8, "août": 8, "okt": 10, "ott": 10, "dez": 12, "dic": 12, "déc": 12,
     ]
 
-    /// What the id may mean.
+    /// The values that the id may represent.
     private(set) var values: [Value] = []
-    /// What may be left of it after rounding or a wrong encoding, or what it may have been before a year was added.
+    /// The values that may result from rounding or a wrong encoding, or that the id may have had before a year was
+    /// added.
     private(set) var relatives: [Value] = []
-    /// The id with one sign for each number and word: `9-9`, `9-a`.
+    /// The shape of the id, with `9` for each number and `a` for each word, such as `9-9` or `9-a`.
     let form: String
 
     init(_ id: String) {

@@ -10,7 +10,8 @@ struct UnavailableSeats {
         "unavailable", "not available", "not for sale", "판매완료", "판매됨", "예매완료", "예약됨", "매진",
     ]
 
-    /// A hold in the store explains a taken seat, unless the file calls it sold.
+    /// A seat that is marked as taken is accepted if the store has a hold on it, unless the file calls it sold
+    /// (`isSale`).
     typealias Cause = (sentence: String, isSale: Bool)
     /// The rows that mark their seat as taken.
     private(set) var causes: [Int: Cause] = [:]
@@ -33,7 +34,7 @@ struct UnavailableSeats {
                     "the column \(CellText.quoted(title.text)) says \(CellText.quoted(cell)), but the import does "
                     + "not read it, and puts the seat on sale: \(remedy)"
                 let text: String = CellText.folded(title.text + cell)
-                // If all seats are "reserved", that is the kind of seating.
+                // If all seats are "reserved", the word means reserved seating.
                 let isSeating: Bool = !hasFree && text.contains("reserved")
                 if isFree == false, !isSeating, !title.isAmbiguous {
                     for row in rows { causes[row.number] = (sentence, text.contains("sold")) }
@@ -44,7 +45,7 @@ struct UnavailableSeats {
         }
     }
 
-    /// `nil` if the cell does not tell.
+    /// Returns `nil` if the cell is inconclusive.
     private static func isFree(_ cell: String, below title: Title) -> Bool? {
         if cell.isEmpty || free.contains(cell) || cell.hasPrefix("reserved seat") { return true }
         if taken.contains(where: { cell.hasPrefix($0) }) { return false }

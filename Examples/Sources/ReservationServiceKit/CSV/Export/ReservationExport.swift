@@ -14,7 +14,8 @@ package struct ReservationExport: Sendable {
     private let writer: CSVWriter
     private let pageSize: Int
 
-    /// - Parameter isVerbatim: for a program, not a spreadsheet: no byte order mark, and text as it is.
+    /// - Parameter isVerbatim: Whether to write for a program instead of a spreadsheet, with no byte order mark and
+    ///   with unchanged text.
     package init(orders: Orders, query: ReservationQuery, isVerbatim: Bool = false, pageSize: Int = 1_000) {
         self.orders = orders
         self.query = query
@@ -22,7 +23,7 @@ package struct ReservationExport: Sendable {
         self.pageSize = pageSize
     }
 
-    /// One call of `output` for each page, and none if the first cannot be read.
+    /// Calls `output` once for each page. If the first page cannot be read, nothing is written.
     package func write(to output: (String) async throws -> Void) async throws {
         var text = writer.header(Self.titles)
         var cursor: ReservationID?
@@ -46,7 +47,8 @@ package struct ReservationExport: Sendable {
         let successor = try await successor(of: reservation)
         let isExchanged = successor?.isExchange ?? false
         let outcome = isExchanged ? "exchanged" : reservation.replacedBy == nil ? reservation.state.rawValue : "changed"
-        // A partial return or an exchange ends the whole reservation, but what its successor has did not come back.
+        // A partial return or an exchange ends the whole reservation, but the units in its successor were not given
+        // back.
         let kept = Dictionary((successor?.lines ?? []).map { ($0.bucket, $0.quantity) }, uniquingKeysWith: +)
         return reservation.lines.map { line in
             let bucket = line.bucket
@@ -57,7 +59,7 @@ package struct ReservationExport: Sendable {
         }.joined()
     }
 
-    /// What took the place of a sale.
+    /// The reservation that replaced a sale after a partial return or an exchange.
     private func successor(of reservation: Reservation) async throws -> Reservation? {
         guard reservation.state == .returned, let id = reservation.replacedBy else { return nil }
         return try await orders.reservation(id)

@@ -1,13 +1,14 @@
-/// Keeps a spreadsheet from running or converting users' text. Quotes do not: it removes them first.
+/// Keeps a spreadsheet from running or converting users' text. Quoting is not enough, because it removes the quotes
+/// first.
 package enum SpreadsheetText {
     private static let formulaSigns = Set("=+-@＝＋－＠".unicodeScalars)
-    /// Letters within numbers, dates and times.
+    /// The words that can occur in numbers, dates and times.
     private static let numberWords = Set("e t z am pm 년 월 일 시 분 초".split(separator: " "))
 
-    /// With an apostrophe wherever a formula, a number or a date would begin.
+    /// Inserts an apostrophe wherever a formula, a number or a date would begin.
     package static func protecting(_ text: String) -> String {
         var result = String.UnicodeScalarView()
-        // Where the separator is the semicolon, Excel begins a cell after each, whatever our quotes say.
+        // In locales whose separator is the semicolon, Excel begins a cell after each semicolon, despite our quotes.
         var mayBeginCell = false
         for scalar in text.unicodeScalars {
             if mayBeginCell, formulaSigns.contains(scalar) { result.append("'") }
@@ -30,14 +31,14 @@ package enum SpreadsheetText {
         let folded = CellText.folded(text)
         guard let first = folded.first else { return false }
         guard first.isLetter || first.isNumber, folded != "true", folded != "false" else { return true }
-        // These are shown and saved as they are written.
+        // Spreadsheets show and save such short integers unchanged.
         if CellText.isDigits(text), text.count <= 11, first != "0" { return false }
         let words = folded.split { !$0.isLetter }
         let beginsDate = { (word: Substring) in DateReader.month(named: word) != nil || word == "오전" || word == "오후" }
         if first.isLetter, !(words.first.map(beginsDate) ?? false) || !folded.contains(where: \.isNumber) {
             return false
         }
-        // "1 A" is one in the morning, and "1A" is not.
+        // A spreadsheet reads "1 A" as 1 a.m., but not "1A".
         let mayBeTime = folded.contains(" ") || folded.contains(":")
         return words.allSatisfy {
             numberWords.contains($0) || beginsDate($0) || (mayBeTime && ["a", "p"].contains($0))

@@ -1,8 +1,8 @@
 import Reservations
 
-/// Capacities and terms as a stock file, whose import changes nothing.
+/// Writes capacities and terms as a stock file. Importing that file again changes nothing.
 package struct StockExport {
-    /// Those of windows and layouts follow if an item has one.
+    /// The columns for windows of sale and for layouts are added if any item has one.
     private static let columns: [StockColumn] = [.item, .name, .seat, .night, .capacity, .limit, .strategy]
 
     private let store: any ReservationStore
@@ -15,9 +15,10 @@ package struct StockExport {
         writer = CSVWriter(isVerbatim: isVerbatim)
     }
 
-    /// Writes the imported items, since importing others would put them on sale. A store without an import has all written.
+    /// Writes only the imported items, because importing the others would put them on sale. If the store has never had
+    /// an import, all items are written.
     ///
-    /// - Returns: how many items were written, and how many were left out.
+    /// - Returns: How many items were written, and how many were left out.
     package func write(only wanted: String? = nil, to output: (String) async throws -> Void) async throws -> (
         written: Int, omitted: Int
     ) {
@@ -55,7 +56,7 @@ package struct StockExport {
         return result
     }
 
-    /// The names and strategies of the demonstration are not in the store.
+    /// Adds the names and strategies of the demo's items, which are not in the store.
     private static func completed(_ terms: ItemTerms) -> ItemTerms {
         guard terms.kind == nil, let demo = Catalogue.demo.item(terms.item) else { return terms }
         var terms = terms
@@ -64,7 +65,7 @@ package struct StockExport {
         return terms
     }
 
-    /// The terms stand in the first row only, so that there is one cell to edit. Seats are in the order of their rows.
+    /// The terms appear only in the first row, so that there is one cell to edit. Seats are in the order of their rows.
     private func rows(of buckets: [BucketState], terms: ItemTerms, layout: SeatLayout?, columns: [StockColumn])
         -> String
     {

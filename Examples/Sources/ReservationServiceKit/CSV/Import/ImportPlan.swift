@@ -1,12 +1,12 @@
 import Reservations
 
-/// What an import asks of the library, and how the answer reads in terms of the file.
+/// The arguments that an import passes to the library, and the translation of the results back to the file's rows.
 struct ImportPlan {
     private let updates: [ItemUpdate]
     private(set) var counts: [StockCount] = []
     private(set) var levels: [StockLevel] = []
     private(set) var terms: [ItemTerms] = []
-    /// The row of each of those, by the name that the library's errors give the list.
+    /// The file's row for each element of the three lists above, keyed by the list's name in the library's errors.
     private var rows: [Substring: [StockRow]] = [:]
 
     init(_ updates: [ItemUpdate]) {
@@ -65,7 +65,7 @@ struct ImportPlan {
         ]
     }
 
-    /// The library's refusal by row and column. It is empty if the file is not to blame.
+    /// Translates the library's error to rows and columns. The result is empty if the file did not cause the error.
     func refusal(for error: ReservationError) -> ImportRefusal {
         var refusal = ImportRefusal()
         if case .capacityBelowCommitments(let bucket, let committed) = error.code,

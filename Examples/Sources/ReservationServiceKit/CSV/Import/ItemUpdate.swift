@@ -1,7 +1,7 @@
 import Foundation
 import Reservations
 
-/// An item of a file beside what the store has of it.
+/// Compares an item of a file with the same item in the store.
 struct ItemUpdate {
     private static let shownChanges = 10
     private static let holdsAdvice = "wait until the holds expire, or cancel them"
@@ -31,7 +31,7 @@ struct ItemUpdate {
             item.rows, header: header, stored: seats, listsAllSeats: onSale.isSubset(of: listed.map(\.label)))
         var terms = oldTerms
         terms.kind = item.kind
-        // A column that is empty in all rows of the item removes a term. A missing one says nothing about it.
+        // A column that is empty in all rows of the item removes a term. A missing column leaves the term unchanged.
         let columns = StockRow.termColumns.filter(header.has)
         for column in columns { terms[column] = item.terms[column]?.value ?? (isWhole ? nil : terms[column]) }
         self.terms = terms
@@ -44,14 +44,15 @@ struct ItemUpdate {
         return stored.values.reduce(added) { $0 + $1.capacity - $1.sold }
     }
 
-    /// The terms to write; `nil` if they and the layout stay. Both were derived from what was read, so that must still be stored.
+    /// The terms to write, or `nil` if neither they nor the layout change. The write is conditional on the stored
+    /// values being unchanged, because both were derived from those values.
     var conditionalTerms: ItemTerms? {
         let changesTerms: Bool = StockRow.termColumns.contains { terms[$0] != oldTerms[$0] }
         guard changesTerms || terms.kind != oldTerms.kind || !layout.locations.isEmpty else { return nil }
         return terms.ifUnchanged(from: oldTerms, seats: layout.locations.isEmpty ? nil : oldSeats)
     }
 
-    /// What the file changes, as far as the store was read.
+    /// The capacity changes that the file would make, based on the values that were read from the store.
     func expectedChanges(appliesCounts: Bool) -> [CapacityChange] {
         item.rows.compactMap { row in
             let state = stored[row.bucket]
@@ -66,7 +67,7 @@ struct ItemUpdate {
         }
     }
 
-    /// Takes off sale what the demonstration has stocked under the same id, and the file does not list.
+    /// The levels that take off sale any demo stock that has the same item id and that the file does not list.
     var withdrawals: [StockLevel] {
         guard oldTerms.kind == nil, let demo = Catalogue.demo.item(item.id) else { return [] }
         let listed = Set(item.rows.map(\.bucket))
@@ -74,7 +75,7 @@ struct ItemUpdate {
             .filter { $0.available > 0 }.map { StockLevel($0.bucket, capacity: $0.held + $0.sold) }
     }
 
-    /// Whether a capacity is too low for what is held. Some of those holds may be over.
+    /// Whether a new capacity is too low for the held units. Some of those holds may have expired.
     var isBelowHolds: Bool {
         expectedChanges(appliesCounts: true).contains { change in
             stored[change.bucket].map { $0.held > 0 && change.after < $0.held + $0.sold } ?? false
@@ -96,7 +97,7 @@ struct ItemUpdate {
         return count - (state.capacity - state.sold)
     }
 
-    /// To skip a repeated count that is lower than the stock could sell units that do not exist.
+    /// Refuses a repeated count. Skipping one that is lower than the stock could sell units that do not exist.
     func refuseRepeatedCount(refusal: inout ImportRefusal) {
         guard case .onHand(let count) = item.rows.first?.units else { return }
         let advice: String =
@@ -150,9 +151,9 @@ struct ItemUpdate {
             + "the sold units\(hint)"
     }
 
-    /// No lines when there is nothing to say.
+    /// Returns the item's lines of the report, which are empty if there is nothing to report.
     ///
-    /// - Parameter available: how many units a count has left for sale; `nil` if none was applied.
+    /// - Parameter available: How many units a count has left for sale, or `nil` if no count was applied.
     func report(_ changes: [CapacityChange], available: Int?) -> [String] {
         var lines: [String] = []
         let added = changes.filter { $0.before == nil }
@@ -180,7 +181,7 @@ struct ItemUpdate {
         } else if item.kind == .counted, let change = changed.first, let state = stored[change.bucket],
             state.held + state.sold > 0
         {
-            // Shows the mistake of importing a count as a capacity.
+            // This line helps the user notice a count that was imported as a capacity by mistake.
             lines.append(
                 "available: \(change.after - state.held - state.sold), with \(state.held) held and \(state.sold) sold")
         }
@@ -192,7 +193,7 @@ struct ItemUpdate {
         return lines.isEmpty ? [] : [item.id + (stored.isEmpty ? " (new)" : "")] + lines.map { "  \($0)" }
     }
 
-    /// What the file's author may not expect.
+    /// Notes on results that the file's author may not expect.
     private var remarks: [String] {
         var lines: [String] = []
         if !stored.isEmpty, oldTerms.kind == nil { lines.append("was in the store before any import") }

@@ -4,7 +4,7 @@ import Reservations
 struct LayoutUpdate {
     private typealias Words = SeatAddress.Words
 
-    /// Only those that are new or different.
+    /// The locations that are new or changed.
     private(set) var locations: [Bucket: SeatLocation] = [:]
     private var numbering: SeatNumbering = SeatNumbering([])
     private let seats: [Seat]
@@ -12,14 +12,14 @@ struct LayoutUpdate {
     private var contradiction: Int?
     /// How many stored locations change.
     private(set) var changed: Int = 0
-    /// What differs in those, in the words of the report.
+    /// The report's lines about the changed locations.
     private var changes: [String] = []
-    /// How many seats have a row, but nothing that tells their place in it.
+    /// How many seats have a row, but no known position in it.
     private var unplaced: Int = 0
     /// Whether the file has only a part of a hall that has no locations yet.
     private var isSkipped: Bool = false
 
-    /// - Parameter listsAllSeats: of those that are on sale.
+    /// - Parameter listsAllSeats: Whether the file lists all seats that are on sale.
     init(_ rows: [StockRow], header: StockHeader, stored seats: [Seat], listsAllSeats: Bool) {
         self.seats = seats
         guard rows.contains(where: { $0.seating != nil }) else {
@@ -30,20 +30,21 @@ struct LayoutUpdate {
         }
         let stored = Dictionary(seats.compactMap { seat in seat.location.map { (seat.label, $0) } }) { first, _ in first
         }
-        // Once one seat has a location, the labels of the others no longer count as a layout.
+        // A partial first layout is skipped. Once one seat has a location, the other seats' labels no longer count as a
+        // layout.
         isSkipped = stored.isEmpty && !listsAllSeats
         guard !isSkipped else { return }
         let isWhole = Set(stored.keys).isSubset(of: rows.map(\.bucket.label))
-        // By their words, so that the first spelling of a name holds for all its seats.
+        // These are keyed by normalized names, so that the first spelling of a name applies to all its seats.
         var sections: [Words: String] = [:]
         var known: [[Words]: (name: String, order: Int)] = [:]
-        // Only a file with all seats sorts and spells the rows anew. Otherwise its new rows come last.
+        // Only a file with all seats can reorder and respell the stored rows. Otherwise, new rows come last.
         for location in stored.values where !isWhole {
             let identity = SeatAddress(location).identity
             sections[identity[0]] = location.section
             known[identity.dropLast()] = (location.row, location.rowOrder)
         }
-        // An export has the order of its rows in a column, so that sorting it changes nothing.
+        // An export has the order of the hall's rows in a column, so that sorting the file changes nothing.
         var given: [[Words]: (order: Int, isChanged: Bool)] = [:]
         for row in rows {
             guard let seating = row.seating, let order = seating.rowOrder else { continue }

@@ -1,7 +1,7 @@
 import Foundation
 import Reservations
 
-/// Makes a store agree with a stock file, in one transaction.
+/// Updates a store to match a stock file, in one transaction.
 package struct StockImport {
     package struct Options {
         /// Whether new ids may look like other spellings of known ones.
@@ -29,12 +29,13 @@ package struct StockImport {
         service = try ReservationService(store: store)
     }
 
-    /// Throws ``ImportRefusal`` with all that is wrong with the file, by itself and beside the store.
+    /// Throws ``ImportRefusal`` with all mistakes in the file, including those that a comparison with the store shows.
     package func check() async throws { _ = try await compare() }
 
-    /// Answers the lines of a report. Throws as ``check()`` does. If another import changes an item meanwhile, it compares again.
+    /// Imports the file and returns the lines of a report. Throws as ``check()`` does. If another import changes an
+    /// item meanwhile, this one compares again.
     ///
-    /// - Parameter beforeWriting: for tests.
+    /// - Parameter beforeWriting: A hook for tests.
     package func run(
         dryRun: Bool = false, progress: (String) -> Void = { _ in }, beforeWriting: () async throws -> Void = {}
     ) async throws -> [String] {
@@ -77,7 +78,7 @@ package struct StockImport {
             if let flaw = items.flaw(of: id, row: rows[0].number) { refusal.add(row: rows[0].number, .item, flaw) }
             let buckets = isStored ? try await service.allBuckets(of: id) : []
             let seats = buckets.contains { $0.bucket.kind == .seat } ? try await service.inventory.seats(of: id) : []
-            // The demonstration's own seats are withdrawn by the first import.
+            // The first import withdraws the demo's seats.
             let withdrawn =
                 stored.states[id]?.terms.kind == nil ? Catalogue.demo.item(id)?.stock.map(\.bucket.label) : nil
             let onSale = Set(buckets.filter { $0.capacity > 0 }.map(\.bucket.label)).subtracting(withdrawn ?? [])
@@ -99,7 +100,7 @@ package struct StockImport {
         }
         let falling: [ItemUpdate] = updates.filter { $0.countChange < 0 }
         if let first = falling.first, !options.countsAgain, try await wasApplied(ImportPlan(updates)) {
-            // A long refusal is cut off, and must still show the counts that would put sold units on sale.
+            // List the rising counts early, because a long refusal is truncated and they would put sold units on sale.
             let rising: [ItemUpdate] = updates.filter { $0.countChange > 0 }
             for update in [first] + rising + falling.dropFirst() { update.refuseRepeatedCount(refusal: &refusal) }
         } else {
@@ -114,7 +115,7 @@ package struct StockImport {
             return try await service.inventory.count(plan.counts, actor: "import", key: plan.countKey, dryRun: true)
                 .isRepetition
         } catch {
-            // A repetition is never refused for its numbers.
+            // These errors mean that the counts are new, because a repetition is never refused for its numbers.
             switch error.code {
             case .capacityBelowCommitments, .invalidRequest: return false
             default: throw error
@@ -129,7 +130,8 @@ package struct StockImport {
             return StocktakeResult(isRepetition: false, changes: changes, available: [])
         }
         var key = plan.countKey
-        // A first use keeps its key even with the option, or the next import without it would count again.
+        // New counts use their regular key even with `--count-again`, or the next import without it would apply them
+        // again.
         if options.countsAgain, try await wasApplied(plan) {
             key = UUID().uuidString
         }

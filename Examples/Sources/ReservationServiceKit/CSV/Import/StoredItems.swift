@@ -2,9 +2,9 @@ import Reservations
 
 /// The items that a store has, without their buckets.
 struct StoredItems {
-    /// All that have buckets, sorted.
+    /// The sorted ids of all items that have buckets.
     private(set) var ids: [String] = []
-    /// Those that have terms, or were ever closed.
+    /// The items that have terms, or that were ever closed.
     let states: [String: ItemState]
 
     init(_ store: any ReservationStore, _ service: ReservationService) async throws {
@@ -20,7 +20,7 @@ extension ItemTerms {
         set { attributes["kind"] = newValue?.rawValue }
     }
 
-    /// One of ``StockRow/termColumns``.
+    /// The term for one of ``StockRow/termColumns``, as text.
     subscript(column: StockColumn) -> String? {
         get {
             switch column {

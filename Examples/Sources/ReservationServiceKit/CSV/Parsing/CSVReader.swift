@@ -5,7 +5,7 @@
 struct CSVReader {
     struct Record {
         var cells: [String] = []
-        /// What is wrong with its quotes.
+        /// A mistake in the record's quotes, if any.
         var flaw: String?
     }
 
@@ -20,7 +20,8 @@ struct CSVReader {
         self.separator = separator
     }
 
-    /// The cells are tidied. After a stray quote it goes on with the next cell, so that later mistakes are found too.
+    /// Returns the next record, with tidied cells. After a stray quote it continues with the next cell, so that later
+    /// mistakes are found too.
     mutating func next() -> Record? {
         guard !rest.isEmpty else { return nil }
         var record = Record()

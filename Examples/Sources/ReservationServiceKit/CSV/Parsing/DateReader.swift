@@ -1,20 +1,21 @@
 import Foundation
 
-/// What comes first in `03/04/2031`.
+/// Whether the day or the month comes first in `03/04/2031`.
 package enum DateOrder: String, CaseIterable, Sendable {
     case dmy, mdy
 }
 
-/// Reads the dates of one column, and answers them as `2031-03-04`.
+/// Reads the dates of one column, and returns them in the form `2031-03-04`.
 struct DateReader {
     private let dates: [String: Result<String, CellFlaw>]
-    /// Tells of an order that was taken from one cell for others.
+    /// A note for the user if the order of day and month was inferred from one cell.
     private(set) var note: String?
 
     init(column: Set<String>, order given: DateOrder?) {
         let written = column.sorted().map { WrittenDate($0, allowsShortYear: given != nil) }
         let evident = Set(written.compactMap(\.evidentOrder))
-        // 25.04.2031 says nothing of 03/04/2031, which somebody else has written.
+        // Infer the order only within one style. 25.04.2031 is no evidence about 03/04/2031, which somebody else has
+        // written.
         let styles = Set(written.filter(\.endsWithYear).map { $0.cell.first(where: \.isPunctuation) })
         let order = given ?? (evident.count == 1 && styles.count == 1 ? evident.first : nil)
         var dates: [String: Result<String, CellFlaw>] = [:]
@@ -33,7 +34,7 @@ struct DateReader {
         cell.isEmpty ? nil : try dates[cell]?.get()
     }
 
-    /// The number of an English month, from three letters on, in lower case.
+    /// The number of the month with this lower-case English name, or with a prefix of at least three letters.
     static func month(named word: Substring) -> Int? {
         word.count < 3 ? nil : months.firstIndex { $0.hasPrefix(word) }.map { $0 + 1 }
     }
@@ -44,7 +45,7 @@ struct DateReader {
     ]
 }
 
-/// A cell, taken apart. `DateFormatter` would need a pattern for each spelling, and tells of no ambiguity.
+/// A parsed date cell. `DateFormatter` would need a pattern for each format, and does not report ambiguity.
 private struct WrittenDate {
     private enum Form {
         case certain(year: Int, month: Int, day: Int)
@@ -66,7 +67,7 @@ private struct WrittenDate {
         self.cell = cell
         var text = CellText.folded(cell)
         if text.contains(":") {
-            // Only midnight: another time may be that of another day in the hotel's zone.
+            // Accept only midnight, because any other time may fall on another day in the hotel's time zone.
             text.replace(#/[ t](00?:00(:00(\.0+)?)?z?|12:00(:00)? ?am|오전 12:00(:00)?)$/#, with: "")
         }
         form =
@@ -78,7 +79,7 @@ private struct WrittenDate {
     private static func form(of text: String, allowsShortYear: Bool) -> Form {
         if CellText.isDigits(text), let number = Int(text) {
             if text.count == 8 { return .certain(year: number / 10_000, month: number / 100 % 100, day: number % 100) }
-            // They count from 1900 or from 1904, and the file does not say which.
+            // Serial numbers count from 1900 or from 1904, and the file does not say which.
             if text.count == 5 {
                 return .flawed("looks like a spreadsheet's serial number: format the column as dates")
             }
@@ -128,7 +129,7 @@ private struct WrittenDate {
     private func iso(_ year: Int, _ month: Int, _ day: Int) throws(CellFlaw) -> String {
         var calendar = Calendar(identifier: .gregorian)
         calendar.timeZone = .gmt
-        // Excel makes 1931 of a typed 31.
+        // Excel turns a typed 31 into 1931.
         guard (2_000...2_999).contains(year),
             DateComponents(year: year, month: month, day: day).isValidDate(in: calendar)
         else {

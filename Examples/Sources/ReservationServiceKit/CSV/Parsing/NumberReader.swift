@@ -1,12 +1,12 @@
 /// Reads the whole numbers of one column: 1000, 1,000, 1.000, 1 000, 1'000, 1000.0 and 1E+03.
 struct NumberReader {
-    /// For each mark that a cell such as `1.000` may have, the mark of thousands with which that cell is read.
+    /// Maps the mark in an ambiguous cell, such as `1.000`, to the thousands separator with which that cell is read.
     private var thousandsMarks: [Character: Character] = [:]
-    /// Tells how a cell was read that might mean two numbers.
+    /// A note for the user on how an ambiguous cell was read.
     private(set) var note: String?
 
     init(column: Set<String>, separator: Character, decimalMark: Character?) {
-        // Spreadsheets separate by semicolons where the comma is the decimal mark.
+        // Spreadsheets separate cells with semicolons in locales where the comma is the decimal mark.
         let usual: Character? = [",": ",", ";": "."][separator]
         let evidence = Dictionary(grouping: column) { Set(Self.readings(of: $0).keys) }
         // A column that is formatted with three decimals has them in every cell, except perhaps a zero.
@@ -55,7 +55,7 @@ struct NumberReader {
         Set(readings(of: cell).values).count > 1 ? CellText.folded(cell).first(where: marks.contains) : nil
     }
 
-    /// What the cell means, for each mark of thousands with which it is a number.
+    /// The cell's value for each thousands separator with which it is a valid number.
     static func readings(of cell: String) -> [Character: Double] {
         let text = CellText.folded(cell)
         let mantissa = text.prefix { $0 != "e" }

@@ -3,7 +3,7 @@ import Foundation
 /// The text of a file, in whichever encoding a spreadsheet has saved it.
 struct SavedText {
     let text: String
-    /// Tells of an encoding that the file does not declare.
+    /// A note for the user if the encoding was guessed.
     private(set) var note: String?
 
     private static let advice = "save it as \"CSV UTF-8\""
@@ -18,7 +18,7 @@ struct SavedText {
         ([0xFF, 0xFE], "UTF-16LE"), ([0xFE, 0xFF], "UTF-16BE"),
     ]
 
-    /// - Parameter encoding: as `iconv` calls it; for a file without a byte order mark.
+    /// - Parameter encoding: The `iconv` name of the encoding. It is used only if the file has no byte order mark.
     init(_ bytes: [UInt8], encoding: String?) throws(ImportRefusal) {
         if let format = Self.otherFormats.first(where: { bytes.starts(with: $0.start) }) {
             throw ImportRefusal("this is \(format.name), not CSV: open it in a spreadsheet program and \(Self.advice)")
@@ -53,7 +53,7 @@ struct SavedText {
         if let text = try? decode(bytes, from: "CP949"), looksKorean(text, bytes) { return (text, "CP949") }
         let lossy = String(decoding: bytes, as: UTF8.self)
         let hasUTF8 = lossy.unicodeScalars.contains { !$0.isASCII && $0 != "\u{FFFD}" }
-        // Western words have an accent here and there; other scripts have no ASCII in theirs.
+        // Western European words have only occasional non-ASCII letters, while other scripts have long runs of them.
         let hasOnlyAccents = bytes.split { $0 < 0x80 }.allSatisfy { $0.count < 3 }
         if !hasUTF8, hasOnlyAccents, let text = try? decode(bytes, from: "CP1252") { return (text, "CP1252") }
         throw ImportRefusal(
@@ -63,8 +63,8 @@ struct SavedText {
         )
     }
 
-    /// Much that is not Korean is valid CP949, but comes out as Chinese characters, as rare syllables (which have
-    /// bytes below 0xA1), or as a syllable in the middle of a Latin word.
+    /// Much text that is not Korean is valid CP949, but decodes to Chinese characters, to rare syllables (which have
+    /// bytes below 0xA1), or to a syllable in the middle of a Latin word.
     private static func looksKorean(_ text: String, _ bytes: [UInt8]) -> Bool {
         var (common, odd, index) = (0, 0, 0)
         while index + 1 < bytes.count {
@@ -76,7 +76,7 @@ struct SavedText {
         return common > odd * 5 && text.contains(#/[\u{AC00}-\u{D7A3}](?![A-Za-z])/#.matchingSemantics(.unicodeScalar))
     }
 
-    /// `nil` when the bytes are not of this encoding. Foundation has no name for CP949 on Linux.
+    /// Returns `nil` if the bytes are invalid in this encoding. It uses iconv, because Foundation lacks CP949 on Linux.
     private static func decode(_ bytes: [UInt8], from encoding: String) throws(ImportRefusal) -> String? {
         guard let converter = iconv_open("UTF-8", encoding), Int(bitPattern: converter) != -1 else {
             throw ImportRefusal(

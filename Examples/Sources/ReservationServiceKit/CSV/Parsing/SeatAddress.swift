@@ -2,7 +2,7 @@ import Reservations
 
 /// A seat as people name it: by its section, its row, and its number in that row.
 struct SeatAddress {
-    /// The words and numbers of a name, without what differs between its spellings. `Row A, Seat 07` has those of `a-7`.
+    /// The normalized words and numbers of a name. `Row A, Seat 07` and `a-7` have the same words.
     typealias Words = [String]
 
     private static let fillers: Set<String> = ["section", "row", "seat", "구역", "열", "번", "석", "좌석"]
@@ -31,7 +31,7 @@ struct SeatAddress {
         let row = Self.plain(row)
         let seat = Self.plain(seat)
         var words = Self.words(of: seat)
-        // Without a row, `A12` has its own.
+        // If the row is empty, take it from a seat such as `A12`.
         let hasOwnRow = row.isEmpty && words.count == 2 && !CellText.isDigits(words[0]) && CellText.isDigits(words[1])
         self.row = hasOwnRow ? words[0].uppercased() : row
         let last = words.popLast()
@@ -48,17 +48,17 @@ struct SeatAddress {
         return [section, row + (isClear ? "" : "-") + number].filter { !$0.isEmpty }.joined(separator: " ")
     }
 
-    /// The place that its number tells: 12 for `12`, and 3 for `C`.
+    /// The position that the seat's number implies: 12 for `12`, and 3 for `C`.
     var position: Int? {
         if CellText.isDigits(number) { return Int(number).flatMap { $0 <= 100_000 ? $0 : nil } }
         guard number.utf8.count == 1, let letter = number.utf8.first, (65...90).contains(letter) else { return nil }
         return Int(letter) - 64
     }
 
-    /// What a label of this seat may consist of, from the most telling to the least.
+    /// The words that a label of this seat may have: with section and row, with only the row, and with neither.
     var spellings: [Words] { (0...2).map { Array(identity.dropFirst($0).joined()) } }
 
-    /// `7` for the `7.0` or `7E+00` that a program has made of it.
+    /// Restores `7` from the `7.0` or `7E+00` to which a program has converted it.
     private static func plain(_ cell: String) -> String {
         guard !CellText.isDigits(cell), cell.first?.isNumber == true, cell.wholeMatch(of: formattedNumber) != nil else {
             return cell
@@ -67,7 +67,7 @@ struct SeatAddress {
     }
 
     static func words(of text: String) -> Words {
-        // Most rows and seats are one number, and most sections one word.
+        // Fast paths: most rows and seats are one number, and most sections are one word.
         if CellText.isDigits(text), text.utf8.first != UInt8(ascii: "0") { return [text] }
         if !text.isEmpty, text.utf8.allSatisfy({ $0 | 0x20 >= UInt8(ascii: "a") && $0 | 0x20 <= UInt8(ascii: "z") }) {
             return [text.lowercased()].filter { !fillers.contains($0) }

@@ -7,12 +7,13 @@ package enum StockColumn: String, CaseIterable, Sendable, CustomStringConvertibl
     case seatID = "seat_id"
     case rowOrder = "row_order"
 
-    /// They count only in a file that has seats, and rows or sections. Other programs use these titles for other things.
+    /// These columns are read only in a file that has seats, and also rows or sections. Other programs use the same
+    /// titles for other things.
     static let layoutColumns: [StockColumn] = [.section, .row, .position, .rank, .seatID, .rowOrder]
 
     package var description: String { rawValue }
 
-    /// Completes "if it ...". Advice says this, so that nobody follows it for a column that means something else.
+    /// Completes "if it ..." in advice, so that the user does not map a column that means something else.
     var meaning: String {
         switch self {
         case .item: "holds the ids of the items"

@@ -1,9 +1,9 @@
 import Foundation
 
-/// A shop's stock as its spreadsheet has it, with each row checked by itself.
+/// A parsed stock file, whose rows have been checked individually but not against the store.
 package struct StockFile {
     package static let maximumBytes = 64 << 20
-    /// Progress is told once for so many rows, and not at all for fewer.
+    /// Progress is reported after every this many rows, and not at all for smaller files.
     static let progressStep = 10_000
 
     let header: StockHeader
@@ -11,18 +11,19 @@ package struct StockFile {
     let nearMisses: [NearMiss]
     let unavailable: UnavailableSeats
     private(set) var rows: [StockRow] = []
-    /// What is wrong with it so far. ``StockImport`` adds what the comparison with the store shows, and refuses all at once.
+    /// The mistakes found so far. ``StockImport`` adds those that the comparison with the store shows, and reports all
+    /// of them at once.
     package private(set) var refusal: ImportRefusal
-    /// What was ignored or concluded in reading it.
+    /// Notes for the user on what was ignored or inferred while reading the file.
     package private(set) var notes: [String]
 
-    /// Throws only if its rows cannot be judged.
+    /// Throws only if the rows cannot be checked at all.
     ///
     /// - Parameters:
-    ///   - columns: for each column, the title under which the file has it; an empty title if it has no such column.
-    ///   - item: the item of all rows, for a file without that column.
-    ///   - skipsUntracked: whether rows without an item or a count are skipped, and negative counts are read as 0.
-    ///   - asWritten: whether rows are imported although they look like totals, merged cells or the like.
+    ///   - columns: For each column, its title in the file. An empty title means that the file has no such column.
+    ///   - item: The item of all rows, for a file without that column.
+    ///   - skipsUntracked: Whether rows without an item or a count are skipped, and negative counts are read as 0.
+    ///   - asWritten: Whether rows are imported although they look like totals, merged cells or the like.
     package init(
         _ bytes: [UInt8], encoding: String? = nil, dateOrder: DateOrder? = nil, timeZone: (any TimeZoneRules)? = nil,
         columns: [StockColumn: String] = [:], item: String? = nil, skipsUntracked: Bool = false,

@@ -1,4 +1,4 @@
-/// Where the columns of a stock file are.
+/// The positions of a stock file's columns.
 struct StockHeader {
     /// For each column, the title under which the file has it. An empty title says that the file has no such column.
     typealias Mapping = [StockColumn: String]
@@ -31,7 +31,7 @@ struct StockHeader {
 
     var namesItem: Bool { has(.item) || item != nil }
 
-    /// Whether the file lacks the column, and the caller has not said anything about it.
+    /// Whether the file lacks the column, and the caller has neither mapped nor ignored it.
     func lacks(_ column: StockColumn) -> Bool { !has(column) && mapping[column] == nil }
 
     var unread: [(position: Int, title: Title)] {
@@ -46,12 +46,12 @@ struct StockHeader {
             + [StockColumn.item, .capacity, .seat, .row].count { !has($0) && !candidates(for: $0).isEmpty }
     }
 
-    /// A title with a question mark is that of a flag: `In stock?`.
+    /// Skips titles with a question mark, such as `In stock?`, because those columns are flags.
     private func candidates(for column: StockColumn) -> [String] {
         unread.filter { $0.title.names(column) && !$0.title.text.contains("?") }.map(\.title.text)
     }
 
-    /// Whether the rows can be judged.
+    /// Whether the header is complete enough to check the rows.
     var isUsable: Bool { namesItem && (hasUnits || has(.seat)) && repeated.isEmpty && unmatched.isEmpty }
 
     private var hasUnits: Bool { has(.capacity) || has(.onHand) }
@@ -93,7 +93,7 @@ struct StockHeader {
     /// A title such as `qty` may mean either column, so it is never guessed.
     private func missing(_ column: StockColumn, or alternative: StockColumn?) -> String {
         let candidates: [String] = candidates(for: column)
-        // Beside "Available", a column "On hand" includes the units that are sold and not yet shipped.
+        // Prefer "Available": in a file that has it, "On hand" includes the units that are sold and not yet shipped.
         let available: String? = candidates.first { CellText.folded($0).contains("available") }
         let number: String? = candidates.first { column == .seat && !CellText.folded($0).hasSuffix("id") }
         let title: String = available ?? number ?? candidates.first ?? "TITLE"
@@ -104,7 +104,7 @@ struct StockHeader {
             "the column \"\(column)\"\(alternative.map { " or \"\($0)\"" } ?? "") is missing: pass \(options.joined(separator: ", or "))"
     }
 
-    /// As it is typed in a shell.
+    /// The `--column` option for this title, quoted for a shell.
     static func option(_ column: StockColumn, _ title: String) -> String {
         let shown = String(
             String.UnicodeScalarView(title.unicodeScalars.filter { !CellText.isControl($0) }.prefix(100)))
@@ -118,7 +118,7 @@ struct StockHeader {
         return cells.dropFirst(width).contains { !$0.isEmpty }
     }
 
-    /// Whether the row seems to have 1,500 without quotes, where the cell that it pushed out is empty.
+    /// Whether an unquoted number such as 1,500 seems to have been split, pushing only an empty cell past the header.
     func hasSplitNumber(in cells: [String]) -> Bool {
         cells.count > titles.count
             && [positions[.capacity], positions[.onHand]].compactMap(\.self).contains {

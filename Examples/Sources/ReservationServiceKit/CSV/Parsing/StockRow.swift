@@ -1,36 +1,36 @@
 import Foundation
 import Reservations
 
-/// What one row of a stock file says.
+/// The contents of one row of a stock file.
 struct StockRow {
     enum Units {
         case capacity(Int)
         case onHand(Int)
     }
 
-    /// Where a seat is, as far as its cells say.
+    /// A seat's location, as far as its cells give it.
     struct Seating {
         let address: SeatAddress
         let position: Int?
         let rank: Int?
         let rowOrder: Int?
-        /// Its label, if the file names that.
+        /// The seat's label, if the file has one in `seat_id`.
         let id: String?
     }
 
     let number: Int
-    /// With the ids as the cells have them, until ``ListedItem`` has matched them with the store's.
+    /// The ids are spelled as in the cells, until ``ListedItem`` has matched them with the store's.
     var bucket: Bucket
     /// `nil` if the cell is flawed. The file is refused then, but the row's other mistakes can still be found.
     let units: Units?
-    /// The cells of ``termColumns`` that are filled, in their usual spelling.
+    /// The non-empty cells of ``termColumns``, normalized.
     let terms: [StockColumn: String]
-    /// Why its item or seat is probably none. That does not count if the store has it.
+    /// The reasons why the item or the seat is probably not a real one. They are ignored if the store has it.
     let doubts: [StockColumn: String]
     /// `nil` unless it is a seat with a section or a row.
     let seating: Seating?
 
-    /// They are about the whole item.
+    /// The columns that apply to the whole item.
     static let termColumns: [StockColumn] = [.name, .limit, .strategy, .opens, .closes]
 }
 
@@ -47,7 +47,7 @@ extension Bucket.Kind {
     var stockName: String { self == .counted ? "counted stock" : "\(rawValue)s" }
 }
 
-/// Judges each row by itself.
+/// Checks each row individually.
 struct StockRowReader {
     private static let errorValues: Set = [
         "#N/A", "#REF!", "#VALUE!", "#NAME?", "#DIV/0!", "#NUM!", "#NULL!", "#ERROR!",
@@ -56,9 +56,9 @@ struct StockRowReader {
     private static let largest = Bucket.counted("any").maximumCapacity
 
     private let table: StockTable
-    /// Those that the file has, the item, and the one that says that units are missing.
+    /// The file's columns, plus `item` and `capacity`, which are always checked so that a missing value is reported.
     private let columns: [StockColumn]
-    /// With words such as `window` or `VIP`, these columns mean something else.
+    /// Numeric columns that contain only words, such as `window` or `VIP`, and so must mean something else.
     private let wordyColumns: [StockColumn]
     private var numbers: [StockColumn: NumberReader] = [:]
     private let sections: Set<String>
@@ -119,7 +119,7 @@ struct StockRowReader {
         guard flawed.isDisjoint(with: [.seat, .night, .section, .row, .seatID]), let item = values[.item] else {
             return nil
         }
-        // Without units, it may be a seat whose label was forgotten.
+        // A row without units may be a seat whose label was forgotten, so its bucket is unknown.
         guard values[.seat] != nil || !table[row, .capacity].isEmpty || !table[row, .onHand].isEmpty else { return nil }
         let bucket = values[.seat].map { Bucket.seat(item, $0) } ?? values[.night].map { Bucket.night(item, $0) }
         let units: StockRow.Units =
@@ -142,7 +142,7 @@ struct StockRowReader {
             rowOrder: values[.rowOrder].flatMap { Int($0) }, id: values[.seatID])
     }
 
-    /// In its usual spelling; `nil` for a cell that may be empty, and is.
+    /// Returns the cell's normalized value, or `nil` if the cell is empty and may be.
     private func value(of column: StockColumn, in row: StockTable.Row) throws(CellFlaw) -> String? {
         let cell = table[row, column]
         var isSeat: Bool { !table[row, .seat].isEmpty }
@@ -222,7 +222,7 @@ struct StockRowReader {
 
     private func identifier(_ cell: String, of bucket: (String) -> Bucket) throws(CellFlaw) -> String {
         do {
-            // The library's rules for names, which `Inventory.set` applies only once there is a store.
+            // Check the library's rules for names now. `Inventory.set` would check them too, but it needs a store.
             _ = try Cart(merging: [Line(bucket(SpreadsheetText.unprotecting(cell)))], limits: ReservationLimits())
         } catch {
             throw CellFlaw(cell, "cannot be used. \(error.message)")

@@ -1,26 +1,26 @@
 import Reservations
 
-/// The cells of a stock file: what is below its header, without the empty rows.
+/// The cells below the header of a stock file, without the empty rows.
 struct StockTable {
     struct Row {
-        /// As a spreadsheet counts.
+        /// The row number that a spreadsheet shows.
         let number: Int
         let cells: [String]
 
         subscript(position: Int) -> String { position < cells.count ? cells[position] : "" }
     }
 
-    /// How far down the header is looked for.
+    /// The number of rows that are searched for the header.
     private static let headerRows = 100
 
     let separator: Character
     let header: StockHeader
     let headerRow: Int
     private(set) var rows: [Row] = []
-    /// What is wrong with the header and with quotes.
+    /// The mistakes in the header and in quotes.
     private(set) var refusal = ImportRefusal()
 
-    /// Throws only if the rows cannot be judged.
+    /// Throws only if the rows cannot be checked at all.
     init(_ text: String, mapping: StockHeader.Mapping, item: String?, progress: (String) -> Void) throws(ImportRefusal)
     {
         let bytes = Array(text.utf8)
@@ -44,7 +44,7 @@ struct StockTable {
             } else if record.cells.contains(where: { !$0.isEmpty }), record.cells != header.titles,
                 record.cells != ["```"]
             {
-                // Files that were joined repeat their header, and a pasted one may end with its code fence.
+                // The condition skips the repeated header of concatenated files, and the code fence of a pasted file.
                 rows.append(Row(number: number, cells: record.cells))
             }
             guard rows.count <= Inventory.maximumLevels else { throw tooLong }
@@ -52,7 +52,7 @@ struct StockTable {
         if rows.isEmpty, refusal.isEmpty { throw ImportRefusal(row: headerRow, "there are no rows below this header") }
     }
 
-    /// Empty also where the file has no such column.
+    /// Returns an empty string if the file has no such column.
     subscript(row: Row, column: StockColumn) -> String {
         guard let position = header.positions[column] else { return column == .item ? header.item ?? "" : "" }
         return row[position]
@@ -62,7 +62,8 @@ struct StockTable {
         header.has(column) ? Set(rows.lazy.map { self[$0, column] }) : []
     }
 
-    /// Lines with a digit or a letter, other than those within quotes: counted in a fraction of the time that parsing takes.
+    /// Counts the lines that have a digit or a letter, ignoring line breaks within quotes. This is much faster than
+    /// parsing.
     private static func filledLines(in bytes: [UInt8]) -> Int {
         var count = 0
         var isCounted = false
@@ -80,7 +81,8 @@ struct StockTable {
         return count
     }
 
-    /// The line and separator that give the most known columns. So a title and Excel's `sep=;` need not be valid CSV.
+    /// Finds the line and separator that give the most known columns. Lines above it, such as a heading or Excel's
+    /// `sep=;`, need not be valid CSV.
     private static func findHeader(
         in bytes: [UInt8], mapping: StockHeader.Mapping, item: String?
     ) throws(ImportRefusal) -> (offset: Int, separator: UInt8, header: StockHeader) {
@@ -93,7 +95,7 @@ struct StockTable {
                 guard let record = reader.next(), record.flaw == nil else { continue }
                 let header = StockHeader(record.cells, mapping: mapping, item: item)
                 if header.positions.count > 1, header.namesItem { return (line.startIndex, separator, header) }
-                // Without any known title, the first of the widest rows is shown.
+                // If no title is known, the error message shows the first of the widest rows.
                 let rank: (score: Int, width: Int) = (header.score, header.titles.count)
                 if rank > bestRank {
                     bestRank = rank

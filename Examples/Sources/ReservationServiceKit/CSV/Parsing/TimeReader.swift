@@ -1,11 +1,11 @@
 import Foundation
 
-/// Reads the times at which sales open and close, and answers them as `2031-03-04T09:00:00Z`.
+/// Reads the times at which sales open and close, and returns them in the form `2031-03-04T09:00:00Z`.
 struct TimeReader {
     private let dates: DateReader
     private let zone: (any TimeZoneRules)?
 
-    /// - Parameter zone: for times that have none of their own.
+    /// - Parameter zone: The time zone for times without an offset.
     init(cells: Set<String>, order: DateOrder?, zone: (any TimeZoneRules)?) {
         dates = DateReader(column: Set(cells.map { WrittenTime($0).date }), order: order)
         self.zone = zone
@@ -49,7 +49,7 @@ struct TimeReader {
             .flatMap { Self.date($0 + "T00:00:00Z") }.map { Int($0.timeIntervalSinceNow) }
     }
 
-    /// With milliseconds only if it has any.
+    /// Formats a time as ISO 8601, with milliseconds only if they are not zero.
     static func text(_ time: Date) -> String {
         let (seconds, rest) = Int((time.timeIntervalSince1970 * 1_000).rounded()).quotientAndRemainder(
             dividingBy: 1_000)
@@ -67,7 +67,8 @@ struct TimeReader {
 }
 
 extension TimeZone {
-    /// From `Asia/Seoul`, `UTC` or `+09:00`. It takes no abbreviation: `EST` has no summer time, and `IST` means three zones.
+    /// Parses `Asia/Seoul`, `UTC` or `+09:00`. Abbreviations are rejected, because `EST` has no summer time and `IST`
+    /// means three zones.
     package init?(argument: String) {
         let name = CellText.folded(CellText.tidy(argument))
         if let offset = WrittenTime.offset(name[...]) {
@@ -81,10 +82,10 @@ extension TimeZone {
     }
 }
 
-/// A cell, taken apart into its date, its time of day and its offset.
+/// A cell that is split into its date, its time of day and its offset.
 private struct WrittenTime {
     let date: String
-    /// Since midnight; `nil` for a date alone.
+    /// The seconds since midnight, or `nil` for a date without a time.
     private(set) var seconds: TimeInterval?
     private(set) var offset: Int?
     private(set) var isValid: Bool = true
@@ -112,7 +113,7 @@ private struct WrittenTime {
             && (zone.isEmpty || offset != nil)
     }
 
-    /// In seconds, of `z`, `utc`, `+09:00`, `-0500` or `gmt+1`.
+    /// Parses `z`, `utc`, `+09:00`, `-0500` or `gmt+1` as an offset in seconds.
     static func offset(_ text: Substring) -> Int? {
         if ["z", "utc", "gmt"].contains(text) { return 0 }
         guard

@@ -8,7 +8,8 @@ package protocol TimeZoneRules: Sendable {
 
 extension TimeZone: TimeZoneRules {}
 
-/// A zone by the C library's rules, which the system keeps up to date. Foundation on Linux has its own, older copy.
+/// A time zone that uses the C library's rules, which the system keeps up to date. Foundation on Linux has its own,
+/// older copy.
 package struct SystemTimeZone: TimeZoneRules {
     package let identifier: String
 
@@ -16,15 +17,15 @@ package struct SystemTimeZone: TimeZoneRules {
     package init?(_ identifier: String) {
         let folder =
             ProcessInfo.processInfo.environment["TZDIR"].flatMap { $0.isEmpty ? nil : $0 } ?? "/usr/share/zoneinfo"
-        // The C library silently takes UTC for anything that is not a zone's file.
+        // The C library silently falls back to UTC if the name is not a zone file.
         guard identifier.contains("/"), identifier.first?.isLetter == true, !identifier.contains("."),
             FileManager.default.contents(atPath: "\(folder)/\(identifier)")?.starts(with: "TZif".utf8) == true
         else { return nil }
         self.identifier = identifier
     }
 
-    /// Makes this the zone of the whole process, because the C library has no other. Call it before any thread reads the
-    /// environment.
+    /// Sets the time zone of the whole process, because the C library supports only one. Call this before any other
+    /// thread reads the environment.
     package func activate() {
         setenv("TZ", ":\(identifier)", 1)
         tzset()

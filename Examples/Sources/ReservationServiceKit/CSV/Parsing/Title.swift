@@ -51,27 +51,27 @@ struct Title {
 
     /// Whether the whole title means this column: `limt`, `Seat no.`, `saleStart`.
     func names(_ column: StockColumn) -> Bool {
-        // After the title of a time, parentheses hold its zone or its format.
+        // In the title of a time column, parentheses contain the zone or the format.
         if column == .opens || column == .closes, let end = text.firstIndex(of: "(") {
             return Title(String(text[..<end])).names(column)
         }
         return [words, corrected(for: column)].contains { Self.matches($0.joined(), Self.patterns[column]) }
     }
 
-    /// `Status` or `Available`.
+    /// Whether the title is like `Status` or `Available`.
     var namesAvailability: Bool { Self.matches(words.joined(), Self.state) }
-    /// `Sold`, where a yes means that a seat is not for sale.
+    /// Whether the title is like `Sold`, where a yes means that a seat is not for sale.
     var namesUnavailability: Bool { Self.matches(words.joined(), Self.taken) }
-    /// Whether other programs also use it for a price, or for a level at which they reorder.
+    /// Whether other programs also use this title for a price, or for a reorder level.
     var isAmbiguous: Bool { words.joined().contains(#/^(free|onsale|max(imum)?(qty|quantity|units)?)$/#) }
-    /// Whether numbers and single letters below it are codes, which each program defines for itself.
+    /// Whether numbers and single letters in this column are codes, which differ between programs.
     var namesCode: Bool { words.joined().contains(#/status|state/#) }
 
     private func corrected(for column: StockColumn) -> [String] {
         let name: String = column.rawValue
         return words.map { word in
             guard word.first == name.first, abs(word.count - name.count) <= 1 else { return word }
-            // In a short word, any other letter makes another word.
+            // In a short word, accept only swapped letters, because a changed letter makes a different word.
             let isTypo: Bool = name.count > 4 ? word.difference(from: name).count <= 2 : word.sorted() == name.sorted()
             return isTypo ? name : word
         }

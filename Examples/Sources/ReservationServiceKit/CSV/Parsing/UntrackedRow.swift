@@ -3,14 +3,14 @@ enum UntrackedRow {
     /// Such as the parent of a product's variants.
     case withoutItem
     case withoutCount
-    /// The other shop has sold more than it had.
+    /// The count is negative, because the other shop has oversold.
     case negative
 
     private static let placeholders: Set<String> = [
         "", "not stocked", "not tracked", "untracked", "parent", "-", "–", "—", "n/a", "null", "none",
     ]
 
-    /// `nil` for any other row. A seat or a night is never untracked, because its empty cells may be merged ones.
+    /// Fails for any other row. A seat or a night is never untracked, because its empty cells may be merged ones.
     init?(_ row: StockTable.Row, in table: StockTable) {
         guard table[row, .seat].isEmpty, table[row, .night].isEmpty, table[row, .row].isEmpty,
             table.header.has(.onHand) || !table.header.has(.seat), !table.header.isOverrun(by: row.cells)
@@ -29,7 +29,7 @@ enum UntrackedRow {
         }
     }
 
-    /// Completes the refusal of such a row.
+    /// The advice to append to the refusal of such a row.
     var advice: String {
         self == .negative
             ? "To read negative counts as 0, pass --skip-untracked" : "To skip such rows, pass --skip-untracked"
@@ -44,7 +44,7 @@ enum UntrackedRow {
         }
     }
 
-    /// What is imported in place of the row; `nil` if it is skipped.
+    /// The row to import instead, or `nil` if the row is skipped.
     func replacement(for row: StockTable.Row, in table: StockTable) -> StockTable.Row? {
         guard self == .negative, let position = table.header.positions[.onHand] else { return nil }
         var cells = row.cells

@@ -1,6 +1,6 @@
 import Reservations
 
-/// For tests that ask once, and have no use for the name of a request.
+/// Overloads that generate the idempotency key, for tests that never repeat a call.
 extension ReservationService {
     package func reserve(
         _ lines: [Line], for holder: String, ttl: Duration? = nil

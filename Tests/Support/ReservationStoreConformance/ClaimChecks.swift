@@ -11,11 +11,17 @@ extension StoreConformance {
                 try await claimIsAllOrNothing($0, mode)
             },
             named("a shortage tells own holds from those of others") { try await shortageTellsWhose($0, mode) },
-            named("a claim with an id that is there finds it") { try await claimIsRepeatable($0, mode) },
-            named("a repeated key is answered with its reservation") { try await claimKeys($0, mode) },
-            named("a holder has no more live holds than allowed") { try await holdLimit($0, mode) },
+            named("a claim with the id of an existing reservation replays that reservation") {
+                try await claimIsRepeatable($0, mode)
+            },
+            named("a claim that repeats a key replays that key's reservation") { try await claimKeys($0, mode) },
+            named("a claim is refused if its holder has the maximum number of live holds") {
+                try await holdLimit($0, mode)
+            },
             named("32 claims on 10 units: exactly 10") { try await exactlyCapacity($0, mode) },
-            named("carts that cross each other never stop each other") { try await crossingCarts($0, mode) },
+            named("concurrent carts that list the same buckets in different orders all succeed") {
+                try await crossingCarts($0, mode)
+            },
             named("16 claims with one key: one reservation") { try await concurrentDuplicates($0, mode) },
             named("a holder's simultaneous claims keep the limit") { try await concurrentHoldLimit($0, mode) },
         ]
@@ -36,12 +42,12 @@ extension StoreConformance {
         try same((held.expiresAt.timeIntervalSince(held.createdAt)).rounded(), 90, "Time to live")
         try same((held.hardDeadline.timeIntervalSince(held.createdAt)).rounded(), 500, "Hard deadline")
         try same(held.resolvedAt, nil, "Resolution")
-        try same(try await rig.store.reservation(claim.id, holder: "ann"), held, "What was written")
+        try same(try await rig.store.reservation(claim.id, holder: "ann"), held, "The stored reservation")
         try await rig.expect(shirt, held: 4)
         try await rig.expect(seat, held: 1)
         try await rig.expect(night, held: 2)
         let after = try await rig.store.states(of: claim.cart.buckets)
-        try check(zip(before, after).allSatisfy { $0.version < $1.version }, "A version did not rise.")
+        try check(zip(before, after).allSatisfy { $0.version < $1.version }, "A bucket's version did not increase.")
     }
 
     private static func claimIsAllOrNothing(_ rig: Rig, _ mode: ClaimMode) async throws {
@@ -56,7 +62,7 @@ extension StoreConformance {
         try same(shortages.map { $0.state?.available }, [1, 0], "Available")
         let withUnknown = try await mode.claim(rig.claim(lines + [Line(unknown)]), in: rig.store).expectShort()
         try check(
-            withUnknown.contains { $0.bucket == unknown && $0.state == nil }, "A bucket that is not there is not told.")
+            withUnknown.contains { $0.bucket == unknown && $0.state == nil }, "An unknown bucket is not reported.")
         try await rig.expect(plenty, held: 0)
         try await rig.expect(few, held: 0)
         let entries = try await rig.store.ledger(ofItem: nil, after: 0, limit: 100)
@@ -64,7 +70,7 @@ extension StoreConformance {
     }
 
     private static func shortageTellsWhose(_ rig: Rig, _ mode: ClaimMode) async throws {
-        // Stores may look otherwise where much is held. What is on one bucket says nothing of another.
+        // A store may use another query when many units are held. One bucket's holds must not count for another bucket.
         for (item, dozen) in [("few", 1), ("many", 100), ("more", 101)] {
             let bucket = try await rig.stock(.counted(item), 12 * dozen)
             let hold = { (holder: String, quantity: Int, seconds: Int) in
@@ -78,7 +84,7 @@ extension StoreConformance {
             for late in overdue { try await rig.harness.age(late.id, by: .seconds(700)) }
             let claim = rig.claim([Line(bucket, quantity: 6 * dozen)], by: "ann")
             let shortages = try await mode.claim(claim, in: rig.store).expectShort()
-            guard let shortage = shortages.first else { throw ContractViolation("Nothing is short.") }
+            guard let shortage = shortages.first else { throw ContractViolation("The refusal lists no shortage.") }
             try same(shortage.heldByHolder, 2 * dozen, "Own holds of \(item)")
             try same(shortage.heldByOthers, 4 * dozen, "Holds of others of \(item)")
             try same(shortage.nextReleaseAt, first.expiresAt, "Next release of \(item)")
@@ -115,7 +121,7 @@ extension StoreConformance {
         _ = try await rig.resolve(.cancel, first.id).expectDone()
         let late = try await mode.claim(again, in: rig.store).expectReplayed()
         try same(late.id, first.id, "The replay after the cancellation")
-        try same(late.state, .cancelled, "Its state")
+        try same(late.state, .cancelled, "The state of the replayed reservation")
     }
 
     private static func holdLimit(_ rig: Rig, _ mode: ClaimMode) async throws {
@@ -123,12 +129,12 @@ extension StoreConformance {
         let next = { rig.claim([Line(bucket)], limit: 2) }
         let first = try await mode.claim(next(), in: rig.store).expectHeld()
         let second = try await mode.claim(next(), in: rig.store).expectHeld()
-        try same(try await mode.claim(next(), in: rig.store), .holdLimit(current: 2), "The third")
+        try same(try await mode.claim(next(), in: rig.store), .holdLimit(current: 2), "The third claim")
         _ = try await mode.claim(rig.claim([Line(bucket)], by: "bob", limit: 2), in: rig.store).expectHeld()
         _ = try await rig.resolve(.confirm, first.id).expectDone()
         _ = try await mode.claim(next(), in: rig.store).expectHeld()
         try await rig.harness.age(second.id, by: .seconds(700))
         _ = try await mode.claim(next(), in: rig.store).expectHeld()
-        try same(try await mode.claim(next(), in: rig.store), .holdLimit(current: 2), "One too many")
+        try same(try await mode.claim(next(), in: rig.store), .holdLimit(current: 2), "The claim above the limit")
     }
 }

@@ -22,7 +22,7 @@ extension StoreConformance {
         }
         let granted = outcomes.compactMap(\.held)
         try same(granted.count, 24, "Granted")
-        // Ends that cross claims and each other.
+        // Confirmations and cancellations now compete for the same buckets.
         _ = try await together(24) { index in
             _ = try await rig.resolve(
                 index % 2 == 0 ? .confirm : .cancel, granted[index].id, by: granted[index].holder
@@ -55,12 +55,12 @@ extension StoreConformance {
         try same(outcomes.count { $0 == .holdLimit(current: 3) }, 9, "Refused")
     }
 
-    /// What is special about rules with a version or a token, and all of them at once.
+    /// Checks of the claim rules that use a version or a token, and of all rules used together.
     static var rules: [ConformanceCheck] {
         [
             ConformanceCheck("An old version is refused, and changes nothing", oldVersions),
             ConformanceCheck("A stale token is refused, and changes nothing", staleTokens),
-            ConformanceCheck("Every rule is safe with every other at the same time", mixedRules),
+            ConformanceCheck("Concurrent claims that use different claim rules do not oversell", mixedRules),
             ConformanceCheck("A bucket that stands twice in a cart oversells nothing", twiceInACart),
         ]
     }
@@ -88,11 +88,11 @@ extension StoreConformance {
         try await rig.expect(a, held: 0)
         try await rig.expect(b, held: 1)
         _ = try await claim([Line(a), Line(b)], 7).expectHeld()
-        // A claim that is refused for another reason leaves no mark.
+        // A claim that is refused for another reason does not raise the fence.
         _ = try await claim([Line(a), Line(b, quantity: 5)], 9).expectShort()
         _ = try await claim([Line(a), Line(b)], 8).expectHeld()
         try same(try await [rig.state(of: a).fence, rig.state(of: b).fence], [8, 8], "Fences")
-        // Without a token the row's fence is not asked, and not lowered.
+        // A claim without a token neither checks nor lowers the row's fence.
         try await rig.hold([Line(a)])
         try same(try await rig.state(of: a).fence, 8, "The fence after a claim without a token")
         let entries = try await rig.store.ledger(ofItem: "b", after: 0, limit: 100).filter { $0.kind == .hold }

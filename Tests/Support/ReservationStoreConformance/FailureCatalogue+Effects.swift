@@ -2,10 +2,12 @@ import Reservations
 
 extension StoreConformance {
     /// Reported as alfio-event/alf.io#1421, medusajs/medusa#16825, emfcamp/Website#1901.
-    package static let paidThenLost = ConformanceCheck("F10: A booking whose answer was lost is not lost") { rig in
+    package static let paidThenLost = ConformanceCheck(
+        "F10: A booking whose response was lost takes effect once, and its key finds it"
+    ) { rig in
         let shirt = try await rig.stock(.counted("shirt"), 9)
         let breaks = Tally()
-        // Every other answer is lost.
+        // Every second response is lost.
         let flaky = FlakyStore(rig.store) { breaks.add() % 2 == 1 ? .answerLost : nil }
         let service = try rig.service(over: flaky)
         let held = try await expectHeld { () async throws(ReservationError) in
@@ -19,7 +21,7 @@ extension StoreConformance {
             try same(confirmed.state, .confirmed, "State")
         }
         try await rig.expect(shirt, held: 0, sold: 1)
-        // A client that knows nothing but its key, of another process.
+        // A client of another process, which knows only the key.
         let other = try rig.service()
         let again = try await expectHeld { () async throws(ReservationError) in
             try await other.reserve([Line(shirt)], for: "ann", key: "click")
@@ -29,7 +31,7 @@ extension StoreConformance {
     }
 
     package static let latePayment = ConformanceCheck(
-        "F10: A late payment is refused or takes the units again, never in silence"
+        "F10: A late payment is either refused or claims the units again, and never confirms the expired hold"
     ) {
         rig in
         let seat = try await rig.stock(.seat("hall", "A1"), 1)
@@ -43,16 +45,19 @@ extension StoreConformance {
         let lenient = try rig.service { $0.lateConfirmation = .rehold }
         for _ in 0..<2 {
             let confirmed = try await lenient.confirm(late.id, for: "ann")
-            try check(confirmed.id != late.id && confirmed.state == .confirmed, "Confirmed what had expired.")
+            try check(
+                confirmed.id != late.id && confirmed.state == .confirmed, "The expired hold itself was confirmed.")
         }
         try await rig.expect(seat, held: 0, sold: 1)
-        // Units of others' expired holds are free for a late confirmation, too.
+        // A late confirmation can also take the units of another holder's expired hold.
         let third = try await rig.stock(.seat("hall", "A3"), 1)
         let first = try await strict.reserve([Line(third)], for: "ann")
         try await rig.harness.age(first.id, by: .seconds(700))
         let second = try await strict.reserve([Line(third)], for: "bob")
         try await rig.harness.age(second.id, by: .seconds(700))
-        try same(try await lenient.confirm(first.id, for: "ann").state, .confirmed, "Beside an overdue hold")
+        try same(
+            try await lenient.confirm(first.id, for: "ann").state, .confirmed,
+            "The state when another holder's hold has expired")
         let other = try await rig.stock(.seat("hall", "A2"), 1)
         let gone = try await strict.reserve([Line(other)], for: "ann")
         try await rig.harness.age(gone.id, by: .seconds(700))
@@ -64,7 +69,7 @@ extension StoreConformance {
     }
 
     package static let latePaymentForNothing = ConformanceCheck(
-        "F10: A late payment whose units are gone is told so, and whether they may still come back"
+        "F10: A late payment whose units are gone is refused, and is retryable only while they are not sold"
     ) { rig in
         let shirt = try await rig.stock(.counted("shirt"), 1)
         let service = try rig.service { $0.lateConfirmation = .rehold }
@@ -76,14 +81,16 @@ extension StoreConformance {
             if isSold { _ = try await service.confirm(other.id, for: "bob") }
             let error = try await refusal(confirm)
             try same(error.code.name, "out-of-stock", "The refusal")
-            try same(error.isRetryable, !isSold, "Whether to come again")
+            try same(error.isRetryable, !isSold, "Whether the refusal is retryable")
             if !isSold { _ = try await service.cancel(other.id, for: "bob") }
         }
         try await rig.expect(shirt, held: 0, sold: 1)
     }
 
     /// Reported as microsoftarchive/cqrs-journey#348; OWASP automated threats OAT-021 and OAT-005.
-    package static let hoarding = ConformanceCheck("F13: Nobody holds everything and pays for nothing") { rig in
+    package static let hoarding = ConformanceCheck(
+        "F13: A holder's concurrent claims cannot exceed the limit of live holds"
+    ) { rig in
         let shirt = try await rig.stock(.counted("shirt"), 50)
         let service = try rig.service { $0.limits.liveHoldsPerHolder = 4 }
         let outcomes = try await together(20) { _ in
@@ -99,7 +106,9 @@ extension StoreConformance {
     }
 
     /// Reported as nopSolutions/nopCommerce#8085, openfoodfoundation/openfoodnetwork#5300.
-    package static let lostUpdates = ConformanceCheck("F14: Counters lose no update") { rig in
+    package static let lostUpdates = ConformanceCheck(
+        "F14: Concurrent confirmations, cancellations and restocks lose no counter update"
+    ) { rig in
         let shirt = try await rig.stock(.counted("shirt"), 60)
         let service = try rig.service()
         _ = try await together(30) { index in
@@ -117,11 +126,13 @@ extension StoreConformance {
         try same(try await rig.state(of: shirt).capacity, 70, "Capacity")
     }
 
-    /// Reported of Spree's `idempotent.rb` and pretix's idempotency middleware.
-    package static let recordApart = ConformanceCheck("F15: A request and its record are one transaction") { rig in
+    /// Reported for Spree's `idempotent.rb` and pretix's idempotency middleware.
+    package static let recordApart = ConformanceCheck(
+        "F15: A request's effect and its idempotency record are written in one transaction"
+    ) { rig in
         let shirt = try await rig.stock(.counted("shirt"), 50)
         let claim = { rig.claim([Line(shirt)], key: key("click", "reserve")) }
-        // Whatever becomes of the first, the second with its key makes it one reservation, not two.
+        // Whether or not the first claim fails, a second claim with its key must leave exactly one reservation.
         let first: ClaimOutcome?
         do throws(StoreError) {
             first = try await rig.store.claim(claim(), by: .atomic)
@@ -145,7 +156,9 @@ extension StoreConformance {
         try await rig.expect(shirt, held: 2)
     }
 
-    package static let alternatives = ConformanceCheck("Who finds a seat taken is offered those beside it") { rig in
+    package static let alternatives = ConformanceCheck(
+        "The refusal of a taken seat offers the nearest free seats as alternatives"
+    ) { rig in
         for row in ["A", "B"] {
             for number in 1...12 { try await rig.stock(.seat("hall", "\(row)\(number)"), 1) }
         }
@@ -155,10 +168,10 @@ extension StoreConformance {
             try await service.reserve([Line(.seat("hall", "A7")), Line(.seat("hall", "A8"))], for: "ann")
         }
         guard case .seatUnavailable(let conflicts, let yours, let alternatives) = error.code else {
-            throw ContractViolation("It came to \(error).")
+            throw ContractViolation("Unexpected error: \(error).")
         }
         try same(conflicts, [.seat("hall", "A7")], "Conflicts")
-        try same(yours, [], "Own")
+        try same(yours, [], "The holder's own seats")
         try same(alternatives.map(\.label), ["A5", "A10", "A4", "A11", "A3"], "Alternatives")
     }
 }

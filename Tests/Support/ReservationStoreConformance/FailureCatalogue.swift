@@ -1,8 +1,8 @@
 import Reservations
 
-/// Failures that real systems had, each as a check that a system with the failure does not pass.
+/// Failures that occurred in real systems. Each is a check that a system with that failure does not pass.
 ///
-/// The names tell where they were reported.
+/// The comment on each check says where the failure was reported.
 extension StoreConformance {
     package static let catalogue: [ConformanceCheck] = [
         checkThenWrite, twiceInOneCart, paymentUnderLock, ownHold, cancelFrees, expiredFrees, paidThenLost, latePayment,
@@ -10,7 +10,9 @@ extension StoreConformance {
     ]
 
     /// Reported as vendurehq/vendure#3508, magento/magento2#25653, calcom/cal.diy#5820, LibreBooking/librebooking#147.
-    package static let checkThenWrite = ConformanceCheck("F1: Check and write are one transaction") { rig in
+    package static let checkThenWrite = ConformanceCheck(
+        "F1: The stock check and the write are one transaction, so concurrent buyers cannot oversell"
+    ) { rig in
         let shirt = try await rig.stock(.counted("shirt"), 3)
         let seat = try await rig.stock(.seat("hall", "A1"), 1)
         let service = try rig.service()
@@ -29,21 +31,27 @@ extension StoreConformance {
     }
 
     /// Reported as medusajs/medusa#16502, verbb/events#129.
-    package static let twiceInOneCart = ConformanceCheck("F2: The same item twice in a cart is counted together") {
+    package static let twiceInOneCart = ConformanceCheck(
+        "F2: Two lines for the same item in one cart are added together"
+    ) {
         rig in
         let shirt = try await rig.stock(.counted("shirt"), 5)
         let service = try rig.service()
         let error = try await refusal { () async throws(ReservationError) in
             try await service.reserve([Line(shirt, quantity: 3), Line(shirt, quantity: 3)], for: "ann")
         }
-        guard case .outOfStock(let shortfalls) = error.code else { throw ContractViolation("It came to \(error).") }
+        guard case .outOfStock(let shortfalls) = error.code else {
+            throw ContractViolation("Unexpected error: \(error).")
+        }
         try same(shortfalls.map(\.requested), [6], "Requested")
         let held = try await service.reserve([Line(shirt, quantity: 2), Line(shirt, quantity: 3)], for: "ann")
         try same(held.lines, [Line(shirt, quantity: 5)], "Lines")
     }
 
     /// Reported as saleor/saleor#11069.
-    package static let paymentUnderLock = ConformanceCheck("F6: Nothing is locked while somebody pays") { rig in
+    package static let paymentUnderLock = ConformanceCheck(
+        "F6: Other buyers can reserve, confirm and cancel while one buyer is paying"
+    ) { rig in
         let shirt = try await rig.stock(.counted("shirt"), 3)
         let service = try rig.service()
         let paying = try await service.reserve([Line(shirt)], for: "ann")
@@ -56,7 +64,9 @@ extension StoreConformance {
     }
 
     /// Reported as woocommerce/woocommerce#67354, #67931.
-    package static let ownHold = ConformanceCheck("F7: A holder's own hold is not called another's") { rig in
+    package static let ownHold = ConformanceCheck(
+        "F7: A refusal does not report the holder's own hold as another buyer's"
+    ) { rig in
         let shirt = try await rig.stock(.counted("shirt"), 3)
         let seat = try await rig.stock(.seat("hall", "A1"), 1)
         let service = try rig.service()
@@ -64,26 +74,28 @@ extension StoreConformance {
         let own = try await refusal { () async throws(ReservationError) in
             try await service.reserve([Line(shirt, quantity: 2)], for: "ann")
         }
-        guard case .outOfStock(let mine) = own.code else { throw ContractViolation("It came to \(own).") }
+        guard case .outOfStock(let mine) = own.code else { throw ContractViolation("Unexpected error: \(own).") }
         try same(mine.map(\.heldByOthers), [0], "Held by others, for the holder")
         try same(mine.map(\.heldByHolder), [2], "Held by the holder")
-        try check(!own.isRetryable && own.retryAfter == nil, "The holder is told to wait for himself.")
+        try check(!own.isRetryable && own.retryAfter == nil, "The holder is told to wait for their own hold.")
         let others = try await refusal { () async throws(ReservationError) in
             try await service.reserve([Line(shirt, quantity: 2)], for: "bob")
         }
-        guard case .outOfStock(let theirs) = others.code else { throw ContractViolation("It came to \(others).") }
-        try same(theirs.map(\.heldByOthers), [2], "Held by others, for another")
-        try check(others.isRetryable && others.retryAfter != nil, "Another is not told when to try again.")
+        guard case .outOfStock(let theirs) = others.code else {
+            throw ContractViolation("Unexpected error: \(others).")
+        }
+        try same(theirs.map(\.heldByOthers), [2], "Held by others, for another buyer")
+        try check(others.isRetryable && others.retryAfter != nil, "Another buyer is not told when to retry.")
         let taken = try await refusal { () async throws(ReservationError) in
             try await service.reserve([Line(seat)], for: "ann")
         }
         guard case .seatUnavailable([seat], [seat], _) = taken.code else {
-            throw ContractViolation("It came to \(taken).")
+            throw ContractViolation("Unexpected error: \(taken).")
         }
     }
 
     /// Reported as HiEventsDev/Hi.Events#466, #790, pretix/pretix#1405.
-    package static let cancelFrees = ConformanceCheck("F8: What is cancelled or returned is free again") { rig in
+    package static let cancelFrees = ConformanceCheck("F8: Cancelled or returned units can be reserved again") { rig in
         let seat = try await rig.stock(.seat("hall", "A1"), 1)
         let service = try rig.service()
         let first = try await service.reserve([Line(seat)], for: "ann")
@@ -101,7 +113,9 @@ extension StoreConformance {
     }
 
     /// Reported as eventespresso/event-espresso-core#3324.
-    package static let expiredFrees = ConformanceCheck("F9: Expired holds are free without waiting for a sweeper") {
+    package static let expiredFrees = ConformanceCheck(
+        "F9: The units of an expired hold can be reserved before a sweeper has run"
+    ) {
         rig in
         let seat = try await rig.stock(.seat("hall", "A1"), 1)
         let service = try rig.service { $0.limits.liveHoldsPerHolder = 1 }
@@ -113,11 +127,11 @@ extension StoreConformance {
         try await rig.harness.age(second.id, by: .seconds(700))
         try same(try await service.sweep(), 1, "Swept")
         try await rig.expect(seat, held: 0)
-        try check(try await rig.store.audit(grace: .zero).isClean, "Overdue holds stay.")
+        try check(try await rig.store.audit(grace: .zero).isClean, "Overdue holds remain after the sweep.")
     }
 }
 
-/// What a buyer came to.
+/// Returns the result of a buyer's call instead of throwing its error.
 func outcome(
     _ body: () async throws(ReservationError) -> Reservation
 ) async throws -> Result<Reservation, ReservationError> {
@@ -132,7 +146,7 @@ func expectHeld(_ body: () async throws(ReservationError) -> Reservation, line: 
 {
     switch try await outcome(body) {
     case .success(let reservation): return reservation
-    case .failure(let error): throw ContractViolation("A buyer who should be served is told: \(error) (\(line))")
+    case .failure(let error): throw ContractViolation("Expected a reservation, but got the error: \(error) (\(line))")
     }
 }
 
@@ -141,7 +155,7 @@ func refusal(_ body: () async throws(ReservationError) -> Reservation, line: Int
 {
     switch try await outcome(body) {
     case .success(let reservation):
-        throw ContractViolation("It should be refused and came to \(reservation) (\(line)).")
+        throw ContractViolation("Expected a refusal, but got \(reservation) (\(line)).")
     case .failure(let error): return error
     }
 }

@@ -2,18 +2,18 @@ import RedisLocks
 import Reservations
 import Synchronization
 
-/// A store under test, and what tests must be able to do behind its back.
+/// A store under test, with the operations that tests need outside the store's API.
 package protocol StoreHarness: Sendable {
     var store: any ReservationStore { get }
-    /// Moves all times of a reservation back, as though it had been made so much earlier.
+    /// Moves all times of a reservation back, as if it had been made `duration` earlier.
     func age(_ id: ReservationID, by duration: Duration) async throws
-    /// The same for all requests that are known by their keys.
+    /// Moves the times of all requests that are recorded under an idempotency key back by `duration`.
     func ageRequests(by duration: Duration) async throws
-    /// Throws the store and its data away.
+    /// Discards the store and its data.
     func finish() async
 }
 
-/// What a check found. Thrown and not recorded, so that a test can show that a broken store does not get away with it.
+/// The failure of a check. It is thrown and not recorded, so that a test can expect a broken store to fail.
 package struct ContractViolation: Error, CustomStringConvertible {
     package let description: String
 
@@ -34,7 +34,7 @@ package func same<Value: Equatable>(
     try check(found == expected, "\(what): \(found), not \(expected)", line: line, file: file)
 }
 
-/// One thing that every store must do.
+/// One requirement that every store must meet.
 package struct ConformanceCheck: Sendable, CustomStringConvertible {
     package let name: String
     private let body: @Sendable (Rig) async throws -> Void
@@ -50,7 +50,7 @@ package struct ConformanceCheck: Sendable, CustomStringConvertible {
 
     package var description: String { name }
 
-    /// Runs it, and audits the store afterwards. Whatever a check does not expect is a violation.
+    /// Runs the check, and audits the store afterwards. Any error that the check does not expect is a violation.
     package func run(_ rig: Rig) async throws {
         do {
             try await body(rig)
@@ -63,18 +63,19 @@ package struct ConformanceCheck: Sendable, CustomStringConvertible {
     }
 }
 
-/// A store with what a check needs to use it.
+/// A store, together with everything that a check needs in order to use it.
 package struct Rig: Sendable {
     package let harness: any StoreHarness
     /// For checks of the service.
     package var strategy: Strategy = .atomic
     /// For checks of strategies with a distributed lock: the client that ``strategy`` uses.
     package var locks: RedisLocks?
-    /// Ends the lease of whoever holds this lock now, and comes back when the client knows.
+    /// Ends the lease of the lock's current holder, and returns once the client has noticed.
     package var loseLease: (@Sendable (String) async throws -> Void)?
-    /// How long a check waits for what must come: generous for stores that should pass, short for those that should not.
+    /// How long a check waits for an expected event: long for stores that should pass, short for those that should
+    /// fail.
     package var patience: Duration = .seconds(60)
-    /// For ``StoreConformance/histories``: which one.
+    /// Selects the random history that ``StoreConformance/histories`` runs.
     package var seed: UInt64 = 1
 
     package init(
@@ -89,7 +90,7 @@ package struct Rig: Sendable {
 
     package var store: any ReservationStore { harness.store }
 
-    /// A service over the store, or over one that stands before it.
+    /// Creates a service on the rig's store, or on the given wrapper of it.
     func service(
         over store: (any ReservationStore)? = nil, strategy: Strategy? = nil,
         _ change: (inout ReservationService.Configuration) -> Void = { _ in }
@@ -122,12 +123,12 @@ package struct Rig: Sendable {
             request: key)
     }
 
-    /// Claims at once, by one conditional update.
+    /// Makes a hold directly in the store, with the atomic rule.
     @discardableResult
     func hold(_ lines: [Line], by holder: String = "ann", ttl: Duration = .seconds(600)) async throws -> Reservation {
         let outcome = try await store.claim(claim(lines, by: holder, ttl: ttl), by: .atomic)
         guard case .held(let reservation) = outcome else {
-            throw ContractViolation("A plain claim came to \(outcome).")
+            throw ContractViolation("Expected a hold from a plain claim, but got \(outcome).")
         }
         return reservation
     }
@@ -144,12 +145,12 @@ package struct Rig: Sendable {
 
     func state(of bucket: Bucket) async throws -> BucketState {
         guard let state = try await store.states(of: [bucket]).first else {
-            throw ContractViolation("\(bucket) is not there.")
+            throw ContractViolation("\(bucket) does not exist.")
         }
         return state
     }
 
-    /// Compares held and sold.
+    /// Checks the bucket's held and sold units.
     func expect(_ bucket: Bucket, held: Int, sold: Int = 0, line: Int = #line) async throws {
         let state = try await state(of: bucket)
         try same([state.held, state.sold], [held, sold], "Held and sold of \(bucket)", line: line)
@@ -162,7 +163,7 @@ package struct Rig: Sendable {
     }
 }
 
-/// Runs many at once and collects what they come to.
+/// Runs `body` in `count` concurrent tasks, and collects their results.
 func together<Result: Sendable>(
     _ count: Int, _ body: @escaping @Sendable (Int) async throws -> Result
 ) async throws -> [Result] {
@@ -172,7 +173,8 @@ func together<Result: Sendable>(
     }
 }
 
-/// Tasks wait here until it is opened, once. Not cancellable: a waiting task stands still, as a stopped process does.
+/// Tasks wait here until the gate is opened, and it then stays open. A wait cannot be cancelled, which imitates a
+/// stopped process.
 package final class Gate: Sendable {
     private struct State {
         var isOpen = false
@@ -203,7 +205,7 @@ package final class Gate: Sendable {
     }
 }
 
-/// Counts.
+/// A thread-safe counter.
 package final class Tally: Sendable {
     private let count = Mutex(0)
 

@@ -1,6 +1,6 @@
 import Reservations
 
-/// One of those who act in a random history: what it did, and what it was told.
+/// One participant of a random history. It records its calls and their results.
 struct HistoryActor: Sendable {
     enum Deed: Sendable {
         case reserve([Line], key: String)
@@ -14,11 +14,11 @@ struct HistoryActor: Sendable {
     let service: ReservationService
     let rig: Rig
     var dice: Dice
-    /// The last that it was told of each of its reservations.
+    /// The latest result that the actor has received for each of its reservations.
     var told: [ReservationID: Reservation] = [:]
-    /// Those whose time was made to run out.
+    /// The reservations that were aged, and so may have expired.
     var aged: Set<ReservationID> = []
-    /// What may have happened: to be repeated when the line is sound again.
+    /// Calls with an unknown outcome. They are repeated once the connection works again.
     var unresolved: [Deed] = []
     private var keys: [(key: String, lines: [Line], id: ReservationID)] = []
     private var serial = 0
@@ -69,10 +69,10 @@ struct HistoryActor: Sendable {
         }
         switch try await task.value {
         case .success(let reservation):
-            // Or what a late confirmation has put in its place.
+            // The key may also return the reservation that a late confirmation has put in its place.
             try check(
                 id == nil || reservation.id == id || reservation.id == id?.replacement,
-                "A repeated key answered another reservation.")
+                "A repeated key returned another reservation.")
             record(reservation, deed)
         case .failure(let error):
             try Self.requireHonest(error)
@@ -80,7 +80,7 @@ struct HistoryActor: Sendable {
         }
     }
 
-    /// Nothing in a history gives a store a reason to fail, to be set up wrongly or to be closed.
+    /// Nothing in a history gives a store a reason to report that it has failed, is misconfigured or is closed.
     private static func requireHonest(_ error: ReservationError) throws {
         let never: [ReservationError.Code] = [.failed, .misconfigured, .closed]
         try check(!never.contains(error.code), "\(error.code.name): \(error.message)")
@@ -103,7 +103,7 @@ struct HistoryActor: Sendable {
         }
     }
 
-    /// Repeats, over a sound line, everything whose outcome is unknown. Any answer but "unknown" settles it.
+    /// Repeats every call with an unknown outcome over a working connection. Any result except "unknown" settles it.
     mutating func settle() async throws {
         for deed in unresolved {
             switch try await outcome({ () async throws(ReservationError) in try await Self.perform(deed, service, name)
@@ -112,15 +112,16 @@ struct HistoryActor: Sendable {
             case .success(let reservation): record(reservation, deed)
             case .failure(let error):
                 try Self.requireHonest(error)
-                try check(error.code != .outcomeUnknown, "Still unknown over a sound line.")
+                try check(error.code != .outcomeUnknown, "The outcome is still unknown, although the connection works.")
             }
         }
     }
 
-    /// What a reservation has come to, which must be what its owner was told or what may have become of that.
+    /// Returns the stored reservation. Its state must be the one that the actor last saw, or a possible successor of
+    /// it.
     func verify(_ id: ReservationID) async throws -> Reservation {
-        guard let last = told[id] else { throw ContractViolation("Nothing was told of \(id).") }
-        // From the store: the service answers for a hold that was confirmed late with what took its place.
+        guard let last = told[id] else { throw ContractViolation("The actor has received no result for \(id).") }
+        // Read from the store, because for a hold that was confirmed late the service returns its replacement.
         guard let now = try await rig.store.reservation(id, holder: name) else {
             throw ContractViolation("\(id) is gone.")
         }
@@ -134,7 +135,7 @@ struct HistoryActor: Sendable {
             case (.held, _), (.confirmed, .returned): touched
             default: false
             }
-        try check(allowed, "\(name) was told that it is \(last.state), and it is \(now.state).")
+        try check(allowed, "\(name) last saw the reservation as \(last.state), but it is \(now.state).")
         try same(now.lines, last.lines, "Lines")
         return now
     }

@@ -5,16 +5,24 @@ import ServiceLifecycle
 extension StoreConformance {
     static var housekeeping: [ConformanceCheck] {
         [
-            ConformanceCheck("Ten migrations at once", migrating),
-            ConformanceCheck("Capacity grows and shrinks, not below what is taken, not above what can be", restocking),
-            ConformanceCheck("Holds expire oldest first, so many at a time, of some buckets or of all", expiring),
+            ConformanceCheck("Ten concurrent migrations succeed and keep the data", migrating),
+            ConformanceCheck(
+                "Restocking changes the capacity, but not below the held and sold units or above the maximum",
+                restocking),
+            ConformanceCheck(
+                "`expire` ends the oldest holds first, up to its limit, in the given buckets or in all", expiring),
             ConformanceCheck("Sweepers at once end each hold once", sweepersTogether),
-            ConformanceCheck("An overdue hold is a finding of the audit", overdueAudit),
-            ConformanceCheck("A cancelled task leaves nothing or everything behind", cancelledTasks),
-            ConformanceCheck("A hundred readers and writers are served", crowd),
-            ConformanceCheck("A closed store says so", leavesStoreOpen: false, closing),
-            ConformanceCheck("In a service group it closes after its users", leavesStoreOpen: false, closingInGroup),
-            ConformanceCheck("It closes when its task is cancelled", leavesStoreOpen: false, closingWhenCancelled),
+            ConformanceCheck("The audit reports a hold that is overdue by more than the grace period", overdueAudit),
+            ConformanceCheck("A claim whose task is cancelled takes effect completely or not at all", cancelledTasks),
+            ConformanceCheck("A hundred concurrent tasks that claim, read and cancel all succeed", crowd),
+            ConformanceCheck(
+                "A call to a closed store fails with `.closed` and has no effect", leavesStoreOpen: false, closing),
+            ConformanceCheck(
+                "In a service group, the store closes after the services that use it", leavesStoreOpen: false,
+                closingInGroup),
+            ConformanceCheck(
+                "The store closes when the task that runs it is cancelled", leavesStoreOpen: false, closingWhenCancelled
+            ),
         ]
     }
 
@@ -51,7 +59,9 @@ extension StoreConformance {
     }
 
     private static func service(_ store: any ReservationStore) throws -> any Service {
-        guard let service = store as? any Service else { throw ContractViolation("The store is no service.") }
+        guard let service = store as? any Service else {
+            throw ContractViolation("The store does not conform to Service.")
+        }
         return service
     }
 
@@ -60,10 +70,10 @@ extension StoreConformance {
             _ = try await store.states(of: [bucket])
         } catch {
             try same(error.code, .closed, "The error")
-            try same(error.effect, .none, "Its effect")
+            try same(error.effect, .none, "The error's effect")
             return
         }
-        throw ContractViolation("A closed store answers.")
+        throw ContractViolation("A closed store answered a call.")
     }
 
     private static func migrating(_ rig: Rig) async throws {
@@ -77,24 +87,24 @@ extension StoreConformance {
         let change = { (bucket: Bucket, delta: Int) in
             try await rig.store.restock(StockChange(bucket: bucket, delta: delta, actor: "stock"))
         }
-        try same(try await change(a, -1), .belowCommitments(committed: 0), "Taking from nothing")
-        try same(try await rig.store.states(of: [a]), [], "Nothing was made")
+        try same(try await change(a, -1), .belowCommitments(committed: 0), "Reducing a bucket that does not exist")
+        try same(try await rig.store.states(of: [a]), [], "The buckets after the refusal")
         guard case .done(let made) = try await change(a, 0) else {
-            throw ContractViolation("An empty bucket was not made.")
+            throw ContractViolation("An empty bucket was not created.")
         }
         try same(made.capacity, 0, "Capacity")
         _ = try await change(a, 5)
         try await rig.hold([Line(a, quantity: 2)])
         let sold = try await rig.hold([Line(a)])
         _ = try await rig.resolve(.confirm, sold.id).expectDone()
-        try same(try await change(a, -3), .belowCommitments(committed: 3), "Below")
+        try same(try await change(a, -3), .belowCommitments(committed: 3), "Reducing below the held and sold units")
         guard case .done(let state) = try await change(a, -2) else {
-            throw ContractViolation("What is free cannot be taken away.")
+            throw ContractViolation("Free units could not be removed.")
         }
         try same([state.capacity, state.held, state.sold, state.available], [3, 2, 1, 0], "State")
         let seat = try await rig.stock(.seat("hall", "1"), 1)
         try same(try await change(seat, 1), .aboveMaximum, "A second seat")
-        try same(try await change(a, a.maximumCapacity), .aboveMaximum, "Too many")
+        try same(try await change(a, a.maximumCapacity), .aboveMaximum, "Exceeding the maximum capacity")
         try same(try await rig.state(of: a).capacity, 3, "Capacity")
     }
 
@@ -109,13 +119,13 @@ extension StoreConformance {
         }
         let alive = try await rig.hold([Line(a), Line(b)], by: "bob")
         let ofB = try await rig.store.expire([b], limit: 10)
-        try same(ofB.map(\.id), [ids[3]], "Of b")
+        try same(ofB.map(\.id), [ids[3]], "The expired holds of bucket b")
         try same(ofB.map(\.state), [.expired], "State")
         try same(ofB.first?.lines.count, 2, "Lines")
         try same(try await rig.store.expire(nil, limit: 2).map(\.id), [ids[0], ids[1]], "The oldest two")
         try same(try await rig.store.expire(nil, limit: 10).map(\.id), [ids[2]], "The rest")
-        try same(try await rig.store.expire(nil, limit: 10), [], "None is left")
-        try same(try await rig.store.reservation(alive.id, holder: nil)?.state, .held, "One that is not due")
+        try same(try await rig.store.expire(nil, limit: 10), [], "The holds of a further sweep")
+        try same(try await rig.store.reservation(alive.id, holder: nil)?.state, .held, "The state of a live hold")
         try await rig.expect(a, held: 1)
         try await rig.expect(b, held: 1)
     }
@@ -132,8 +142,8 @@ extension StoreConformance {
             return ids
         }.flatMap { $0 }
         let rest = try await rig.store.expire(nil, limit: 40).map(\.id)
-        try same((swept + rest).count, 20, "Ended")
-        try same(Set(swept + rest).count, 20, "Different ones")
+        try same((swept + rest).count, 20, "Expired holds")
+        try same(Set(swept + rest).count, 20, "Distinct expired holds")
         try await rig.expect(a, held: 0)
     }
 
@@ -141,7 +151,9 @@ extension StoreConformance {
         let a = try await rig.stock(.counted("a"), 9)
         let held = try await rig.hold([Line(a)])
         try await rig.harness.age(held.id, by: .seconds(700))
-        try same(try await rig.store.audit(grace: .seconds(3_600)).isClean, true, "Within the grace")
+        try same(
+            try await rig.store.audit(grace: .seconds(3_600)).isClean, true,
+            "Whether the audit is clean within the grace period")
         try same(try await rig.store.audit(grace: .seconds(10)).findings.map(\.rule), [.overdue], "Findings")
         try same(try await rig.store.reservation(held.id, holder: nil)?.state, .expired, "State")
         try await rig.expect(a, held: 1)
@@ -160,12 +172,13 @@ extension StoreConformance {
             let outcome = await task.result
             let found = try await rig.store.reservation(claim.id, holder: nil)
             switch outcome {
-            case .success(.held): try check(found != nil, "A hold that was acknowledged is not there.")
-            case .success(let other): throw ContractViolation("A claim came to \(other).")
+            case .success(.held): try check(found != nil, "An acknowledged hold does not exist.")
+            case .success(let other): throw ContractViolation("Unexpected outcome of a claim: \(other).")
             case .failure(let error as StoreError):
                 try check(
                     [.cancelled, .busy].contains(error.code), "A cancelled claim failed with \(error.code): \(error)")
-                try check(error.effect == .unknown || found == nil, "A hold is there that was said not to be.")
+                try check(
+                    error.effect == .unknown || found == nil, "A hold exists although its claim reported no effect.")
             case .failure(let error): throw error
             }
         }

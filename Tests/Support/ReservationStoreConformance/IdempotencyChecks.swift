@@ -3,13 +3,16 @@ import Reservations
 extension StoreConformance {
     static var idempotency: [ConformanceCheck] {
         [
-            ConformanceCheck("Keys of confirmations, cancellations and returns", resolutionKeys),
-            ConformanceCheck("A second payment is no repetition of the first", secondPayment),
-            ConformanceCheck("A late confirmation's key answers the new reservation", lateKey),
+            ConformanceCheck(
+                "A key replays its confirmation, and is refused for another fingerprint or operation", resolutionKeys),
+            ConformanceCheck(
+                "A second payment with another key is a conflict, not a repetition of the first", secondPayment),
+            ConformanceCheck("Repeating a late confirmation with its key returns the new reservation", lateKey),
             ConformanceCheck("A key of a refused request may be used again", refusedKeys),
             ConformanceCheck("Restocking twice with one key adds once", restockKeys),
-            ConformanceCheck("An effect whose answer was lost is found by its key, from another process", lostAnswer),
-            ConformanceCheck("Forgotten keys are new again", forgetting),
+            ConformanceCheck(
+                "A claim whose response was lost is replayed when it is repeated with its key", lostAnswer),
+            ConformanceCheck("A key that the store has forgotten can be used for a new request", forgetting),
         ]
     }
 
@@ -30,10 +33,10 @@ extension StoreConformance {
         try same(
             try await rig.resolve(.cancel, other.id, key: key("pay", "cancel")), .key(.reused), "Another operation")
         _ = try await rig.resolve(.return, held.id, key: key("back", "return")).expectDone()
-        // What the key did was to confirm; what it answers is how the reservation stands.
+        // The key confirmed the reservation, but a repetition returns the reservation's current state.
         let later = try await rig.resolve(.confirm, held.id, key: key("pay", "confirm")).expectRepeated()
         try same(later.id, held.id, "The key's reservation")
-        try same(later.state, .returned, "Its state")
+        try same(later.state, .returned, "The state of the key's reservation")
         try await rig.expect(a, held: 1)
     }
 
@@ -49,12 +52,12 @@ extension StoreConformance {
                 return try await rig.resolve(.confirm, id, replacement: replacement, key: request)
             }
             let first = try await confirm("first").expectDone()
-            // Refused each time: what had no effect is not remembered.
+            // The second payment is refused each time, because a call without effect is not recorded.
             for _ in 0..<2 { try await confirm("second").expectConflict(.confirmed) }
-            try same(try await confirm("first").expectRepeated(), first, "The first, repeated")
+            try same(try await confirm("first").expectRepeated(), first, "The repeated first payment")
             try same(try await confirm(nil).expectRepeated(), first, "Without a key")
         }
-        // Nothing tells who paid for what was confirmed without a key.
+        // If a reservation was confirmed without a key, no payment can count as a repetition of that confirmation.
         let open = try await rig.hold([Line(a)])
         _ = try await rig.resolve(.confirm, open.id).expectDone()
         try await rig.resolve(.confirm, open.id, key: key("late", "confirm")).expectConflict(.confirmed)
@@ -79,7 +82,7 @@ extension StoreConformance {
         let claim = rig.claim([Line(a)], by: "bob", key: key("click", "reserve", by: "bob"))
         _ = try await rig.store.claim(claim, by: .atomic).expectShort()
         try await rig.resolve(.return, held.id, key: click).expectConflict(.held)
-        try same(try await rig.resolve(.cancel, .make(), key: click), .notFound, "Nothing there")
+        try same(try await rig.resolve(.cancel, .make(), key: click), .notFound, "Cancelling an unknown id")
         _ = try await rig.resolve(.cancel, held.id, key: click).expectDone()
         _ = try await rig.store.claim(claim, by: .atomic).expectHeld()
     }
@@ -113,13 +116,15 @@ extension StoreConformance {
         let a = try await rig.stock(.counted("a"), 9)
         let claim = { rig.claim([Line(a)], key: key("click", "reserve")) }
         _ = try await rig.store.claim(claim(), by: .atomic).expectHeld()
-        try same(try await rig.store.forgetRequests(olderThan: .seconds(3_600), limit: 10), 0, "Forgotten young ones")
-        // Moves the store's clock past them, where it counts in milliseconds.
+        try same(
+            try await rig.store.forgetRequests(olderThan: .seconds(3_600), limit: 10), 0,
+            "The number of recent keys that were forgotten")
+        // Retry, because a store whose clock counts milliseconds may not yet see the keys as older than now.
         var forgotten = 0
         for _ in 0..<10_000 where forgotten < 2 {
             forgotten += try await rig.store.forgetRequests(olderThan: .zero, limit: 1)
         }
-        try same(forgotten, 2, "Forgotten: the stocking and the claim")
+        try same(forgotten, 2, "Forgotten keys (the restock's and the claim's)")
         _ = try await rig.store.claim(claim(), by: .atomic).expectHeld()
         try await rig.expect(a, held: 2)
     }

@@ -6,10 +6,10 @@ extension StoreConformance {
             ConformanceCheck("A late confirmation takes the units again, once") { rig in
                 for isSwept in [false, true] { try await lateOnce(rig, isSwept: isSwept) }
             },
-            ConformanceCheck("A late confirmation finds the units gone") { rig in
+            ConformanceCheck("A late confirmation is refused if another holder has taken the units") { rig in
                 for isSwept in [false, true] { try await lateInVain(rig, isSwept: isSwept) }
             },
-            ConformanceCheck("Late confirmations at once sell once", lateTogether),
+            ConformanceCheck("Concurrent late confirmations of one hold sell its units once", lateTogether),
         ]
     }
 
@@ -31,7 +31,7 @@ extension StoreConformance {
         try same(new.lines, old.lines, "Lines")
         try same(new.holder, old.holder, "Holder")
         try same(try await rig.resolve(.confirm, old.id, replacement: id).expectRepeated(), new, "Repeated")
-        try same(try await rig.store.reservation(old.id, holder: nil)?.state, .expired, "The old one")
+        try same(try await rig.store.reservation(old.id, holder: nil)?.state, .expired, "The state of the old hold")
         try await rig.expect(a, held: 0, sold: 2)
         try await rig.expect(seat, held: 0, sold: 1)
         let kinds = try await rig.store.ledger(ofItem: a.item, after: 0, limit: 10).map(\.kind)
@@ -47,11 +47,11 @@ extension StoreConformance {
         _ = try await rig.store.expire([a], limit: 10)
         try await rig.hold([Line(a, quantity: 2)], by: "bob")
         guard case .short(let shortages) = try await rig.resolve(.confirm, old.id, replacement: .make()) else {
-            throw ContractViolation("A late confirmation took what bob holds.")
+            throw ContractViolation("A late confirmation took units that Bob holds.")
         }
         try same(shortages.map(\.heldByOthers), [2], "Held by others")
         try same(shortages.map(\.heldByHolder), [0], "Held by the holder")
-        try same(try await rig.store.reservation(old.id, holder: nil)?.state, .expired, "The old one")
+        try same(try await rig.store.reservation(old.id, holder: nil)?.state, .expired, "The state of the old hold")
         try await rig.expect(a, held: 2)
     }
 
@@ -63,7 +63,7 @@ extension StoreConformance {
         for outcome in outcomes {
             switch outcome {
             case .done(let new), .repeated(let new): try same(new.id, id, "Id")
-            default: throw ContractViolation("A late confirmation came to \(outcome).")
+            default: throw ContractViolation("Unexpected outcome of a late confirmation: \(outcome).")
             }
         }
         try await rig.expect(a, held: 0, sold: 2)

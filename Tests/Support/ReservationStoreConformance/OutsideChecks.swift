@@ -1,24 +1,29 @@
 import Reservations
 
 extension StoreConformance {
-    /// What comes from outside: names that look alike, numbers without measure.
+    /// Checks of untrusted input: names that look alike, and extreme numbers.
     static var outsiders: [ConformanceCheck] {
         [
             ConformanceCheck("Two spellings of one letter are two items and two holders", spellings),
-            ConformanceCheck("Two spellings of one letter are two callers, and two of their keys", spelledKeys),
-            ConformanceCheck("Extreme numbers are answered or refused", extremeNumbers),
-            ConformanceCheck("Extreme times are answered or refused", extremeTimes),
+            ConformanceCheck(
+                "Callers, keys and fingerprints that differ only in Unicode normalization are distinct", spelledKeys),
+            ConformanceCheck(
+                "Extreme quantities, limits, versions and tokens get a result or a refusal", extremeNumbers),
+            ConformanceCheck("Extreme durations get a result or a refusal", extremeTimes),
         ]
     }
 
-    /// Equal to Swift's `String`, not to a database.
+    /// Swift's `String` treats these as equal, but a database does not.
     private static let (composed, decomposed) = ("caf\u{E9}", "cafe\u{301}")
 
     private static func spellings(_ rig: Rig) async throws {
         let one = try await rig.stock(.seat(composed, composed), 1)
         let other = try await rig.stock(.seat(decomposed, decomposed), 1)
-        try same(try await rig.store.states(ofItem: composed, after: nil, limit: 9).map(\.bucket), [one], "Of one item")
-        try same(try await rig.store.states(ofItem: composed, after: one, limit: 9), [], "After the last")
+        try same(
+            try await rig.store.states(ofItem: composed, after: nil, limit: 9).map(\.bucket), [one],
+            "The buckets of one item")
+        try same(
+            try await rig.store.states(ofItem: composed, after: one, limit: 9), [], "The page after the last bucket")
         try same(try await rig.store.neighbours(of: one, limit: 9), [], "Neighbours")
         try same(try await rig.store.ledger(ofItem: decomposed, after: 0, limit: 9).map(\.bucket), [other], "Ledger")
         let held = try await rig.hold([Line(one), Line(other)], by: composed)
@@ -30,15 +35,15 @@ extension StoreConformance {
         let longer = HoldExtension(id: held.id, holder: decomposed, ttl: .seconds(900))
         try same(try await rig.store.extend(longer), .notFound, "Extended by another holder")
         let short = try await rig.store.claim(rig.claim([Line(one)], by: decomposed), by: .atomic).expectShort()
-        try same(short.map(\.heldByHolder), [0], "His own")
-        try same(short.map(\.heldByOthers), [1], "Others'")
+        try same(short.map(\.heldByHolder), [0], "Held by the holder")
+        try same(short.map(\.heldByOthers), [1], "Held by others")
         let a = try await rig.stock(.counted("a"), 9)
         _ = try await rig.store.claim(rig.claim([Line(a)], by: decomposed, limit: 1), by: .atomic).expectHeld()
         do throws(StoreError) {
             _ = try await rig.store.claim(rig.claim([Line(a)], by: decomposed, id: held.id), by: .atomic)
-            throw StoreError(.failed, "It was shown the other's reservation.")
+            throw StoreError(.failed, "The claim returned another holder's reservation.")
         } catch {
-            try same(error.code, .refusedByConstraint, "A claim with the other's id")
+            try same(error.code, .refusedByConstraint, "A claim with the id of another holder's reservation")
         }
         _ = try await rig.resolve(.cancel, held.id, by: composed).expectDone()
     }
@@ -57,7 +62,8 @@ extension StoreConformance {
         let print = { rig.claim([Line(a)], key: key("print", "reserve", $0)) }
         _ = try await rig.store.claim(print(composed), by: .atomic).expectHeld()
         try same(
-            try await rig.store.claim(print(decomposed), by: .atomic), .key(.reused), "A fingerprint spelled otherwise")
+            try await rig.store.claim(print(decomposed), by: .atomic), .key(.reused),
+            "A fingerprint with another normalization")
     }
 
     private static func extremeNumbers(_ rig: Rig) async throws {
@@ -65,9 +71,9 @@ extension StoreConformance {
         let b = Bucket.counted("b")
         for (bucket, committed) in [(a, 0), (b, 0)] {
             let least = StockChange(bucket: bucket, delta: .min, actor: "stock")
-            try same(try await rig.store.restock(least), .belowCommitments(committed: committed), "The least")
+            try same(try await rig.store.restock(least), .belowCommitments(committed: committed), "The smallest change")
             let most = StockChange(bucket: bucket, delta: .max, actor: "stock")
-            try same(try await rig.store.restock(most), .aboveMaximum, "The most")
+            try same(try await rig.store.restock(most), .aboveMaximum, "The largest change")
         }
         for limit in [Int.min, -1, 0] {
             try same(try await rig.store.states(ofItem: "a", after: nil, limit: limit), [], "States")
@@ -75,13 +81,13 @@ extension StoreConformance {
             try same(try await rig.store.neighbours(of: a, limit: limit), [], "Neighbours")
             try same(try await rig.store.ledger(ofItem: nil, after: 0, limit: limit), [], "Ledger")
             try same(try await rig.store.expire(nil, limit: limit), [], "Expired")
-            try same(try await rig.store.expire([a], limit: limit), [], "Expired of one")
+            try same(try await rig.store.expire([a], limit: limit), [], "Expired in one bucket")
             try same(try await rig.store.forgetRequests(olderThan: .zero, limit: limit), 0, "Forgotten")
         }
         try same(try await rig.store.states(ofItem: "a", after: nil, limit: .max).map(\.bucket), [a], "All states")
         try same(try await rig.store.ledger(ofItem: nil, after: .min, limit: .max).count, 1, "The whole ledger")
-        try same(try await rig.store.ledger(ofItem: nil, after: .max, limit: .max), [], "After its end")
-        try same(try await rig.store.expire(nil, limit: .max), [], "All that are due")
+        try same(try await rig.store.ledger(ofItem: nil, after: .max, limit: .max), [], "The ledger after its end")
+        try same(try await rig.store.expire(nil, limit: .max), [], "Expired, with the largest limit")
         _ = try await rig.store.claim(rig.claim([Line(a, quantity: .max)]), by: .atomic).expectShort()
         for quantity in [0, -1] {
             do throws(StoreError) {
@@ -92,7 +98,7 @@ extension StoreConformance {
             }
         }
         let versions = try await rig.store.claim(rig.claim([Line(a)]), by: .optimistic(versions: [a: .min]))
-        try same(versions, .versionConflict, "A version that never was")
+        try same(versions, .versionConflict, "A version that never existed")
         _ = try await rig.store.claim(rig.claim([Line(a)]), by: .fenced(token: .max)).expectHeld()
         let stale = try await rig.store.claim(rig.claim([Line(a)]), by: .fenced(token: .min))
         try same(stale, .staleFence(a, seen: .max), "The least token after the greatest")
@@ -112,13 +118,18 @@ extension StoreConformance {
         let lasting = rig.claim([Line(a)], by: "bob", ttl: longest, total: longest)
         let hold = try await rig.store.claim(lasting, by: patient).expectHeld()
         try check(hold.expiresAt > held.hardDeadline, "A long hold ends early.")
-        // Nobody else is there: no patience is needed.
+        // No other transaction holds a lock, so the claim does not have to wait.
         let hasty = rig.claim([Line(a)], by: "eve")
         _ = try await rig.store.claim(hasty, by: .pessimistic(lockTimeout: shortest)).expectHeld()
-        try same(try await rig.store.audit(grace: longest).isClean, true, "With the greatest grace")
+        try same(
+            try await rig.store.audit(grace: longest).isClean, true,
+            "Whether the audit is clean with the longest grace period")
         _ = try await rig.store.audit(grace: shortest)
-        try same(try await rig.store.forgetRequests(olderThan: longest, limit: 9), 0, "Forgotten, the oldest")
-        try same(try await rig.store.forgetRequests(olderThan: shortest, limit: 9), 1, "Forgotten, all")
+        try same(
+            try await rig.store.forgetRequests(olderThan: longest, limit: 9), 0, "Keys forgotten with the greatest age")
+        try same(
+            try await rig.store.forgetRequests(olderThan: shortest, limit: 9), 1, "Keys forgotten with the smallest age"
+        )
         try await rig.expect(a, held: 3)
     }
 }

@@ -3,18 +3,27 @@ import Reservations
 extension StoreConformance {
     static var batchChecks: [ConformanceCheck] {
         [
-            queueCheck("A batch is decided in its order, and the line moves with it", batchOrder),
-            queueCheck("Only the owner of the greatest token moves the line, and only from where it stands", ownership),
-            queueCheck("Two owners who decide on the same at once: one does", racingOwners),
-            queueCheck("An entry that comes twice is decided once", duplicates),
-            queueCheck("Who left and came again has his turn with his new number alone", newNumbers),
+            queueCheck("A queue batch is decided in its own order, and advances the partition's position", batchOrder),
             queueCheck(
-                "Who is silent is skipped, what cannot be decided is set aside, and both may come again", treatments),
-            queueCheck("Who has left the line is not served; who leaves too late is told", withdrawals),
-            queueCheck("A line that was set back is walked through again, without effect", rewinding),
-            queueCheck("Carts in a batch are held as a whole or not at all", batchCarts),
-            queueCheck("A seat is given once in a batch", batchSeats),
-            queueCheck("Batches of several lines and claims beside them do not oversell", batchesBesideClaims),
+                "Only the owner with the greatest token can advance a partition, and only from its current position",
+                ownership),
+            queueCheck(
+                "If the same queue batch is decided concurrently, one call succeeds and the others are superseded",
+                racingOwners),
+            queueCheck("A queue entry that is delivered twice is decided once", duplicates),
+            queueCheck(
+                "A request that left the line and joined again is decided only under its new number", newNumbers),
+            queueCheck(
+                "A batch can skip a request or mark it as failed, and a skipped request can join the line again",
+                treatments),
+            queueCheck(
+                "A withdrawn request is not served, and a withdrawal after the decision returns that decision",
+                withdrawals),
+            queueCheck("After a partition is rewound, deciding its requests again has no effect", rewinding),
+            queueCheck("Each cart in a queue batch is held completely or not at all", batchCarts),
+            queueCheck("Only one request of a queue batch gets a given seat", batchSeats),
+            queueCheck(
+                "Concurrent queue batches of several partitions and direct claims do not oversell", batchesBesideClaims),
         ]
     }
 
@@ -23,7 +32,7 @@ extension StoreConformance {
     ) -> ConformanceCheck {
         ConformanceCheck(name) { rig in
             guard let store = rig.store as? any QueueingReservationStore else {
-                throw ContractViolation("The store keeps no queue.")
+                throw ContractViolation("The store does not support waiting lines.")
             }
             try await body(QueueChecker(rig: rig, store: store))
         }
@@ -43,27 +52,27 @@ extension StoreConformance {
         try same(verdicts.map(\.request.caller), ["dan", "cid", "bob", "ann"], "The order")
         try same(verdicts.map(\.kind), [.held, .held, .held, .refused], "The verdicts")
         try same(try await q.take(), batch.through, "The position")
-        try same(try await q.store.preparePartitions(2), [4, 0], "Served, as the store tells")
+        try same(try await q.store.preparePartitions(2), [4, 0], "Served, according to the store")
         try await q.rig.expect(a, held: 3)
         guard case .decided(.replayed(let reservation))? = try await q.state("dan") else {
-            throw ContractViolation("Dan has nothing.")
+            throw ContractViolation("Dan has no reservation.")
         }
         try same(reservation.id, claims[3].id, "Dan's reservation")
-        try same(reservation.holder, "dan", "Its holder")
+        try same(reservation.holder, "dan", "The reservation's holder")
         let known = try await q.rig.store.reservation(claims[3].id, holder: "dan")
-        // A verdict may carry the answer at once. If it does, it must be the one that the store has.
+        // A verdict may include the result. If it does, that result must match the stored one.
         if let told = verdicts[0].answer, let known {
-            try same(told, .held(.init(known)), "What is told of Dan at once")
+            try same(told, .held(.init(known)), "The result in Dan's verdict")
         }
         if let told = verdicts[3].answer, case .decided(let outcome)? = try await q.state("ann") {
-            try same(told, .refused(outcome), "What is told of Ann at once")
+            try same(told, .refused(outcome), "The result in Ann's verdict")
         }
-        try same(known?.state, .held, "As the store knows it")
+        try same(known?.state, .held, "The stored state")
         _ = try await q.rig.resolve(.confirm, claims[3].id, by: "dan").expectDone()
         guard case .decided(.replayed(let later))? = try await q.enqueue([claims[3]]).first else {
-            throw ContractViolation("A decided request waits again.")
+            throw ContractViolation("A decided request was queued again.")
         }
-        try same(later.state, .confirmed, "As it stands now")
+        try same(later.state, .confirmed, "The state of the replayed reservation")
         try check(
             try await q.rig.store.ledger(ofItem: "a", after: 0, limit: 10).count == 5, "The ledger is incomplete.")
     }
@@ -75,9 +84,9 @@ extension StoreConformance {
         _ = try await q.enqueue([claim])
         let late = try await q.batch([QueueBatch.Turn(q.name("ann"))], token: 7)
         _ = try await q.take(token: 9)
-        try same(try await q.store.takePartition(0, token: 8), .staleFence(seen: 9), "A lesser token")
-        try same(try await q.store.decide(late), .superseded, "A batch of the owner before")
-        try same(try await q.store.rewind(0, token: 7), false, "Setting back by the owner before")
+        try same(try await q.store.takePartition(0, token: 8), .staleFence(seen: 9), "A smaller token")
+        try same(try await q.store.decide(late), .superseded, "A batch of the previous owner")
+        try same(try await q.store.rewind(0, token: 7), false, "A rewind by the previous owner")
         let elsewhere = QueueBatch(
             partition: 0, token: 9, from: QueuePosition(5), through: QueuePosition(6),
             turns: [QueueBatch.Turn(q.name("ann"))])
@@ -108,7 +117,8 @@ extension StoreConformance {
         _ = try await q.store.withdraw(q.name("ann"), asker: nil)
         try same(try await q.enqueue([claim]), [.waiting(number: 2)], "Ann again")
         let (old, new) = (QueueBatch.Turn(q.name("ann"), number: 1), QueueBatch.Turn(q.name("ann"), number: 2))
-        try same(try await q.store.decide(try await q.batch([old])), .decided(served: 0, []), "What is left of her")
+        try same(
+            try await q.store.decide(try await q.batch([old])), .decided(served: 0, []), "The turn with her old number")
         try same(try await q.state("ann"), .waiting, "Ann")
         guard case .decided(2, let verdicts) = try await q.store.decide(try await q.batch([old, new, new])) else {
             throw ContractViolation("Ann's turn was not decided.")
@@ -123,11 +133,11 @@ extension StoreConformance {
         let claims = [q.claim([Line(a)], by: "ann"), q.claim([Line(a)], by: "bob")]
         _ = try await q.enqueue(claims)
         try same(try await q.decide([claims[0], claims[1], claims[0]]), [.held, .held], "In one batch")
-        try same(try await q.decide([claims[1], claims[0]]), [], "In the next")
-        try same(try await q.decide([q.claim([Line(a)], by: "nobody")]), [], "Of one who never came")
+        try same(try await q.decide([claims[1], claims[0]]), [], "In the next batch")
+        try same(try await q.decide([q.claim([Line(a)], by: "nobody")]), [], "For a request that was never queued")
         let other = q.claim([Line(a)], by: "cid")
         _ = try await q.enqueue([other], in: 1)
-        try same(try await q.decide([other]), [], "Of another line")
+        try same(try await q.decide([other]), [], "For a request of another partition")
         try await q.rig.expect(a, held: 2)
     }
 
@@ -148,7 +158,7 @@ extension StoreConformance {
         try same(try await q.state("bob"), .failed, "Bob")
         try await q.rig.expect(a, held: 1)
         guard case .waiting(let number)? = try await q.enqueue([claims[0]]).first, number > 3 else {
-            throw ContractViolation("Who missed his turn cannot come again.")
+            throw ContractViolation("A skipped request could not join the line again.")
         }
         try same(try await q.decide([claims[0]]), [.held], "At the second turn")
     }
@@ -161,9 +171,11 @@ extension StoreConformance {
         try same(try await q.store.withdraw(q.name("ann"), asker: nil)?.state, .withdrawn, "Ann")
         try same(try await q.decide(claims), [.held], "The verdicts")
         guard case .decided(.replayed)? = try await q.store.withdraw(q.name("bob"), asker: nil)?.state else {
-            throw ContractViolation("Who leaves too late is not told what he has.")
+            throw ContractViolation("A withdrawal after the decision did not return the reservation.")
         }
-        try same(try await q.store.withdraw(q.name("nobody"), asker: nil), nil, "One who never came")
+        try same(
+            try await q.store.withdraw(q.name("nobody"), asker: nil), nil, "Withdrawing a request that was never queued"
+        )
         try same(try await q.state("ann"), .withdrawn, "Ann afterwards")
         try await q.rig.expect(a, held: 1)
     }
@@ -173,9 +185,9 @@ extension StoreConformance {
         let a = try await q.rig.stock(.counted("a"), 9)
         let claims = [q.claim([Line(a)], by: "ann"), q.claim([Line(a)], by: "bob")]
         try await q.run(claims)
-        try same(try await q.store.rewind(0, token: 7), true, "Set back")
+        try same(try await q.store.rewind(0, token: 7), true, "Whether the partition was rewound")
         try same(try await q.take(), .start, "The position")
-        try same(try await q.decide(claims), [], "Again")
+        try same(try await q.decide(claims), [], "The verdicts of the second pass")
         try same(try await q.store.preparePartitions(2), [2, 0], "Served")
         try await q.rig.expect(a, held: 2)
     }
@@ -211,7 +223,7 @@ extension StoreConformance {
             if index < 4 {
                 let claims = (0..<10).map { q.claim(lines($0), by: "queued-\(index)-\($0)") }
                 _ = try await q.enqueue(claims, in: index % 2)
-                // Batches of one line follow each other: when another one has moved the position, try again.
+                // The batches of one partition are sequential, so retry if another batch has moved the position.
                 while true {
                     let turns = claims.compactMap(\.request?.name).map { QueueBatch.Turn($0) }
                     let outcome = try await q.store.decide(try await q.batch(turns, in: index % 2))
@@ -230,7 +242,8 @@ extension StoreConformance {
         }
         let states = try await q.store.states(of: buckets)
         try same(states.map(\.held).reduce(0, +), 2 * held.reduce(0, +), "Units held in all")
-        // Sixty carts wanted what forty-five can have: nobody is refused while two kinds are left.
+        // Sixty carts competed for stock that covers forty-five. No cart may be refused while two items are still
+        // available.
         try check(states.count { $0.available > 0 } <= 1, "Left: \(states.map(\.available))")
     }
 }

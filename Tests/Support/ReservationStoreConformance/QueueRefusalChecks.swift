@@ -3,23 +3,35 @@ import Reservations
 extension StoreConformance {
     static var refusalChecks: [ConformanceCheck] {
         [
-            queueCheck("A refusal has the numbers of its turn", refusalNumbers),
-            queueCheck("What was refused is asked for again with the same key", passingRefusals),
-            queueCheck("A ticket outlives a refusal of the same request outside the line", keptTicket),
-            queueCheck("A request that waits has no shortage yet, and names its seats", seats),
-            queueCheck("What nobody has stocked is refused, also beside others", unknownBuckets),
-            queueCheck("A holder's limit counts what the same batch has given him", batchHoldLimit),
-            queueCheck("Holds whose time is up are not in the way", overdueHolds),
-            queueCheck("Nobody is refused for good because of what he holds himself", ownHolds),
-            queueCheck("Who is refused in the batch that took the last is told when that ends", adviceInBatch),
-            queueCheck("Nobody is refused for good for what is only not given back yet", overdueAtTheEnd),
-            queueCheck("Names of all kinds come through the line unharmed", queuedNames),
+            queueCheck(
+                "A refusal in a queue batch reports the stock as it was when that request was decided", refusalNumbers),
+            queueCheck("A refused request can be queued again with the same key", passingRefusals),
+            queueCheck("A withdrawn ticket is kept when a direct claim with its key is refused", keptTicket),
+            queueCheck("A waiting request reports its seats, and reports shortages only once it is refused", seats),
+            queueCheck(
+                "A queued cart with an unknown bucket is refused, and other carts of its batch are not affected",
+                unknownBuckets),
+            queueCheck("The hold limit counts the holds that the same queue batch has granted", batchHoldLimit),
+            queueCheck(
+                "A queue batch that is not final reports overdue holds instead of refusing a request because of them",
+                overdueHolds),
+            queueCheck(
+                "A request that was refused because of the holder's own hold succeeds after that hold is cancelled",
+                ownHolds),
+            queueCheck(
+                "A request that is refused in the batch that takes the last unit is told when that hold expires",
+                adviceInBatch),
+            queueCheck(
+                "A request that was refused because of an overdue hold succeeds after that hold is swept",
+                overdueAtTheEnd),
+            queueCheck(
+                "Items, holders and keys with special characters pass through a waiting line unchanged", queuedNames),
         ]
     }
 
     private static func refusal(_ q: QueueChecker, _ caller: String) async throws -> Shortage {
         guard case .decided(.short(let shortages))? = try await q.state(caller), let first = shortages.first else {
-            throw ContractViolation("\(caller) was not told what is short.")
+            throw ContractViolation("\(caller) was not refused with a shortage.")
         }
         return first
     }
@@ -34,12 +46,14 @@ extension StoreConformance {
         ]
         try same(try await q.run(claims), [.held, .refused, .held, .refused], "The verdicts")
         let bob = try await refusal(q, "bob")
-        try same([bob.requested, bob.state?.available, bob.heldByOthers, bob.heldByHolder], [3, 2, 3, 0], "Bob's")
+        try same(
+            [bob.requested, bob.state?.available, bob.heldByOthers, bob.heldByHolder], [3, 2, 3, 0], "Bob's shortage")
         try same(bob.state?.capacity, 5, "The capacity that Bob is told")
-        try check(bob.nextReleaseAt != nil, "Nobody is told when the first hold ends.")
+        try check(bob.nextReleaseAt != nil, "The refusal does not say when the first hold expires.")
         guard case .decided(.short(let shortages))? = try await q.state("ann", key: "second"), let ann = shortages.first
         else { throw ContractViolation("Ann was not refused.") }
-        try same([ann.requested, ann.state?.available, ann.heldByOthers, ann.heldByHolder], [2, 1, 2, 2], "Ann's")
+        try same(
+            [ann.requested, ann.state?.available, ann.heldByOthers, ann.heldByHolder], [2, 1, 2, 2], "Ann's shortage")
     }
 
     private static func passingRefusals(_ q: QueueChecker) async throws {
@@ -47,9 +61,9 @@ extension StoreConformance {
         let a = try await q.rig.stock(.counted("a"), 1)
         let claims = [q.claim([Line(a)], by: "ann"), q.claim([Line(a)], by: "bob")]
         try same(try await q.run(claims), [.held, .refused], "The verdicts")
-        // Ann may give it back: Bob may ask again, and waits.
+        // Ann may still cancel her hold, so Bob can join the line again.
         guard case .waiting? = try await q.enqueue([claims[1]]).first else {
-            throw ContractViolation("Who may yet be served cannot ask again.")
+            throw ContractViolation("A refused request that may still succeed could not be queued again.")
         }
         _ = try await q.rig.resolve(.confirm, claims[0].id, by: "ann").expectDone()
         try same(try await q.decide([claims[1]]), [.refused], "When it is sold")
@@ -88,8 +102,8 @@ extension StoreConformance {
             q.claim([Line(a)], by: "cid"),
         ]
         try same(try await q.run(claims), [.refused, .refused, .held], "The verdicts")
-        try check(try await refusal(q, "ann").state == nil, "A bucket that is not there has a state.")
-        try same(try await refusal(q, "bob").bucket, .counted("nothing"), "What Bob misses")
+        try check(try await refusal(q, "ann").state == nil, "An unknown bucket has a state.")
+        try same(try await refusal(q, "bob").bucket, .counted("nothing"), "The bucket that Bob lacks")
         try await q.rig.expect(a, held: 1)
     }
 
@@ -100,7 +114,7 @@ extension StoreConformance {
         let claims = (1...3).map { q.claim([Line(a)], by: "ann", key: "\($0)", limit: 2) }
         let other = q.claim([Line(a)], by: "bob", limit: 2)
         try same(try await q.run(claims + [other]), [.held, .refused, .refused, .held], "The verdicts")
-        try same(try await q.state("ann", key: "2"), .decided(.holdLimit(current: 2)), "Ann's second")
+        try same(try await q.state("ann", key: "2"), .decided(.holdLimit(current: 2)), "Ann's second request")
         try await q.rig.expect(a, held: 3)
     }
 
@@ -114,19 +128,21 @@ extension StoreConformance {
         _ = try await q.enqueue(claims)
         let turns = claims.compactMap(\.request?.name).map { QueueBatch.Turn($0) }
         let first = try await q.store.decide(try await q.batch(turns, isFinal: false))
-        try same(first, .overdue([a]), "With a hold in the way")
-        try same(try await q.state("ann"), .waiting, "Ann, who has nothing to do with it")
+        try same(first, .overdue([a]), "The outcome with an overdue hold")
+        try same(try await q.state("ann"), .waiting, "Ann's request for another bucket")
         try await q.rig.expect(b, held: 0)
         try same(try await q.store.expire([a], limit: 10).map(\.id), [old.id], "Expired")
         guard case .decided(_, let verdicts) = try await q.store.decide(try await q.batch(turns, isFinal: false)) else {
-            throw ContractViolation("With nothing in the way the batch is not decided.")
+            throw ContractViolation("The batch was not decided, although no hold is overdue.")
         }
         try same(verdicts.map(\.kind), [.held, .held], "The verdicts")
-        // Nothing is overdue: it is short, and said to be.
+        // No hold is overdue now, so a shortage leads to a refusal.
         let late = q.claim([Line(a)], by: "cid")
         _ = try await q.enqueue([late])
         let last = try await q.store.decide(try await q.batch([QueueBatch.Turn(q.name("cid"))], isFinal: false))
-        guard case .decided(_, let refused) = last else { throw ContractViolation("A shortage came to \(last).") }
+        guard case .decided(_, let refused) = last else {
+            throw ContractViolation("Unexpected outcome for a shortage: \(last).")
+        }
         try same(refused.map(\.kind), [.refused], "The last verdict")
     }
 
@@ -139,10 +155,10 @@ extension StoreConformance {
             let old = try await q.rig.hold([Line(bucket)], by: "zoe")
             try await q.rig.harness.age(old.id, by: .seconds(700))
             let claim = q.claim([Line(bucket)], by: "ann", key: bucket.item)
-            try same(try await q.run([claim]), [.refused], "While it is being given back")
+            try same(try await q.run([claim]), [.refused], "Before the overdue hold is swept")
             _ = try await q.store.expire([bucket], limit: 10)
             guard case .waiting? = try await q.enqueue([claim]).first else {
-                throw ContractViolation("\(bucket) is free, and who was refused before is refused for good.")
+                throw ContractViolation("\(bucket) is free, but the refused request could not be queued again.")
             }
             try same(try await q.decide([claim]), [.held], "At the second turn")
         }
@@ -155,7 +171,7 @@ extension StoreConformance {
         let claim = q.claim([Line(a)], by: "ann")
         try same(try await q.run([claim]), [.refused], "While she holds the last one herself")
         _ = try await q.rig.resolve(.cancel, own.id).expectDone()
-        try same(try await q.run([claim]), [.held], "When she has given it back")
+        try same(try await q.run([claim]), [.held], "After she has cancelled her hold")
     }
 
     private static func adviceInBatch(_ q: QueueChecker) async throws {
@@ -164,7 +180,7 @@ extension StoreConformance {
         let claims = ["ann", "bob"].map { q.claim([Line(a)], by: $0) }
         try same(try await q.run(claims), [.held, .refused], "The verdicts")
         let release = try await refusal(q, "bob").nextReleaseAt
-        try check(release != nil, "Who is refused beside the last hold is not told when that ends.")
+        try check(release != nil, "The refusal does not say when the hold from the same batch expires.")
     }
 
     private static func queuedNames(_ q: QueueChecker) async throws {
@@ -176,6 +192,6 @@ extension StoreConformance {
         try same(try await q.run([claim]), [.held], "The verdict")
         let found = try await q.rig.store.reservation(claim.id, holder: holder)
         try same(found?.lines.map(\.bucket), [bucket], "The bucket")
-        try same(found?.expiresAt.timeIntervalSince(found?.createdAt ?? .distantPast), 600, "How long it is held")
+        try same(found?.expiresAt.timeIntervalSince(found?.createdAt ?? .distantPast), 600, "The hold's duration")
     }
 }

@@ -1,6 +1,6 @@
 import Reservations
 
-/// A store with a line before another: what it does not do itself, the other does.
+/// Wraps a queueing store, and forwards every call that the wrapper does not implement itself.
 package protocol QueueingStoreWrapper: StoreWrapper, QueueingReservationStore {
     var queueing: any QueueingReservationStore { get }
 }
@@ -49,7 +49,7 @@ extension QueueingStoreWrapper {
     }
 }
 
-/// A queue before another: what it does not do itself, the other does.
+/// Wraps a queue, and forwards every call that the wrapper does not implement itself.
 package protocol QueueWrapper: ReservationQueue {
     associatedtype Inner: ReservationQueue
     var inner: Inner { get }

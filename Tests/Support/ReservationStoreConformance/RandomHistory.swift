@@ -3,14 +3,16 @@ import Synchronization
 
 extension StoreConformance {
     package static let histories: [ConformanceCheck] = [
-        ConformanceCheck("A random history of many actors, failures and cancellations loses and invents nothing") {
+        ConformanceCheck(
+            "In a random history with many actors, failures and cancellations, no reservation is lost or invented"
+        ) {
             rig in
             try await RandomHistory(rig).run()
         }
     ]
 }
 
-/// SplitMix64 (Steele, Lea, Flood 2014), so that a seed repeats its choices.
+/// SplitMix64 (Steele, Lea, Flood 2014), so that the same seed gives the same choices.
 struct Dice: RandomNumberGenerator, Sendable {
     private var state: UInt64
 
@@ -31,8 +33,8 @@ struct Dice: RandomNumberGenerator, Sendable {
     }
 }
 
-/// Several actors do what the seed tells each of them, through a line that breaks. In the end what they were told must be
-/// what is there. (The order in which they meet is the scheduler's.)
+/// Several actors make random calls over an unreliable connection. At the end, the store must agree with the results
+/// that they received. The seed decides each actor's choices, but the scheduler decides how their calls interleave.
 struct RandomHistory {
     static let actors = 8
     static let steps = 25
@@ -44,7 +46,7 @@ struct RandomHistory {
     let service: ReservationService
     private let line: Line
 
-    /// The line to the store.
+    /// The connection to the store.
     private final class Line: Sendable {
         let isBroken = Mutex(true)
         let dice: Mutex<Dice>
@@ -92,7 +94,7 @@ struct RandomHistory {
         try await compare(known)
     }
 
-    /// What is there, against what was told.
+    /// Compares the store's contents with the results that the actors received.
     private func compare(_ known: [ReservationID: Reservation]) async throws {
         var entries: [LedgerEntry] = []
         while case let page = try await rig.store.ledger(ofItem: nil, after: entries.last?.sequence ?? 0, limit: 500),
@@ -101,7 +103,7 @@ struct RandomHistory {
             entries += page
         }
         let made = Set(entries.filter { $0.kind == .hold }.compactMap(\.reservation))
-        try same(made.subtracting(known.keys), [], "Reservations that nobody was told of")
+        try same(made.subtracting(known.keys), [], "Reservations that no actor knows of")
         try same(Set(known.keys).subtracting(made), [], "Reservations that are gone")
         for bucket in Self.buckets {
             let sum = { (state: Reservation.State) in

@@ -3,11 +3,13 @@ import Reservations
 extension StoreConformance {
     static var reading: [ConformanceCheck] {
         [
-            ConformanceCheck("Buckets come sorted, by page, and only those that are there", listing),
-            ConformanceCheck("One read tells many claims what they would be refused with", shortages),
-            ConformanceCheck("Neighbours of a seat come from both sides", neighbours),
-            ConformanceCheck("The ledger comes by page, numbered upwards, and adds up", ledger),
-            ConformanceCheck("Text is text: quotes, Korean, emoji, 128 bytes", text),
+            ConformanceCheck("Buckets and items are listed in sorted pages, and unknown buckets are left out", listing),
+            ConformanceCheck(
+                "`shortages` returns for many claims at once the refusals that each claim would get", shortages),
+            ConformanceCheck("`neighbours` returns the seats on both sides of a seat", neighbours),
+            ConformanceCheck(
+                "The ledger is read in pages with increasing numbers, and records each change of the counters", ledger),
+            ConformanceCheck("Names with quotes, Korean, emoji or 128 bytes are stored unchanged", text),
         ]
     }
 
@@ -18,7 +20,7 @@ extension StoreConformance {
         try await rig.stock(.counted("hall of fame"), 5)
         let sorted = ([.counted("hall")] + labels.map { Bucket.seat("hall", $0) }).sorted()
         let all = try await rig.store.states(ofItem: "hall", after: nil, limit: 100)
-        try same(all.map(\.bucket), sorted, "All")
+        try same(all.map(\.bucket), sorted, "All buckets")
         var paged: [Bucket] = []
         while true {
             let page = try await rig.store.states(ofItem: "hall", after: paged.last, limit: 2)
@@ -27,8 +29,10 @@ extension StoreConformance {
         }
         try same(paged, sorted, "By page")
         let wanted = [Bucket.seat("hall", "B1"), .seat("hall", "Z9"), .counted("hall")]
-        try same(try await rig.store.states(of: wanted).map(\.bucket), [.counted("hall"), .seat("hall", "B1")], "Some")
-        try same(try await rig.store.states(of: []), [], "None")
+        try same(
+            try await rig.store.states(of: wanted).map(\.bucket), [.counted("hall"), .seat("hall", "B1")],
+            "Selected buckets")
+        try same(try await rig.store.states(of: []), [], "An empty list of buckets")
         try same(try await rig.store.items(after: nil, limit: 9), ["hall", "hall of fame"], "Items")
         try same(try await rig.store.items(after: nil, limit: 1), ["hall"], "The first item")
         try same(try await rig.store.items(after: "hall", limit: 9), ["hall of fame"], "The other items")
@@ -43,21 +47,21 @@ extension StoreConformance {
             rig.claim(two, by: "bob", limit: 1), rig.claim(two, limit: 2), rig.claim(two + [Line(b)], by: "cid"),
             rig.claim([Line(a), Line(.counted("nothing"))], by: "bob"),
         ]
-        // Enough; repeated by its key, or by its id; another request; too many holds.
+        // In order: enough stock, a repeated key, a repeated id, a reused key, and too many holds.
         let others = [
             rig.claim([Line(a), Line(b)], by: "bob"), rig.claim(two, key: key("p")), rig.claim(two, id: won.id),
             rig.claim(two, key: key("another")), rig.claim(two, limit: 1),
         ]
         let answers = try await rig.store.shortages(for: others + refused)
-        try same(answers.map(\.count), [0, 0, 0, 0, 0, 1, 1, 1, 1], "How many buckets each lacks")
+        try same(answers.map(\.count), [0, 0, 0, 0, 0, 1, 1, 1, 1], "How many buckets each claim lacks")
         let told = { (short: Shortage) in
             "\(short.bucket) \(short.state as Any) \(short.heldByHolder) \(short.heldByOthers) \(short.nextReleaseAt as Any)"
         }
         for (claim, answer) in zip(refused, answers.suffix(refused.count)) {
             let refusal = try await rig.store.claim(claim, by: .atomic).expectShort()
-            try same(answer.map(told), refusal.map(told), "What \(claim.holder) is told")
+            try same(answer.map(told), refusal.map(told), "The shortages of \(claim.holder)")
         }
-        try same(try await rig.store.shortages(for: []), [], "None")
+        try same(try await rig.store.shortages(for: []), [], "An empty list of claims")
     }
 
     private static func neighbours(_ rig: Rig) async throws {
@@ -73,8 +77,9 @@ extension StoreConformance {
         try same(middle.map(\.available), [1, 0, 1, 1], "Free")
         try same(try await near("A10", 2).map(\.bucket.label), ["A11", "A12"], "At the beginning")
         try same(try await near("A19", 1).map(\.bucket.label), ["A18"], "At the end")
-        try same(try await near("A155", 1).map(\.bucket.label), ["A15", "A16"], "Of one that is not there")
-        try same(try await rig.store.neighbours(of: .counted("hall"), limit: 9), [], "Of another kind")
+        try same(try await near("A155", 1).map(\.bucket.label), ["A15", "A16"], "The neighbours of an unknown seat")
+        try same(
+            try await rig.store.neighbours(of: .counted("hall"), limit: 9), [], "The neighbours of a counted bucket")
     }
 
     private static func ledger(_ rig: Rig) async throws {
@@ -92,9 +97,10 @@ extension StoreConformance {
         }
         try same(entries.count, 8, "Entries")
         try check(
-            zip(entries, entries.dropFirst()).allSatisfy { $0.sequence < $1.sequence }, "The numbers do not rise.")
+            zip(entries, entries.dropFirst()).allSatisfy { $0.sequence < $1.sequence },
+            "The sequence numbers do not increase.")
         let ofA = try await rig.store.ledger(ofItem: "a", after: 0, limit: 100)
-        try same(ofA, entries.filter { $0.bucket == a }, "Of one item")
+        try same(ofA, entries.filter { $0.bucket == a }, "The entries of one item")
         try same(ofA.map(\.kind), [.stock, .hold, .confirm, .hold, .cancel], "Kinds")
         try same(ofA.map(\.capacityDelta), [9, 0, 0, 0, 0], "Capacity")
         try same(ofA.map(\.heldDelta), [0, 2, -2, 3, -3], "Held")
@@ -113,7 +119,7 @@ extension StoreConformance {
             let claim = rig.claim([Line(seat)], by: name, key: key(name, "reserve", by: name))
             let held = try await rig.store.claim(claim, by: .atomic).expectHeld()
             try same(held.holder, name, "Holder")
-            try same(try await rig.store.reservation(held.id, holder: name), held, "What was written")
+            try same(try await rig.store.reservation(held.id, holder: name), held, "The stored reservation")
             try same(try await rig.store.states(ofItem: name, after: nil, limit: 9).map(\.bucket), [seat], "Bucket")
             try same(try await rig.store.ledger(ofItem: name, after: 0, limit: 9).last?.actor, name, "Actor")
         }

@@ -5,11 +5,13 @@ extension StoreConformance {
         [
             ConformanceCheck(
                 "A confirmation sells, a repeated one answers the same, a return gives back", confirmAndReturn),
-            ConformanceCheck("A cancellation frees, and forbids what comes after", cancelling),
+            ConformanceCheck("A cancellation frees the units, and the hold can no longer be confirmed", cancelling),
             ConformanceCheck("Somebody else's reservation is not there", ownership),
-            ConformanceCheck("A hold whose time is up is over, seen by the sweeper or not", overdue),
-            ConformanceCheck("Confirm, cancel and expire at once: one of them", racingEnds),
-            ConformanceCheck("An extension goes up to the hard deadline, and never back", extending),
+            ConformanceCheck("An overdue hold counts as expired, whether or not it has been swept", overdue),
+            ConformanceCheck(
+                "If a hold is confirmed, cancelled and expired concurrently, exactly one of these takes effect",
+                racingEnds),
+            ConformanceCheck("An extension never shortens a hold, and never passes the hard deadline", extending),
         ]
     }
 
@@ -55,13 +57,13 @@ extension StoreConformance {
         let a = try await rig.stock(.counted("a"), 2)
         let held = try await rig.hold([Line(a)])
         for kind in [Resolution.Kind.confirm, .cancel, .return] {
-            try same(try await rig.resolve(kind, held.id, by: "bob"), .notFound, "\(kind) by another")
-            try same(try await rig.resolve(kind, .make()), .notFound, "\(kind) of nothing")
+            try same(try await rig.resolve(kind, held.id, by: "bob"), .notFound, "\(kind) by another holder")
+            try same(try await rig.resolve(kind, .make()), .notFound, "\(kind) of an unknown id")
         }
         let change = HoldExtension(id: held.id, holder: "bob", ttl: .seconds(60))
-        try same(try await rig.store.extend(change), .notFound, "An extension by another")
-        try same(try await rig.store.reservation(held.id, holder: "bob"), nil, "Another's look")
-        try same(try await rig.store.reservation(held.id, holder: nil), held, "An operator's look")
+        try same(try await rig.store.extend(change), .notFound, "An extension by another holder")
+        try same(try await rig.store.reservation(held.id, holder: "bob"), nil, "A read by another holder")
+        try same(try await rig.store.reservation(held.id, holder: nil), held, "A read by an operator")
         _ = try await rig.resolve(.cancel, held.id, by: nil).expectDone()
         try await rig.expect(a, held: 0)
     }
@@ -73,7 +75,7 @@ extension StoreConformance {
         for isSwept in [false, true] {
             let seen = try await rig.store.reservation(held.id, holder: "ann")
             try same(seen?.state, .expired, "State")
-            try check(seen?.resolvedAt != nil, "The time of the end is missing.")
+            try check(seen?.resolvedAt != nil, "The time of the expiry is missing.")
             try await rig.resolve(.confirm, held.id).expectConflict(.expired)
             try await rig.resolve(.cancel, held.id).expectConflict(.expired)
             try await rig.store.extend(HoldExtension(id: held.id, holder: "ann", ttl: .seconds(60)))
@@ -84,8 +86,8 @@ extension StoreConformance {
             try await rig.expect(a, held: 0)
         }
         let last = try await rig.store.ledger(ofItem: "a", after: 0, limit: 10).last
-        try same(last?.kind, .expire, "The last of the ledger")
-        try same(last?.actor, "sweeper", "Its actor")
+        try same(last?.kind, .expire, "The last ledger entry")
+        try same(last?.actor, "sweeper", "The last entry's actor")
     }
 
     private static func racingEnds(_ rig: Rig) async throws {
@@ -103,9 +105,9 @@ extension StoreConformance {
             }
             let done = outcomes.count { if case .done = $0 { true } else { false } }
             let expired = outcomes.count { $0.reservation?.state == .expired && $0.isRepeated }
-            // A sweep passes over what somebody else is looking at.
+            // A sweep skips holds that another transaction has locked.
             let left = try await rig.store.expire([a], limit: 5).count
-            try same(done + expired + left, 1, "Ends in round \(round)")
+            try same(done + expired + left, 1, "Calls that ended the hold in round \(round)")
             let state = try await rig.state(of: a)
             try check(state.held == 0 && [0, 2].contains(state.sold), "Held \(state.held), sold \(state.sold).")
         }
@@ -119,9 +121,10 @@ extension StoreConformance {
             try await rig.store.extend(HoldExtension(id: held.id, holder: "ann", ttl: .seconds(seconds), request: key))
         }
         let longer = try await extend(300, nil).expectDone()
-        try same(longer.expiresAt.timeIntervalSince(held.createdAt) >= 300, true, "Longer")
-        try check(longer.expiresAt < held.hardDeadline, "Too long.")
-        try same(try await extend(100, nil).expectDone().expiresAt, longer.expiresAt, "Not shorter")
+        try same(longer.expiresAt.timeIntervalSince(held.createdAt) >= 300, true, "Whether the hold was extended")
+        try check(longer.expiresAt < held.hardDeadline, "The hold was extended too far.")
+        try same(
+            try await extend(100, nil).expectDone().expiresAt, longer.expiresAt, "The expiry after a shorter extension")
         let key = RequestKey(caller: "ann", key: "more", operation: "extend", fingerprint: "e")
         try same(try await extend(5_000, key).expectDone().expiresAt, held.hardDeadline, "Up to the deadline")
         try same(try await extend(5_000, key).expectRepeated().expiresAt, held.hardDeadline, "Repeated with its key")

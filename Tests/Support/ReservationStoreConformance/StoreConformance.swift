@@ -1,6 +1,6 @@
 import Reservations
 
-/// What every store must do. A store's tests run all of it:
+/// The checks that every store must pass. A store's tests run all of them:
 ///
 /// ```swift
 /// @Test(arguments: StoreConformance.storeChecks)
@@ -15,7 +15,7 @@ package enum StoreConformance {
             + housekeeping + outsiders
     }
 
-    /// The failure catalogue, and a random history, through the service: for each strategy.
+    /// The failure catalogue and a random history. They use the service, so run them for each strategy.
     package static var serviceChecks: [ConformanceCheck] {
         catalogue + histories
     }
@@ -23,14 +23,15 @@ package enum StoreConformance {
     /// The contract of ``BatchingStore``.
     package static var batchingStoreChecks: [ConformanceCheck] { BatchChecks.all }
 
-    /// The guarantees of a call that is committed with others, through the service: for each strategy.
+    /// The guarantees of a call that is committed together with others. They use the service, so run them for each
+    /// strategy.
     package static var groupCommitChecks: [ConformanceCheck] { GroupCommitChecks.all + ManyItemChecks.all }
 
-    /// The part of the failure catalogue that is about distributed locks: for a strategy with ``Rig/locks``.
+    /// The part of the failure catalogue that is about distributed locks. It needs a strategy that uses ``Rig/locks``.
     package static var lockChecks: [ConformanceCheck] { lockCatalogue }
 }
 
-/// A rule of claims with the values that it needs now.
+/// A kind of claim rule, which creates the rule with current versions or a new token.
 enum ClaimMode: String, CaseIterable, Sendable {
     case atomic, pessimistic, optimistic, fenced
 
@@ -48,7 +49,7 @@ enum ClaimMode: String, CaseIterable, Sendable {
 
     private static let tokens = Tally()
 
-    /// Claims until nobody else was faster.
+    /// Retries the claim until it no longer conflicts with a concurrent one.
     func claim(_ claim: Claim, in store: any ReservationStore) async throws -> ClaimOutcome {
         while true {
             let rule = try await rule(for: claim.cart.buckets, in: store)
@@ -74,21 +75,21 @@ extension ClaimOutcome {
 
     func expectHeld(line: Int = #line) throws(ContractViolation) -> Reservation {
         guard case .held(let reservation) = self else {
-            throw ContractViolation("Came to \(self), not to a hold (\(line)).")
+            throw ContractViolation("Expected a hold, but got \(self) (\(line)).")
         }
         return reservation
     }
 
     func expectReplayed(line: Int = #line) throws(ContractViolation) -> Reservation {
         guard case .replayed(let reservation) = self else {
-            throw ContractViolation("Came to \(self), no replay (\(line)).")
+            throw ContractViolation("Expected a replay, but got \(self) (\(line)).")
         }
         return reservation
     }
 
     func expectShort(line: Int = #line) throws(ContractViolation) -> [Shortage] {
         guard case .short(let shortages) = self else {
-            throw ContractViolation("Came to \(self), no shortage (\(line)).")
+            throw ContractViolation("Expected a shortage, but got \(self) (\(line)).")
         }
         return shortages
     }
@@ -97,21 +98,21 @@ extension ClaimOutcome {
 extension ResolutionOutcome {
     func expectDone(line: Int = #line) throws(ContractViolation) -> Reservation {
         guard case .done(let reservation) = self else {
-            throw ContractViolation("Came to \(self), not done (\(line)).")
+            throw ContractViolation("Expected .done, but got \(self) (\(line)).")
         }
         return reservation
     }
 
     func expectRepeated(line: Int = #line) throws(ContractViolation) -> Reservation {
         guard case .repeated(let reservation) = self else {
-            throw ContractViolation("Came to \(self), not repeated (\(line)).")
+            throw ContractViolation("Expected .repeated, but got \(self) (\(line)).")
         }
         return reservation
     }
 
     func expectConflict(_ state: Reservation.State, line: Int = #line) throws(ContractViolation) {
         guard case .conflict(let reservation) = self, reservation.state == state else {
-            throw ContractViolation("Came to \(self), no conflict with \(state) (\(line)).")
+            throw ContractViolation("Expected a conflict with \(state), but got \(self) (\(line)).")
         }
     }
 }

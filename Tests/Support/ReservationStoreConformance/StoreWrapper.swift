@@ -1,7 +1,7 @@
 import Reservations
 import ServiceLifecycle
 
-/// A store before another: what it does not do itself, the other does.
+/// Wraps a store, and forwards every call that the wrapper does not implement itself.
 package protocol StoreWrapper: ReservationStore, Service {
     var inner: any ReservationStore { get }
 }
@@ -69,15 +69,15 @@ extension StoreWrapper {
     package func close() async { await inner.close() }
 }
 
-/// Stands before a store and lets a test see and hold up what goes there.
+/// Wraps a store, and lets a test observe and delay its claims.
 struct ProbedStore: StoreWrapper {
     let inner: any ReservationStore
-    /// Called with each claim before it goes on.
+    /// Called with each claim before it is forwarded.
     var onClaim: @Sendable (Claim, ClaimRule) async -> Void = { _, _ in }
     /// Called when a claim has been answered.
     var onClaimed: @Sendable (Claim, ClaimRule, ClaimOutcome?) async -> Void = { _, _, _ in }
 
-    /// The statement is under way, whatever becomes of the task that sent it: cancelling it does not call it back.
+    /// Runs detached, because cancelling a task does not recall a statement that the task has already sent.
     func claim(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimOutcome {
         let result = await Task.detached { [self] in
             await onClaim(claim, rule)
@@ -94,7 +94,7 @@ struct ProbedStore: StoreWrapper {
     }
 }
 
-/// A store whose line breaks: before the request is executed, or before its answer has come.
+/// A store whose connection breaks, either before a request is executed or before its response arrives.
 package struct FlakyStore: StoreWrapper {
     package enum Break: Sendable {
         case busy, unavailable, answerLost
@@ -108,7 +108,7 @@ package struct FlakyStore: StoreWrapper {
         self.next = next
     }
 
-    /// None: a call whose answer is lost has come to its end before.
+    /// Zero, because a call has already finished by the time its response is lost.
     package var settlingTime: Duration { .zero }
 
     func through<Answer>(_ body: () async throws(StoreError) -> Answer) async throws(StoreError) -> Answer {

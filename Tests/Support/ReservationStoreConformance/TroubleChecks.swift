@@ -3,7 +3,7 @@ import Reservations
 
 /// Calls that are repeated because another process is frozen.
 package enum TroubleChecks {
-    /// The frozen process keeps all locks, and the clock stands still. A call that waited for a lock would time out.
+    /// The frozen process holds all locks, and the clock is stopped. A call that waited for a lock would time out.
     package static func repetitionsTakeNoLock(_ rig: Rig) async throws {
         let shop = try ShopChecker(rig)
         let cart = [Line(try await shop.stock("shirt", 5))]
@@ -27,7 +27,8 @@ package enum TroubleChecks {
         let hold = try await shop.hold(seat)
         try await shop.outlive(hold)
         let rival = try await shop.buy(seat, by: "bob")
-        try check(try await refusalCode { try await shop.confirm(hold, key: "refunded") } != nil, "It was sold twice.")
+        try check(
+            try await refusalCode { try await shop.confirm(hold, key: "refunded") } != nil, "The seat was sold twice.")
         _ = try await shop.service.giveBack(rival.id, for: "bob")
         let sale = try await shop.confirm(hold, key: "refunded")
         try same(sale.reference, "refunded", "The payment")

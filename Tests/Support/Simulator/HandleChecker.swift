@@ -9,7 +9,8 @@ final class HandleChecker {
         let isRelease: Bool
         /// Whether another call had succeeded before this one began.
         let wasSpent: Bool
-        /// Until then the call must not fail, unless it has a rival. `nil` if it does not wait for the servers.
+        /// Until this time the call must not fail, unless it has a rival. It is `nil` if the call does not wait for the
+        /// servers.
         let patience: Int64?
     }
 
@@ -28,7 +29,7 @@ final class HandleChecker {
     private var detached: [LockHandle: Detached] = [:]
     private var granted: Set<OwnerID> = []
     private var takers: Set<OwnerID> = []
-    /// A request that the client does not guard against may have written these again.
+    /// Handles that may have been written again, by a request that the client does not guard against.
     private var rewritten: Set<LockHandle> = []
 
     init(_ world: Simulation) { self.world = world }
@@ -68,7 +69,7 @@ final class HandleChecker {
         if !message.isRepair || !lease.isRepaired { rewritten.insert(handle) }
         guard !rewritten.contains(handle) else { return }
         if lease.isSpent { world.sometimes.note(.repairAfterUse) }
-        // A node lets one taker through for each time that it is given the handle.
+        // Each time that a node is given the handle, it lets one more caller use it.
         guard lease.servers.contains(server.index), !has(handle, request.names[0], at: server) else { return }
         report(.resumedTwice, "A repair brings a handle back to \(server.label).")
     }

@@ -2,8 +2,8 @@ import HistoryChecking
 import RedisLocks
 
 extension Mutant {
-    /// What the mistake does. Only a schedule that shows one of these has caught it: whatever else goes wrong there, such as that it
-    /// does not end, may have any reason.
+    /// The violations that this mutant causes. A schedule catches the mutant only if it shows one of them, because
+    /// other failures, such as a schedule that does not end, may have any cause.
     package var symptoms: Set<Violation.Kind> {
         switch self {
         case .tokenOfMinority, .timeoutCountsAsVote, .anyTokenAccepted, .equalTokenAccepted, .handOffReusesToken,
@@ -49,7 +49,7 @@ extension Mutant {
         }
     }
 
-    /// Whether it shows only where tasks take tickets and detach leases.
+    /// Whether the mutant shows only in schedules in which tasks take tickets and detach leases.
     package var needsModes: Bool {
         switch self {
         case .ownLimitOnly, .shortGate, .lastTicketFirst, .attemptIgnored, .semaphoreUnderRedlock, .admissionUnheard,
@@ -59,7 +59,8 @@ extension Mutant {
         }
     }
 
-    /// Where a mistake of the failover guard or of a Cluster's router shows; `nil` for those of the engine.
+    /// The scenario that exposes a mutant of the failover guard or of the Cluster router. It is `nil` for mutants of
+    /// the engine.
     package var scenario: FailoverScenario? {
         switch self {
         case .grantUnconfirmed, .renewalUnconfirmed, .connectedReplicasConfirm: .isolatedMaster

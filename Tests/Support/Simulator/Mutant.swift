@@ -1,94 +1,96 @@
-/// Deliberate mistakes in the lock's rules, each of which the simulator must catch: who checks the checkers?
+/// Deliberate mistakes in the lock's rules. The simulator must catch each of them, which shows that its checkers work.
 ///
-/// The sources have none of them. `scripts/simulate` applies `Tests/Tools/Simulate/mutants.patch` to a copy, and moves this
-/// file into its `RedisLocks` module: one build has them all, and ``current`` chooses.
+/// The sources contain none of them. `scripts/simulate` applies `Tests/Tools/Simulate/mutants.patch` to a copy, and
+/// moves this file into the copy's `RedisLocks` module. That one build contains all mutants, and ``current`` selects
+/// one.
 package enum Mutant: String, CaseIterable, Sendable {
-    /// Takes a token that only a minority has accepted, where a majority has given the names.
+    /// Uses a token that only a minority has accepted, if a majority has granted the names.
     case tokenOfMinority
     /// Counts a node that did not answer as one that granted.
     case timeoutCountsAsVote
-    /// Adds the drift to the validity instead of taking it off.
+    /// Adds the drift to the validity instead of subtracting it.
     case driftSign
     /// Counts the validity from the last reply instead of from the request.
     case validityFromLastReply
-    /// Counts a node that was given the lease anew in the extension that found it missing.
+    /// Counts a node towards an extension although the node lacked the lease and was given it again in that extension.
     case replantsCountInExtend
-    /// Books an extension whose answers came after the old deadline.
+    /// Accepts an extension whose replies arrived after the old deadline.
     case lateExtendAccepted
     /// Lets a renewal bring a lost lease back.
     case lostLeaseResurrected
     /// A node accepts whatever token is proposed.
     case anyTokenAccepted
-    /// A node accepts a token once more.
+    /// A node accepts the same token twice.
     case equalTokenAccepted
-    /// RELEASE deletes whoever holds the name.
+    /// RELEASE deletes the key without checking its owner value.
     case deleteWithoutCompare
-    /// The restart guard believes the server's uptime, which its wall clock tells, instead of the boot record.
+    /// The restart guard trusts the server's uptime, which depends on its wall clock, instead of the boot record.
     case quarantineFromUptime
     /// Passes a lease on with the token that its last holder had.
     case handOffReusesToken
     /// Passes a lease on that was lost.
     case handOffAfterLoss
-    /// Passes a lease on for ever, whatever was reserved.
+    /// Keeps handing a lease off, regardless of how many tokens were reserved.
     case handOffWithoutEnd
-    /// A waiter that expects announcements sets no timer for the expiry.
+    /// A waiter that expects change notifications sets no timer for the lock's expiry.
     case toldWithoutTimer
-    /// A waiter that gives up while it asks does not wake the one behind it.
+    /// A waiter that gives up during an attempt does not wake the next waiter.
     case wakeUpEndsWithItsTask
-    /// A connection that breaks takes the registrations with it, and nobody registers again.
+    /// The registrations for notifications are lost when a connection breaks, and are not renewed.
     case registrationForgotten
-    /// Waits for an announcement although nodes that announce nothing can make a majority.
+    /// Waits for a notification although the nodes that send none can form a majority.
     case silentMajority
-    /// Asks from time to time although it is told.
+    /// Polls although it receives notifications.
     case polls
-    /// "Held" as the answer to a request hides that the name has changed since.
+    /// A "held" reply hides the fact that the name has changed since the request.
     case answerHidesChange
-    /// A clock that stands still while the client is suspended.
+    /// The client's clock stops while the client is suspended.
     case suspendingClock
     /// Counts the validity of an extension from the last reply instead of from the request.
     case extensionFromLastReply
-    /// Renews a lease for as long as its holder likes.
+    /// Renews a lease without regard to the maximum hold time.
     case maximumHoldIgnored
-    /// Hands out a lease of which hardly anything is left.
+    /// Grants a lease that has almost no validity left.
     case minimumValidityIgnored
     /// Never renews a lease.
     case renewalForgotten
-    /// Goes on trying to renew a lease that a majority has said is not ours.
+    /// Keeps trying to renew a lease that a majority has denied.
     case denialIgnored
     /// Counts the vote of a node whose clock is far off.
     case clockSkewIgnored
     /// Counts the vote of a node whose clock has jumped.
     case clockStepIgnored
-    /// Counts the yes of a node to an extension although its clock has jumped.
+    /// Counts a node's vote for an extension although its clock has jumped.
     case clockStepIgnoredInExtend
-    /// A task that did not get its lock is never told.
+    /// A task that did not get its lock never receives a result.
     case refusalUntold
-    /// Whoever asks goes before the tasks of its process that wait already.
+    /// A new task goes ahead of the tasks of its process that are already waiting.
     case lastComeFirstServed
-    /// A task that waits behind another one of its process does not give up when its time is over.
+    /// A task that waits behind another task of its process does not give up at its timeout.
     case waitsBehindOthersForEver
-    /// Reports that too few nodes answered where somebody else holds the lock.
+    /// Reports that too few nodes answered when in fact another client holds the lock.
     case blamesNodes
-    /// Reports that somebody else holds the lock where too few nodes answered.
+    /// Reports that another client holds the lock when in fact too few nodes answered.
     case blamesHolder
     /// Passes a lease on inside the process for longer than it may.
     case handOffTimeIgnored
     /// Releases at a bare majority only.
     case releaseAtMajorityOnly
-    /// Proposes tokens by an old look at the nodes' clocks, as if its own had not run ahead since.
+    /// Proposes tokens from an old reading of the nodes' clocks, ignoring how far its own clock may have run ahead
+    /// since.
     case driftSinceReadingIgnored
-    /// A waiter takes a free name although an older one has claimed it.
+    /// A waiter takes a free name although an older waiter has claimed it.
     case claimsIgnored
 
     // MARK: Tickets
 
-    /// Admits by the ticket's own limit, whatever those of the holders are.
+    /// Admits a ticket by its own limit, and ignores the limits of the holders.
     case ownLimitOnly
     /// The name's key expires with the first ticket instead of the last.
     case shortGate
     /// Admits from the back of the queue.
     case lastTicketFirst
-    /// What an earlier attempt has sent takes back the vote that a later one has won.
+    /// A delayed request of an earlier attempt revokes the vote that a later attempt has won.
     case attemptIgnored
     /// Counts permits by majorities.
     case semaphoreUnderRedlock
@@ -96,9 +98,9 @@ package enum Mutant: String, CaseIterable, Sendable {
     case admissionUnheard
     /// A ticket that was dropped returns at the back.
     case placeForgotten
-    /// A waiter asks from time to time although its admission will be published.
+    /// A waiter polls although its admission will be published.
     case ticketPolls
-    /// A waiter that is cancelled lets its ticket expire.
+    /// A cancelled waiter leaves its ticket to expire.
     case ticketLeftBehind
 
     // MARK: Detached leases
@@ -114,29 +116,29 @@ package enum Mutant: String, CaseIterable, Sendable {
     case grantUnconfirmed
     /// A renewal counts although no replica has confirmed it.
     case renewalUnconfirmed
-    /// Needs no more confirmations than the master counts replicas.
+    /// Requires only as many confirmations as the master has connected replicas.
     case connectedReplicasConfirm
 
     // MARK: Rule 2
 
     /// A new term grants at once.
     case noPause
-    /// The pause begins when a client meets the term, whoever follows it.
+    /// The pause begins when a client first sees the term, regardless of which replicas follow it.
     case pauseBeforeConfirmation
-    /// The pause begins when the first replica follows, instead of a majority.
+    /// The pause begins when the first replica follows, instead of when a majority does.
     case pauseFromOldestLink
 
     // MARK: Rule 3
 
     /// A term that lacks nothing grants at once, although its predecessor was still pausing.
     case inheritsNoPause
-    /// A predecessor without a record is taken for one without a pause.
+    /// A predecessor without a record is treated as having no pause.
     case inheritsWithoutRecord
     /// A term inherits although grants need no confirmation.
     case inheritsWithoutConfirmations
     /// The witnesses and their master need not be a majority.
     case oneWitnessTooFew
-    /// A replica is a witness, however it came to this term.
+    /// A replica counts as a witness regardless of its previous term.
     case witnessOfAnyPredecessor
     /// A replica is a witness although it has just restarted.
     case witnessUptimeIgnored
@@ -156,12 +158,12 @@ package enum Mutant: String, CaseIterable, Sendable {
 
     /// A lease over several hash tags gets the greatest token, and leaves the other streams behind.
     case streamsNotRaised
-    /// Follows `ASK` without saying `ASKING`.
+    /// Follows `ASK` without sending `ASKING`.
     case askingForgotten
     /// A lease over several shards is renewed when one of its names is.
     case oneNameRenewsAll
 
-    /// The one that is in effect. Guard: set between schedules, by whoever runs them, one at a time.
+    /// The active mutant. Guard: the campaign sets it between schedules, and runs only one schedule at a time.
     nonisolated(unsafe) package static var current: Mutant?
 
     package static func isOn(_ mutant: Mutant) -> Bool { current == mutant }

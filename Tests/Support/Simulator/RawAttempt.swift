@@ -1,7 +1,8 @@
 import Reactor
 import RedisLocks
 
-/// An acquire of a block of tokens: the shipped decisions without the shipped shell, which asks for one token at a time.
+/// Acquires a block of tokens with the production state machine, but without its driver, which asks for one token at a
+/// time.
 ///
 /// Guard: a simulation and all of its parts are used on one reactor, in one job.
 final class RawAttempt: @unchecked Sendable {
@@ -11,7 +12,7 @@ final class RawAttempt: @unchecked Sendable {
     private let block: Int64
     private var machine: AcquireRound
     private var isOver = false
-    /// Tokens of the block besides the first: those at its ends.
+    /// The block's second and last tokens.
     private(set) var others: [Int64] = []
     private var links: [SimulatedLink] { task.client.links }
 
@@ -41,7 +42,7 @@ final class RawAttempt: @unchecked Sendable {
         }
     }
 
-    /// To a ms, so that clients often propose the same.
+    /// Rounded to a millisecond, so that clients often propose the same token.
     private var roughTime: Int64? {
         let times = links.compactMap(\.newestReading).map { reading in
             reading.server + (task.client.now - reading.received).milliseconds * 1000

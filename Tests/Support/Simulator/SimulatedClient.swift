@@ -19,33 +19,33 @@ final class SimulatedClient: TimerScheduler, JobScheduler, @unchecked Sendable {
     var clock: SimulatedClock
     var random: SimulationRandom
     private(set) var pausedUntil: Int64 = 0
-    /// What the clock showed when it stopped, if it did in the last pause.
+    /// The reading at which the clock stopped, if it stopped during the last pause.
     private var stoppedAt: Int64?
     private(set) var isDead = false
     private var incarnation = 0
-    /// By how much the answers to its last EXTEND are late.
+    /// The extra delay of the replies to the client's last EXTEND.
     private(set) var renewalDelay: Int64 = 0
     private(set) var links: [SimulatedLink] = []
     private(set) var engine: LockEngine?
-    /// Of attempts without an engine.
+    /// Proposes the tokens of attempts that run without an engine.
     var proposals = TokenProposer()
     var tasks: [SimulatedTask] = []
 
-    /// How many requests for a name, or looks at one, have gone to servers.
+    /// How many requests to acquire or look at a name have been sent to servers.
     private(set) var questionsSent = 0
-    /// When a lease's own acquire began, and when it was granted by the client's clock.
+    /// When the acquire that created a lease began, and when the lease was granted by the client's clock.
     private struct Origin {
         var invoked: Int64
         var granted: Int64
         var owner: OwnerID?
     }
 
-    /// By the waiters' ids, which are never used twice within a process.
+    /// Keyed by waiter id, which is never reused within a process.
     private var origins: [UInt64: Origin] = [:]
 
     private var timers: ContiguousArray<Timer> = []
     private var freeTimers: [Int32] = []
-    /// Whose acquire was answered last: a grant follows the answer that decides it at once.
+    /// The owner of the acquire that was answered last. A grant immediately follows the reply that decides it.
     private var lastAnswered: OwnerID?
 
     init(world: Simulation, index: Int, plan: SimulationPlan.Client, seed: UInt64) {
@@ -91,7 +91,8 @@ final class SimulatedClient: TimerScheduler, JobScheduler, @unchecked Sendable {
         }
     }
 
-    /// Notes when the lease's own acquire began: with the operation that asked the nodes for it.
+    /// Records when the lease's acquire began. After a hand-off, that is the start of the operation that asked the
+    /// nodes.
     func noteLease(_ grant: Grant, of operation: Int) {
         let reading = clock.reading(at: world.now)
         guard let predecessor = grant.predecessor, let origin = origins[predecessor] else {
@@ -108,7 +109,7 @@ final class SimulatedClient: TimerScheduler, JobScheduler, @unchecked Sendable {
         }
     }
 
-    /// Asks the engine as a task does. Returns what cancels the request.
+    /// Requests a lock from the engine, as a task does. Returns the id with which the request can be cancelled.
     func acquire(
         _ terms: LockTerms, wait: Duration, hasBody: Bool = false, resuming use: HandleChecker.Use? = nil,
         completion: @escaping @Sendable (AcquireResult) -> Void
@@ -147,7 +148,7 @@ final class SimulatedClient: TimerScheduler, JobScheduler, @unchecked Sendable {
         timers[Int(slot)].action = action
         timers[Int(slot)].deadline = reading
         let generation = timers[Int(slot)].generation
-        // What is due already takes a turn of the reactor all the same.
+        // Even a timer that is already due takes one turn of the reactor.
         world.push(.timer, at: max(world.now + 5000, clock.instant(of: reading)), index, slot, 0, generation)
         return TimerID(rawValue: UInt64(generation) << 32 | UInt64(UInt32(slot)))
     }
@@ -170,7 +171,7 @@ final class SimulatedClient: TimerScheduler, JobScheduler, @unchecked Sendable {
     }
 
     func fire(_ slot: Int32, _ generation: UInt32) {
-        // A clock that stood still is behind what was calculated.
+        // If the clock was stopped in the meantime, it has not reached the deadline yet.
         let deadline = timers[Int(slot)].deadline
         if clock.reading(at: world.now) < deadline {
             return world.push(.timer, at: clock.instant(of: deadline), index, slot, 0, generation)
@@ -182,12 +183,12 @@ final class SimulatedClient: TimerScheduler, JobScheduler, @unchecked Sendable {
 
     func isPaused(_ now: Int64) -> Bool { pausedUntil > now }
 
-    /// - Parameter clockStops: whether the clock does not notice.
+    /// - Parameter clockStops: whether the clock stops during the pause.
     func pause(forHowLong duration: Int64, clockStops: Bool) {
         guard !isDead, !isPaused(world.now) else { return }
         stoppedAt = nil
         pausedUntil = world.now + duration
-        // Nothing looks at it in between, so it may go back now and have caught up at the end.
+        // Nothing reads the clock during the pause, so it can be set back now and show the same reading at the end.
         if clockStops {
             let reading = clock.reading(at: world.now)
             stoppedAt = reading
@@ -195,7 +196,7 @@ final class SimulatedClient: TimerScheduler, JobScheduler, @unchecked Sendable {
         }
     }
 
-    /// A clock that stood still goes on from there, also if the pause ends early.
+    /// A stopped clock continues from its last reading, even if the pause ends early.
     func resume() {
         if isPaused(world.now), let stoppedAt {
             clock.step(by: stoppedAt - clock.reading(at: world.now), at: world.now)
@@ -213,20 +214,20 @@ final class SimulatedClient: TimerScheduler, JobScheduler, @unchecked Sendable {
         for task in tasks { task.processDied() }
     }
 
-    /// The end of the schedule: what refers to each other does so no longer.
+    /// Breaks the reference cycles at the end of the schedule.
     func dismantle() {
         crash()
         tasks = []
     }
 
-    // MARK: What happens on its links
+    // MARK: Events on the links
 
     func noteSent(_ request: NodeRequest) {
         if case .look = request { questionsSent += 1 }
         if case .acquire(let request) = request, !request.names.isEmpty { questionsSent += 1 }
     }
 
-    /// A lease is being extended (`nil`), or has been by a server.
+    /// Records that an extension was sent (`server` is `nil`), or that a server has extended the lease.
     func noteExtension(_ request: NodeRequest, by server: Int?) {
         guard case .extend(_, let owner, let ttl, _) = request else { return }
         if server == nil, tasks.contains(where: { $0.isRenewedEarly(owner, ttl: ttl) }) {
@@ -236,18 +237,19 @@ final class SimulatedClient: TimerScheduler, JobScheduler, @unchecked Sendable {
         for task in tasks { task.extends(owner, by: server) }
     }
 
-    /// A deadline that was calculated wrongly does harm if it is the last one, and somebody waits for the name.
+    /// A miscalculated deadline does harm only if it is the lease's last deadline and another client waits for the
+    /// name.
     private func planLateRenewal() {
         renewalDelay = 0
         guard world.mayFail(.lateRenewal, perMille: 500) else { return }
-        // What most requests may take.
+        // Most requests are allowed to take this long.
         renewalDelay = world.network.between(0, 50_000_000)
         world.push(.cutOff, at: world.now + renewalDelay + 5 * world.plan.latency, index)
     }
 
     func owner(of grant: Grant) -> OwnerID? { origins[grant.id]?.owner }
 
-    /// A grant that comes when the lease is held already is the lease's own.
+    /// A node's grant that arrives when the lease is already held becomes part of that lease.
     func noteAnswer(_ request: AcquireRequest, _ response: NodeResponse) {
         lastAnswered = request.owner
         guard case .reply(let reply) = response else { return }

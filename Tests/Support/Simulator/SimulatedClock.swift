@@ -1,10 +1,10 @@
 import Reactor
 
-/// A clock that runs at a rate of its own, in nanoseconds of true time and of its own.
+/// A clock that runs at its own rate. Both true time and its readings are in nanoseconds.
 struct SimulatedClock {
     private var trueBase: Int64 = 0
     private var base: Int64
-    /// How many parts in a million it is fast.
+    /// How fast the clock runs ahead of true time, in parts per million.
     private(set) var fastness: Int64
 
     init(offset: Int64 = 0, fastness: Int64) {
@@ -16,7 +16,7 @@ struct SimulatedClock {
         base + (instant - trueBase) &* (1_000_000 + fastness) / 1_000_000
     }
 
-    /// The first true instant at which it reads `reading` or later, if nobody touches it until then.
+    /// The first true instant at which the clock shows at least `reading`, if it is not adjusted until then.
     func instant(of reading: Int64) -> Int64 {
         var instant = trueBase + (reading - base) &* 1_000_000 / (1_000_000 + fastness)
         while self.reading(at: instant) < reading { instant += 1 }
@@ -34,9 +34,9 @@ struct SimulatedClock {
     }
 }
 
-/// Instants of a simulated client's clock as the engine knows them.
+/// Converts between the readings of a simulated client's clock and the engine's instants.
 enum SimulationTime {
-    /// Only differences to it are ever looked at.
+    /// The value is arbitrary, because only differences from it are used.
     private static let origin = Instant.now
 
     static func instant(_ nanoseconds: Int64) -> Instant {

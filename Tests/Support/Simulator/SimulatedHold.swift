@@ -1,6 +1,6 @@
 import RedisLocks
 
-/// A request for a lock that a scripted step makes, and what became of it.
+/// A lock request that a scripted step makes, with its result.
 ///
 /// Guard: a simulation and all of its parts are used on one reactor, in one job.
 final class SimulatedHold: @unchecked Sendable {
@@ -8,9 +8,9 @@ final class SimulatedHold: @unchecked Sendable {
     let terms: LockTerms
     let operation: Int
     private(set) var grant: Grant?
-    /// Whether the nodes have confirmed its release.
+    /// Whether the nodes have confirmed the release.
     private(set) var isConfirmed = false
-    /// By the client's clock.
+    /// When the request was made, by the client's clock.
     let asked: Int64
     private(set) var refused: Int64?
     private(set) var reason: LockError.Code?
@@ -27,7 +27,7 @@ final class SimulatedHold: @unchecked Sendable {
         id = client.acquire(terms, wait: .nanoseconds(wait)) { [self] in answered($0) }
     }
 
-    /// Gives the lock back, or stops waiting for it.
+    /// Releases the lock, or stops waiting for it.
     func end() {
         world.releasing(operation)
         if let grant {

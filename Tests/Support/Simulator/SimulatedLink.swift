@@ -3,7 +3,8 @@ import Reactor
 import RedisLocks
 import RedisLocksTesting
 
-/// A client's way to one server: one connection at a time, in order on each, none across them.
+/// A client's link to one server. It has one connection at a time. Messages are ordered within a connection, but not
+/// across connections.
 ///
 /// Guard: a simulation and all of its parts are used on one reactor, in one job.
 final class SimulatedLink: LockNode, @unchecked Sendable {
@@ -19,28 +20,28 @@ final class SimulatedLink: LockNode, @unchecked Sendable {
     let client: SimulatedClient
     let server: SimulatedServer
     var latency: Int64
-    /// Of a process; what was planned for the process before means nothing to its successor.
+    /// Differs for each incarnation of a process, so that its successor ignores events that were scheduled for it.
     private let firstGeneration: UInt32
     var label: String { server.label }
     var isDurable: Bool { server.plan.isDurable }
     var onEvent: ((NodeEvent) -> Void)?
-    /// For attempts that run without the engine, and so without what it knows of clocks.
+    /// For attempts that run without the engine, and so lack its knowledge of the clocks.
     private(set) var newestReading: ClockReading?
     var onChange: ((NodeChange) -> Void)?
     var watch: SimulatedWatch
-    /// Made for the first ticket that waits.
+    /// Created when the first ticket has to wait.
     private(set) var wakeChannel: SimulatedWakeChannel?
 
     private var pending: ContiguousArray<Pending> = []
     private var free: [Int32] = []
     private(set) var isClosed = false
     private(set) var connection: Int32 = 0
-    /// Until when what was sent on each connection still arrives.
+    /// For each connection, the time until which its messages still arrive.
     private var ends: [Int64] = [.max]
     private(set) var upAt: Int64 = 0
     private var lastArrival: Int64 = 0
     private var lastAnswer: Int64 = 0
-    /// Answers are not delivered before, so that they stay in order when a client sleeps.
+    /// No reply is delivered before this time, so that replies stay in order while a client is paused.
     private var lastDelivery: Int64 = 0
     private var deafUntil: Int64 = 0
 
@@ -69,7 +70,7 @@ final class SimulatedLink: LockNode, @unchecked Sendable {
         let slot = open(completion)
         let generation = pending[Int(slot)].generation
         var end = SimulationTime.nanoseconds(deadline)
-        // As a real one: a release may wait long for a connection, but not for an answer.
+        // As in the real client, a release may wait a long time for a connection, but not for a reply.
         if case .release = request { end = min(end, SimulationTime.nanoseconds(client.now + Self.releasePatience)) }
         if isClosed || end <= client.clock.reading(at: world.now) {
             return answer(slot, isClosed ? Self.closed : Self.expired, after: 0)
@@ -111,7 +112,7 @@ final class SimulatedLink: LockNode, @unchecked Sendable {
     private func transmit(_ message: SimulatedMessage, _ departure: Int64) {
         var delay = latency + Int64(world.network.below(Int(latency)))
         if world.mayFail(.delay) { delay += world.longDelay() }
-        // Tokens that arrive in another order than they were proposed in.
+        // Makes tokens arrive in a different order from the one in which they were proposed.
         let isStorm = world.plan.isTokenStorm
         if isStorm, message.request.kind == .acquire, world.mayFail(.delay, perMille: 600) {
             delay += world.network.between(0, 60 * latency)
@@ -129,7 +130,8 @@ final class SimulatedLink: LockNode, @unchecked Sendable {
         }
     }
 
-    /// The server did not know the script: the client sends it whole, behind whatever it has sent since.
+    /// The server did not know the script, so the client sends its source, after everything that it has sent in the
+    /// meantime.
     private func resend(_ message: SimulatedMessage) {
         message.response = nil
         message.isWhole = true
@@ -139,7 +141,7 @@ final class SimulatedLink: LockNode, @unchecked Sendable {
 
     // MARK: At the server
 
-    /// Whether what was sent on that connection still arrives.
+    /// Whether the message's connection still delivers messages.
     func carries(_ message: SimulatedMessage) -> Bool {
         ends[Int(message.connection)] > world.now
     }
@@ -163,14 +165,14 @@ final class SimulatedLink: LockNode, @unchecked Sendable {
 
     // MARK: At the client
 
-    /// Something for the client alone, such as that there is no connection.
+    /// Completes a request with a response from the client's own side, such as a connection failure.
     private func answer(_ slot: Int32, _ response: NodeResponse, after delay: Int64) {
         let message = SimulatedMessage(self, slot, pending[Int(slot)].generation, -1, .ping)
         message.response = response
         world.push(.answer, at: world.now + delay, world.store(message))
     }
 
-    /// Until when an answer must wait because those before it do.
+    /// The later time at which a reply is delivered if the client is paused or earlier replies are still waiting.
     func deliveryTime(_ message: SimulatedMessage, wakesAt: Int64) -> Int64? {
         let isOwn = message.connection < 0
         guard wakesAt > world.now || (!isOwn && lastDelivery > world.now) else { return nil }
@@ -203,7 +205,8 @@ final class SimulatedLink: LockNode, @unchecked Sendable {
     func deadlinePassed(_ slot: Int32, _ generation: UInt32) -> Bool {
         guard pending.indices.contains(Int(slot)), pending[Int(slot)].generation == generation else { return false }
         complete(slot, Self.timedOut)
-        // A client that is owed an answer may give its connection up: what follows overtakes what is under way.
+        // After a timeout the client may drop its connection. Later requests then overtake those that are still in
+        // transit.
         if world.network.chance(300) { breakConnection(forHowLong: 0, arrives: true) }
         return true
     }
@@ -218,7 +221,8 @@ final class SimulatedLink: LockNode, @unchecked Sendable {
 
     // MARK: Connections
 
-    /// - Parameter arrives: whether all that was sent still arrives, although nobody waits for it; `nil` for chance.
+    /// - Parameter arrives: whether everything that was sent still arrives, although no one waits for it. `nil` decides
+    ///   at random.
     func breakConnection(forHowLong duration: Int64, arrives: Bool? = nil) {
         let arrives = arrives ?? world.network.chance(500)
         ends[Int(connection)] = arrives ? .max : world.now + world.network.between(0, 4 * latency)
@@ -256,7 +260,7 @@ final class SimulatedLink: LockNode, @unchecked Sendable {
         completion()
     }
 
-    /// The process is gone. What it has sent is on its way; nobody waits for answers.
+    /// The process has died. Its requests may still arrive, but no one waits for the replies.
     func abandon() {
         isClosed = true
         for slot in pending.indices {

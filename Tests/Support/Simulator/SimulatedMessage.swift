@@ -1,19 +1,19 @@
 import RedisLocks
 import RedisLocksTesting
 
-/// A request on its way, or its answer. One object all the way: copying it would cost more than what is done with it.
+/// A request in transit, or its reply. One object serves for both, because a copy would cost more than the processing.
 final class SimulatedMessage {
     let link: SimulatedLink
-    /// The client's place for the answer; -1 when nobody waits for one.
+    /// The client's slot for the reply, or -1 if no one waits for a reply.
     let slot: Int32
     let generation: UInt32
-    /// -1 for what the client is told by its own side.
+    /// It is -1 for a response from the client's own side.
     let connection: Int32
     let request: NodeRequest
     var response: NodeResponse?
     /// The server's clock when it executed the request.
     var wall = WallTime(microseconds: 0)
-    /// The script is part of it.
+    /// Whether the request includes the script's source.
     var isWhole = false
     var isUnknownScript = false
     var isRepair = false
@@ -26,7 +26,7 @@ final class SimulatedMessage {
         self.request = request
     }
 
-    /// The same request once more, with no one to answer to.
+    /// A copy of the request, whose reply no one waits for.
     var duplicate: SimulatedMessage {
         let copy = SimulatedMessage(link, -1, generation, connection, request)
         copy.isWhole = isWhole

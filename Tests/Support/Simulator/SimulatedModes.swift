@@ -2,7 +2,7 @@ import HistoryChecking
 import RedisLocks
 
 extension LockMode {
-    /// What tasks choose from. The limits disagree.
+    /// The modes from which tasks choose. Their limits deliberately differ.
     static let tickets: [LockMode] = [
         .fair, .fair, .shared, .shared, .permits(of: 2), .permits(of: 3), .permits(2, of: 3),
     ]
@@ -10,7 +10,8 @@ extension LockMode {
 }
 
 extension LockTerms {
-    /// The same in that mode, or as a reader where the library refuses it. Several names have no modes.
+    /// These terms in the given mode, or in the shared mode if the library refuses that one. Terms with several names
+    /// stay plain.
     func with(_ mode: LockMode, nodes: Int) -> LockTerms {
         guard names.count == 1 else { return self }
         var terms = self
@@ -27,7 +28,7 @@ extension LockTerms {
 }
 
 extension NodeRequest {
-    /// `nil` unless it runs the script of the queue.
+    /// `nil` unless the request runs the queue script.
     var queuedTicket: LockTicket? {
         switch self {
         case .acquire(let request): request.kind.ticket

@@ -1,7 +1,7 @@
 import RedisLocks
 import RedisLocksTesting
 
-/// A server of a simulation: the in-memory Redis, with a clock, a disk and a process that may stand still or die.
+/// A server of a simulation: the in-memory Redis, with a clock, a disk, and a process that may pause or crash.
 ///
 /// Guard: a simulation and all of its parts are used on one reactor, in one job.
 final class SimulatedServer: @unchecked Sendable {
@@ -13,22 +13,22 @@ final class SimulatedServer: @unchecked Sendable {
     private(set) var isDown = false
     private(set) var starts = 0
     var pausedUntil: Int64 = 0
-    /// What has arrived while it stood still.
+    /// The messages that have arrived during a pause.
     var backlog: [Int32] = []
     var outOfMemoryUntil: Int64 = 0
     var busyUntil: Int64 = 0
     var loadingUntil: Int64 = 0
-    /// What it has noted for clients that want to be told.
+    /// The reads that the server tracks for clients that want change notifications.
     var reads: [SimulatedRead] = []
-    /// Bits of the scripts that it knows.
+    /// A bit for each script that the server has cached.
     var scripts: UInt8 = 0b1111
-    /// What becomes of a publication, by channel.
+    /// The subscriber of each channel.
     var listeners: [String: (OwnerID) -> Void] = [:]
 
-    /// What is on the disk for certain, and since when.
+    /// The data that is certainly on disk, and the time at which it was written.
     private var written: InMemoryRedis
     private var lastWrite: Int64 = 0
-    /// A backup from the beginning or a moment in between.
+    /// A backup from the start of the schedule, or from a later moment.
     private var backup: InMemoryRedis
 
     private static let epoch: Int64 = 1_767_225_600_000_000_000
@@ -58,12 +58,12 @@ final class SimulatedServer: @unchecked Sendable {
 
     func execute(_ request: NodeRequest, at now: Int64) -> NodeResponse {
         if plan.persistence == .everySecond, now - lastWrite >= 1_000_000_000 {
-            // What was written until now has reached the disk by the time that anything is lost.
+            // All writes so far will have reached the disk before a crash can lose anything.
             written = redis
             lastWrite = now
         }
         guard request.queuedTicket != nil else { return redis.execute(request, at: wall(now)) }
-        // Only for this request: subscriptions are on no disk and in no backup.
+        // The channels are set only for this request, because subscriptions are neither on disk nor in a backup.
         redis.channels = Set(listeners.keys)
         let response = redis.execute(request, at: wall(now))
         for publication in redis.outbox { listeners[publication.channel]?(publication.owner) }
@@ -71,7 +71,7 @@ final class SimulatedServer: @unchecked Sendable {
         return response
     }
 
-    /// The names and queues that it has, for people.
+    /// The server's lock keys and queue keys, formatted for reports.
     func lockKeys(at now: Int64) -> [String] {
         SimulationCatalogue.lockKeys.filter { redis.entry($0, at: wall(now)) != nil }.map {
             "\(label)/\(String(decoding: $0, as: UTF8.self))"
@@ -80,7 +80,7 @@ final class SimulatedServer: @unchecked Sendable {
 
     func takeBackup() { backup = redis }
 
-    /// Lock keys may have vanished before their time.
+    /// Whether lock keys may have disappeared before their expiry.
     private(set) var hasForgotten = false
 
     func flush() {
@@ -93,13 +93,13 @@ final class SimulatedServer: @unchecked Sendable {
         hasForgotten = true
     }
 
-    // MARK: Death and birth
+    // MARK: Crash and restart
 
     enum Loss {
         case byPersistence, everything, toBackup
     }
 
-    /// What was in memory is gone; what comes back is decided now.
+    /// Discards the server's memory, and decides now which data it will have after the restart.
     func crash(_ loss: Loss, at now: Int64) {
         isDown = true
         pausedUntil = 0

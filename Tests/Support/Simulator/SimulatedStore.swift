@@ -1,7 +1,7 @@
 import HistoryChecking
 import RedisLocks
 
-/// A request to the store that the locks protect, on its way there or back.
+/// A request to the store that the locks protect, or its reply.
 struct StoreRequest {
     enum Kind {
         case claim, read, write
@@ -13,12 +13,12 @@ struct StoreRequest {
     var operation: Int
     var token: Int64
     var name: Int
-    /// Read, or to be written.
+    /// The value that was read, or the value to write.
     var value: Int64
     var isAccepted = false
 }
 
-/// A counter for each name, fenced: whoever claims with a token keeps out all with a smaller one.
+/// A fenced counter for each name. A claim with a token locks out all requests with smaller tokens.
 struct SimulatedStore {
     private var fences: [Int64] = Array(repeating: 0, count: SimulationCatalogue.names.count)
     private var values: [Int64] = Array(repeating: 0, count: SimulationCatalogue.names.count)

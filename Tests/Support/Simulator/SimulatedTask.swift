@@ -2,10 +2,10 @@ import HistoryChecking
 import Reactor
 import RedisLocks
 
-/// A thread of control of a client: takes a lock, works under it, gives it back, again and again.
+/// A task of a client. It repeatedly acquires a lock, works while holding it, and releases it.
 ///
-/// It asks for its lease's status before each effect, as users are told to, and nevertheless what it sent to the store may
-/// arrive late.
+/// It checks its lease's status before each effect, as the manual advises. Its requests to the store may still arrive
+/// late.
 ///
 /// Guard: a simulation and all of its parts are used on one reactor, in one job.
 final class SimulatedTask: @unchecked Sendable {
@@ -18,10 +18,10 @@ final class SimulatedTask: @unchecked Sendable {
     var world: Simulation { client.world }
     private var phase = Phase.idle
     private var operationsLeft: Int
-    /// Invalidates what was planned before.
+    /// Incrementing this invalidates the steps that were scheduled earlier.
     private var step: UInt32 = 0
 
-    /// Of the operation under way: its place in the history, its names, and its lease.
+    /// The index of the current operation in the history.
     private(set) var operation = -1
     private var terms: LockTerms
     var names: [LockName] { terms.names }
@@ -32,9 +32,9 @@ final class SimulatedTask: @unchecked Sendable {
     private var owner: OwnerID?
     private var holdUntil: Int64 = 0
     private var renewals = 0
-    /// The servers that have extended the lease since it was last asked for, as bits.
+    /// A bit for each server that has extended the lease since the last extension was sent.
     private var extendedBy: UInt32 = 0
-    /// Since when it has held the names, by the client's clock, like the deadline.
+    /// When the task got the names. Like the deadline, this is by the client's clock.
     private var heldSince: Int64 = 0
     private var deadline: Int64 = 0
     private var raw: RawAttempt?
@@ -71,7 +71,7 @@ final class SimulatedTask: @unchecked Sendable {
         world.push(.act, at: world.now + delay, client.index, Int32(index), 0, step)
     }
 
-    /// Returns `false` when something else was planned since.
+    /// Returns `false` if another step has been scheduled since.
     func act(_ step: UInt32) -> Bool {
         guard step == self.step else { return false }
         switch phase {
@@ -116,7 +116,7 @@ final class SimulatedTask: @unchecked Sendable {
         }
     }
 
-    /// One more at the end, when all faults are gone: whoever asks long enough must get it.
+    /// Starts a final operation after all faults have ended. A task that waits long enough must get the lock.
     func beginLast(_ names: [LockName], wait: Int64) {
         isLast = true
         phase = .idle
@@ -236,7 +236,7 @@ final class SimulatedTask: @unchecked Sendable {
         phase == .working && renewals == 0 && self.owner == owner
     }
 
-    /// Whether its lease is renewed for the first time long before a third of the ttl (in ms) has passed.
+    /// Whether this is the lease's first renewal, and comes long before a third of the ttl (in ms) has passed.
     func isRenewedEarly(_ owner: OwnerID, ttl: Int64) -> Bool {
         guard justHeld(owner) else { return false }
         return deadline - client.clock.reading(at: world.now) > ttl * 1_000_000 / 4 * 3
@@ -254,7 +254,7 @@ final class SimulatedTask: @unchecked Sendable {
         world.seenHeld(operation)
         if phase == .windingDown { world.resurrected(operation) }
         if world.now >= holdUntil || world.isHealed { return release() }
-        // The store has one fence, by which those who share a name would keep each other out.
+        // The store has a single fence, with which holders who share a name would lock each other out.
         if terms.share == .whole, client.random.chance(600) { world.askStore(.claim, self) } else { workOrWait() }
     }
 
@@ -263,7 +263,7 @@ final class SimulatedTask: @unchecked Sendable {
         plan(after: min(client.random.between(0, max(left, world.plan.latency * 4)), left))
     }
 
-    /// The store has answered: claim, read, write, each under the eyes of the lease.
+    /// Continues the sequence of claim, read and write, and checks the lease before each step.
     func storeAnswered(_ request: StoreRequest) {
         guard request.operation == operation, phase == .working else { return }
         guard isHeld else { return notHeld() }
@@ -276,7 +276,7 @@ final class SimulatedTask: @unchecked Sendable {
         }
     }
 
-    /// Whoever works on for a moment must not be told that it holds the lock again.
+    /// The task works on for a moment, to check that a lost lease is never reported as held again.
     private func notHeld() {
         world.ended(operation)
         guard phase == .working else { return release() }
@@ -317,7 +317,7 @@ final class SimulatedTask: @unchecked Sendable {
 
     // MARK: Without an engine
 
-    /// A raw attempt was granted a block: its first token is used now, the others later in the same lease.
+    /// A raw attempt was granted a block. Its first token is used now, and the others later in the same lease.
     func rawGranted(first: Int64, deadline: Int64) {
         phase = .working
         token = first

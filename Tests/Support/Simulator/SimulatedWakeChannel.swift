@@ -1,14 +1,15 @@
 import Reactor
 import RedisLocks
 
-/// The subscription by which one server wakes the tickets of one process, as the shipped `WakeChannel` keeps it.
+/// The subscription through which one server wakes the tickets of one process. It imitates the production
+/// `WakeChannel`.
 ///
-/// Server and client learn of its beginning and its end at different times.
+/// The server and the client learn at different times that the subscription has begun or ended.
 final class SimulatedWakeChannel {
     private unowned let link: SimulatedLink
     private let channel: String
     private var isHeard = false { didSet { if isHeard != oldValue { link.onChange?(.channelChanged) } } }
-    /// What was on its way on an earlier connection does not arrive.
+    /// Messages that were in transit on an earlier connection do not arrive.
     private var connection = 0
 
     private var world: Simulation { link.world }
@@ -19,7 +20,7 @@ final class SimulatedWakeChannel {
         subscribe(after: 2 * link.latency)
     }
 
-    /// What tickets name.
+    /// The channel name that tickets carry.
     var name: String { isHeard ? channel : "" }
 
     func publish(_ owner: OwnerID) {
@@ -40,7 +41,7 @@ final class SimulatedWakeChannel {
         }
     }
 
-    /// If its machine has gone with it, the server goes on publishing to nobody.
+    /// If the process's machine has died too, the server keeps publishing to a subscriber that no longer exists.
     func processDied() {
         link.server.listeners[channel] = nil
         if !world.isHealed, world.network.chance(300) { link.server.listeners[channel] = { _ in } }
@@ -54,7 +55,7 @@ final class SimulatedWakeChannel {
         }
     }
 
-    /// After one way through the network. As a timer of the client's, it waits for a pause and ends with a crash.
+    /// Runs the action after one network delay. It uses a client timer, so a pause delays it and a crash cancels it.
     private func later(by delay: Int64 = 0, _ action: @escaping () -> Void) {
         let delay = delay + world.network.between(link.latency, 2 * link.latency)
         _ = link.client.schedule(at: link.client.now + .nanoseconds(delay)) { [self, connection] in

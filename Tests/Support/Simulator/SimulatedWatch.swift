@@ -1,24 +1,25 @@
 import RedisLocks
 
-/// How a server tells a client of changes: on a second connection of the client's, of what it has noted for the first.
+/// The state of change notifications. A server tracks the reads of a client's first connection, and notifies it on a
+/// second one.
 ///
-/// What the shipped shell does about the two connections is imitated; what the engine does with what it is told is the engine's.
+/// The production code that manages the two connections is imitated. The real engine handles the notifications.
 struct SimulatedWatch {
-    /// Whether the engine wants to be told.
+    /// Whether the engine wants notifications.
     var isWanted = false
-    /// Whether the client believes that it is.
+    /// Whether the client believes that it receives notifications.
     var isOn = false
-    /// Changes whenever what the server has noted becomes void.
+    /// Changes whenever the server's tracked reads become invalid.
     var registration: UInt32
-    /// Changes with the second connection: what was on its way on the one before does not arrive.
+    /// Changes when the second connection is replaced. Notifications in transit on the old one do not arrive.
     var subscription: UInt32
     /// The watch has ended, and the client has not noticed yet.
     var isEndUnnoticed = false
-    /// What is told arrives in order.
+    /// Keeps the notifications in order.
     var lastTelling: Int64 = 0
-    /// What is told until then is lost, and nobody notices.
+    /// Notifications until this time are lost, and no one notices.
     var deafUntil: Int64 = 0
-    /// Until then the server does not allow it.
+    /// The server refuses tracking until this time.
     var refusedUntil: Int64 = 0
 
     init(incarnation: UInt32) {
@@ -30,7 +31,8 @@ struct SimulatedWatch {
 extension SimulatedLink {
     func isWatching(_ name: LockName) -> Bool { watch.isOn }
 
-    /// As in the shipped shell, what was set up is kept for a while when nobody waits any more: here, for good.
+    /// The production code keeps the watch for a while after the last waiter has left. The simulation keeps it for
+    /// ever.
     func setWatched(_ isWatched: Bool) {
         watch.isWanted = isWatched
         if isWatched { planBeginning(after: 0) }
@@ -47,7 +49,7 @@ extension SimulatedLink {
         !server.isDown && !server.isPaused(world.now) && max(upAt, watch.refusedUntil) <= world.now
     }
 
-    /// Returns `false` when that was planned before something else happened.
+    /// Returns `false` if a later event has made this one obsolete.
     func watchBegins(_ registration: UInt32) -> Bool {
         guard registration == watch.registration, watch.isWanted, !watch.isOn, !isClosed else { return false }
         guard maySubscribe else {
@@ -60,7 +62,7 @@ extension SimulatedLink {
         return true
     }
 
-    /// The client notices that either connection is gone.
+    /// The client notices that one of the two connections is gone.
     func watchEnds() -> Bool {
         guard watch.isEndUnnoticed, !isClosed else { return false }
         watch.isEndUnnoticed = false
@@ -68,7 +70,7 @@ extension SimulatedLink {
         return true
     }
 
-    /// Either connection is gone, and with it what the server has noted.
+    /// One of the two connections is gone, and the server's tracked reads are lost with it.
     func endWatch() {
         watch.registration &+= 1
         if watch.isOn {
@@ -87,7 +89,7 @@ extension SimulatedLink {
         wakeChannel?.interrupt()
     }
 
-    /// What is told is lost, until the client gives the second connection up.
+    /// Notifications are lost until the client drops the second connection.
     func loseTellings(forHowLong duration: Int64) {
         watch.deafUntil = world.now + duration
         world.push(
@@ -99,12 +101,12 @@ extension SimulatedLink {
         breakSubscription()
     }
 
-    /// Whether the server notes what this request reads.
+    /// Whether the server tracks the keys that this request reads.
     func isRegistering(_ message: SimulatedMessage) -> Bool {
         message.connection == connection && watch.isOn && !isClosed
     }
 
-    /// The server tells that a name has changed; -1 stands for all of them.
+    /// The server sends a notification that a name has changed. The index -1 stands for all names.
     func tell(_ name: Int) {
         guard !isClosed, watch.deafUntil <= world.now else { return }
         var delay = latency + Int64(world.network.below(Int(latency)))

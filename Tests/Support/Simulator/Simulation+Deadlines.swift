@@ -2,7 +2,7 @@ import HistoryChecking
 import RedisLocks
 import RedisLocksTesting
 
-/// What a holder is told of its lease, by the client's clock.
+/// A lease's times as they are reported to its holder, by the client's clock.
 struct SimulatedTenure {
     let operation: Int
     let client: SimulatedClient
@@ -12,9 +12,9 @@ struct SimulatedTenure {
     let deadline: Int64
 }
 
-/// What every deadline must keep to that a holder is told: the first one, and that of each renewal.
+/// Checks of every deadline that is reported to a holder: the first one, and that of each renewal.
 extension Simulation {
-    /// The lease is granted at this moment, or else renewed.
+    /// Call this when the lease is granted (`isNew`) or renewed.
     func check(_ lease: SimulatedTenure, isNew: Bool) {
         let times = lease.terms.times
         if isNew, lease.deadline - lease.start < times.minimumValidity.inNanoseconds {
@@ -26,12 +26,12 @@ extension Simulation {
         if plan.world == .sound, let owner = lease.owner { checkKeys(of: owner, lease) }
     }
 
-    /// A majority keeps the names for as long as the holder believes. Exclusion rests on it; and it shows a mistake in a deadline
-    /// at once, though it does harm only if somebody else comes at the right moment.
+    /// A majority must keep the names until the holder's deadline, because mutual exclusion depends on it. This check
+    /// finds a wrong deadline at once, whereas an overlap occurs only if another client arrives at the right moment.
     private func checkKeys(of owner: OwnerID, _ lease: SimulatedTenure) {
         let end = lease.client.clock.instant(of: lease.deadline)
         let keeping = servers.count { server in
-            // Who has forgotten the names abstains, which serves as well.
+            // A server that has forgotten the names abstains, which is just as safe.
             server.hasForgotten || lease.terms.names.allSatisfy { server.keeps($0, for: owner, until: end, at: now) }
         }
         if keeping < plan.majority {

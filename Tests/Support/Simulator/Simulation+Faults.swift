@@ -1,7 +1,7 @@
 import RedisLocks
 import RedisLocksTesting
 
-/// Faults that begin at an instant of the plan.
+/// Faults that begin at a time that the plan specifies.
 extension Simulation {
     private var ttl: Int64 { plan.catalogue.maximumTTL }
 
@@ -24,7 +24,7 @@ extension Simulation {
     private func beginNetworkFault(_ fault: SimulationFault) {
         let client = chaos.pick(clients)
         guard !client.links.isEmpty else { return }
-        // One link, or all of a client's: it is cut off, and may not know it.
+        // Affects one link or all links of a client. In the second case the client is cut off, and may not know it.
         let links = chaos.chance(600) ? [chaos.pick(client.links)] : client.links
         let duration = someTime(ttl * 2)
         for link in links {
@@ -68,7 +68,7 @@ extension Simulation {
             for server in servers where chaos.chance(700) { crash(server, .byPersistence) }
         case .rollback:
             if chaos.chance(300) { return server.takeBackup() }
-            // Who calls a server durable promises that it never forgets.
+            // Declaring a server durable is a promise that it never loses data.
             if !server.plan.isDurable { crash(server, chaos.chance(500) ? .toBackup : .everything) }
         case .flush: flush(server)
         case .outOfMemory: server.outOfMemoryUntil = now + someTime(ttl)
@@ -111,8 +111,9 @@ extension Simulation {
         }
     }
 
-    /// Tokens that were lost come back with a clock beyond all that was granted: by the difference of the nodes' clocks.
-    /// (These do not run apart there.) The rest is a margin for tokens that were given out ahead of the clock.
+    /// If tokens can be lost, a server must restart with a clock beyond all granted tokens, so it stays down for the
+    /// difference between the nodes' clocks, which do not drift apart in that world. The rest is a margin for tokens
+    /// that were issued ahead of the clock.
     private func downTime(_ server: SimulatedServer) -> Int64 {
         guard plan.world == .lostCounters else { return someTime(chaos.chance(500) ? ttl / 4 : ttl * 2) }
         let skew = servers.count > 1 ? SimulationPlan.greatestSkewOfLostCounters : 0
@@ -126,7 +127,7 @@ extension Simulation {
         if plan.faults.has(.busy), !isHealed, chaos.chance(500) { server.loadingUntil = now + someTime(ttl / 4) }
     }
 
-    /// `SET name value NX PX ms` at a majority or a single server.
+    /// Another program runs `SET name value NX PX ms` on randomly chosen servers.
     private func placeStranger() {
         let name = SimulationCatalogue.names[chaos.below(plan.nameCount)]
         let duration = someTime(ttl) / 1_000_000

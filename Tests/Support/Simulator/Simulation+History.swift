@@ -1,7 +1,7 @@
 import HistoryChecking
 import RedisLocks
 
-/// What clients are told, written down by true time, as the checkers want it.
+/// Records the clients' results in true time, in the form that the checkers need.
 extension Simulation {
     func randomNames(_ random: inout SimulationRandom) -> [LockName] {
         let first = random.below(plan.nameCount)
@@ -60,7 +60,7 @@ extension Simulation {
         history.operations[id].deadline = deadline
     }
 
-    /// The token was reserved when another operation began, of the same process.
+    /// The token was reserved by an earlier operation of the same process, which began at `leaseInvoked`.
     func handedOff(_ id: Int, leaseInvoked: Int64) {
         sometimes.note(.handedOff)
         history.operations[id].leaseInvoked = leaseInvoked
@@ -70,13 +70,14 @@ extension Simulation {
         history.operations[id].deadline = deadline
     }
 
-    /// The holder was told that it holds the lock: whatever was calculated before, it believes so now.
+    /// The holder has just seen its lease as held, so it relies on the lease now, regardless of the calculated
+    /// deadline.
     func seenHeld(_ id: Int) {
         history.operations[id].deadline = max(now, history.operations[id].deadline ?? now)
         history.operations[id].ended = nil
     }
 
-    /// What was planted anew counts from the next extension on, and silence never.
+    /// A node that was given the lease again counts only from the next extension on, and a silent node never counts.
     func renewedWithoutMajority(_ id: Int) {
         violations.append(
             Violation(
@@ -100,7 +101,7 @@ extension Simulation {
     func released(_ id: Int) { history.operations[id].releaseReturned = now }
     func processDied(_ id: Int) { ended(id) }
 
-    /// The other tokens of a block, used one after the other at this moment by other tasks of the process.
+    /// Records that other tasks of the process use the other tokens of a block, one after the other, at this instant.
     func handOff(_ id: Int, tokens: [Int64]) {
         for token in tokens {
             sometimes.note(.handedOff)
@@ -128,8 +129,7 @@ extension Simulation {
 
     // MARK: Checks
 
-    /// After everything: who said what, and what is left.
-    /// Nothing is left to happen: whoever has asked must have heard what came of it.
+    /// When no events are left, every task that has requested a lock must have received a result.
     func checkAnswers() {
         for client in clients where !client.isDead {
             for task in client.tasks where !task.isDone {

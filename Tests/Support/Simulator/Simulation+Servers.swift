@@ -2,7 +2,7 @@ import Hiredis
 import RedisLocks
 import RedisLocksTesting
 
-/// What servers do with requests.
+/// How servers handle requests.
 extension Simulation {
     private static func failure(_ line: String) -> NodeResponse {
         .failure(NodeFailure(RedisServerError(line)))
@@ -91,7 +91,7 @@ extension Simulation {
 
     // MARK: Tokens
 
-    /// Tokens as failed attempts leave them, though hardly ahead of the clock.
+    /// Sets the tokens as failed attempts would leave them, but only slightly ahead of the clock.
     func divergeTokens() {
         guard servers.count > 1 else { return }
         for server in servers where chaos.chance(600) {
@@ -101,10 +101,10 @@ extension Simulation {
         }
     }
 
-    /// Somebody else asks for the same names, or for others of their lanes.
+    /// Simulates another client that requests the same names, or other names in their lanes.
     private func raiseTokens(before request: AcquireRequest, _ server: SimulatedServer) {
         guard plan.faults.has(.raisedTokens), !isHealed, !request.names.isEmpty else { return }
-        // The more often, the later the round: else an attempt would hardly ever have to give up.
+        // This is more likely in later rounds. Otherwise an attempt would hardly ever have to give up.
         let holder = try? server.redis.get(request.names[0].bytes, at: server.wall(now))
         guard chaos.chance(holder == request.owner.bytes ? 700 : 200) else { return }
         faultCount += 1
@@ -131,7 +131,7 @@ extension SimulatedServer {
         redis.set(Array(Keyspace.unprefixed.lanesKey.utf8), to: InMemoryRedis.Entry(.lanes(lanes)))
     }
 
-    /// Nothing, where no lanes exist: before the server votes.
+    /// Does nothing if the server has no lanes, which is the case before it first votes.
     fileprivate func raiseLanes(of names: [LockName], to token: Int64, at now: Int64) {
         guard var lanes = (try? redis.lanes(at: wall(now))) ?? nil else { return }
         for name in names { lanes[name.lane] = max(lanes[name.lane], token) }

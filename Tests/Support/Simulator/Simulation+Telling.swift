@@ -1,19 +1,19 @@
 import RedisLocks
 import RedisLocksTesting
 
-/// What a server has noted: a client has read a name, and is told once when it changes.
+/// A read that a server tracks. The client is notified once when the name changes.
 struct SimulatedRead {
     let link: SimulatedLink
     let registration: UInt32
-    /// Its place in the catalogue.
+    /// The name's index in the catalogue.
     let name: Int
-    /// As it was read.
+    /// The entry at the time of the read.
     let entry: InMemoryRedis.Entry?
 }
 
-/// Servers tell of changes, as Redis does for `CLIENT TRACKING` with `OPTIN`.
+/// Servers send change notifications, as Redis does for `CLIENT TRACKING` with `OPTIN`.
 extension Simulation {
-    /// Notes what the request is about to read. What it takes has changed since, and is told of, too.
+    /// Tracks the names that the request is about to read. If the request acquires a name, that change is notified too.
     func register(_ message: SimulatedMessage, at server: SimulatedServer) {
         let request = message.request
         guard request.isTracked, message.link.isRegistering(message) else { return }
@@ -29,14 +29,14 @@ extension Simulation {
         }
     }
 
-    /// A server looks for what has expired from time to time, or never before somebody asks.
+    /// A server notices an expired key either soon after its expiry, or only when a client accesses it.
     private func planNotice(of expiry: Int64, by server: SimulatedServer) {
         guard network.chance(700) else { return }
         let moment = server.clock.instant(of: (expiry + 1) * 1_000_000) + network.between(0, 100_000_000)
         push(.expiry, at: max(now, moment), server.index)
     }
 
-    /// Tells whoever has read what has changed, or has expired and is noticed now.
+    /// Notifies the clients that have read a name that has since changed or expired.
     func announceChanges(of server: SimulatedServer) {
         guard !server.reads.isEmpty, !server.isDown else { return }
         let wall = server.wall(now)
@@ -53,7 +53,7 @@ extension Simulation {
         }
     }
 
-    /// FLUSHALL is told to all, whatever they have read.
+    /// All watching clients are notified of FLUSHALL, regardless of what they have read.
     func flush(_ server: SimulatedServer) {
         guard !server.isDown else { return }
         server.flush()

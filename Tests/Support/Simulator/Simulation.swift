@@ -4,8 +4,8 @@ import RedisLocks
 
 /// One schedule: clients, servers and a network in virtual time, all decided by a seed.
 ///
-/// What runs is the shipped lock engine; around it nothing is real. One job on one reactor runs all of it, without tasks or
-/// threads, so the same seed does the same thing every time, on every machine.
+/// The lock engine is the production code, and everything around it is simulated. One job on one reactor runs the whole
+/// schedule, without tasks or threads, so a seed gives the same result every time and on every machine.
 ///
 /// Guard: a simulation and all of its parts are used on one reactor, in one job.
 package final class Simulation: @unchecked Sendable {
@@ -13,7 +13,7 @@ package final class Simulation: @unchecked Sendable {
     let plan: SimulationPlan
     private(set) var now: Int64 = 0
     private var queue = SimulationQueue()
-    /// What the clients' reactors have to do at this instant, in order.
+    /// The jobs that the clients' reactors have to run at the current instant, in order.
     private var jobs: [() -> Void] = []
     private var ties: SimulationRandom
     var network: SimulationRandom
@@ -33,9 +33,9 @@ package final class Simulation: @unchecked Sendable {
     var sometimes = SometimesCounts()
     private(set) var eventCount = 0
     var faultCount = 0
-    /// Differs when anything happened differently.
+    /// A hash of the course of the schedule.
     private(set) var digest: UInt64 = 0xCBF2_9CE4_8422_2325
-    /// What happened last, for people; kept when asked for.
+    /// The most recent events in readable form, if tracing is on.
     var trace: SimulationTrace?
 
     init(seed: UInt64, options: SimulationOptions, reactor: Reactor, isTraced: Bool) {
@@ -92,7 +92,7 @@ package final class Simulation: @unchecked Sendable {
         return messages[slot]
     }
 
-    /// Whether a fault that strikes messages strikes this one.
+    /// Decides whether a per-message fault affects this message.
     @inline(__always)
     func mayFail(_ fault: SimulationFault, perMille: Int? = nil) -> Bool {
         guard plan.faults.has(fault), !isHealed, network.chance(perMille ?? plan.faultRate) else { return false }
@@ -100,20 +100,21 @@ package final class Simulation: @unchecked Sendable {
         return true
     }
 
-    /// Mostly about the time that matters to leases.
+    /// Usually on the scale of a lease's ttl, where delays matter.
     func longDelay() -> Int64 {
         let ttl = plan.catalogue.maximumTTL
         if plan.isTokenStorm { return network.between(0, 60 * plan.latency) }
         return network.chance(500) ? network.between(0, ttl / 5) : network.between(0, ttl * 2)
     }
 
-    /// Less than this is hardly worth the making.
+    /// A schedule with fewer events is hardly worth setting up.
     private static let fewestEvents = 200
 
-    /// Whether clients go on although they have done what the plan says.
+    /// Whether clients continue although they have finished their planned operations.
     var isTooShort: Bool { !plan.isShortened && eventCount < Self.fewestEvents }
 
-    /// Whether minutes may pass: nodes whose clocks run apart are distrusted in the end, and rightly so.
+    /// Whether the schedule can run for minutes. Nodes whose clocks drift apart are eventually, and correctly,
+    /// distrusted.
     var doClocksAgree: Bool {
         let rates = servers.map(\.clock.fastness)
         return (rates.max() ?? 0) - (rates.min() ?? 0) <= 50
@@ -143,10 +144,10 @@ package final class Simulation: @unchecked Sendable {
         (messages, jobs) = ([], [])
     }
 
-    /// Beyond any schedule that ends.
+    /// More events than any terminating schedule has.
     private static let mostEvents = 200_000
 
-    /// Until nothing is left to happen, or nothing before that instant.
+    /// Runs events until none is left, or none up to `limit`.
     func drain(until limit: Int64 = .max) {
         runJobs()
         while let event = queue.pop() {
@@ -174,13 +175,13 @@ package final class Simulation: @unchecked Sendable {
         digest ^= digest >> 29
     }
 
-    /// What an outcome adds to the digest.
+    /// Adds an outcome to the digest.
     func note(_ number: Int64) {
         digest = (digest ^ UInt64(bitPattern: number)) &* 0x0000_0100_0000_01B3
         digest ^= digest >> 31
     }
 
-    /// Returns `false` for what has been overtaken and means nothing any more.
+    /// Returns `false` for an event that has become obsolete or is postponed.
     private func happens(_ event: SimulationEvent) -> Bool {
         switch event.kind {
         case .timer, .deadline, .act, .cancel, .watchBegins, .watchEnds, .told: return happensAtClient(event)
@@ -226,7 +227,7 @@ package final class Simulation: @unchecked Sendable {
         return links.indices.contains(Int(event.other)) ? links[Int(event.other)] : nil
     }
 
-    /// When the client can do something; `nil` for never.
+    /// The time at which the client can next act, or `nil` if it is dead.
     private func awaken(_ client: Int) -> Int64? {
         clients[client].isDead ? nil : max(clients[client].pausedUntil, now)
     }
@@ -319,7 +320,7 @@ package final class Simulation: @unchecked Sendable {
         endFaults()
     }
 
-    /// With all faults gone, whoever waits long enough gets what it asks for.
+    /// After all faults have ended, a task that waits long enough must get its lock.
     private func runFinale() {
         guard violations.isEmpty, chaos.chance(150), let client = clients.first(where: { !$0.plan.isRaw }) else {
             return

@@ -1,11 +1,12 @@
 import HistoryChecking
 import RedisLocks
 
-/// Locks are taken one after the other in a world where nothing goes wrong any more but what a step does itself.
+/// Acquires locks one after the other, with no faults except those that each step injects itself.
 ///
-/// There, what a lock promises can be said exactly, and needs no other client that happens to come at the right moment: a lease
-/// lasts until it is given back, then no node has it, a loss is told when the nodes have told of it, a node whose clock has
-/// jumped does not vote, and who waits in vain gives up when its time is over.
+/// Under these conditions a lock's guarantees can be checked exactly, without another client that happens to arrive at
+/// the right moment. A lease lasts until it is released, and then no node has it. A loss is reported once the nodes
+/// have reported it. A node whose clock has jumped does not vote. A waiter that cannot get the lock gives up at its
+/// timeout.
 ///
 /// Guard: a simulation and all of its parts are used on one reactor, in one job.
 final class SimulationCalm: @unchecked Sendable {
@@ -13,7 +14,7 @@ final class SimulationCalm: @unchecked Sendable {
     private let clients: [SimulatedClient]
     private let terms: LockTerms
     private var ttl: Int64 { world.plan.catalogue.maximumTTL }
-    /// Enough for an acquire with a second round, and less than the time after which a node is given up.
+    /// Long enough for an acquire with a second round, and shorter than the node timeout.
     private var moment: Int64 { world.plan.latency * 12 }
 
     init?(world: Simulation) {
@@ -27,7 +28,8 @@ final class SimulationCalm: @unchecked Sendable {
 
     func run() {
         world.sometimes.note(.calm)
-        // Quarantines begin when somebody asks, and pass. The first request may not reach all nodes, if connections have yet to heal.
+        // A quarantine begins with a request, so trigger it and let it pass. Do so twice, because the first request may
+        // miss nodes whose connections have not healed yet.
         for _ in 0..<2 {
             take(clients[0], wait: 0)
             releaseAll()
@@ -48,7 +50,7 @@ final class SimulationCalm: @unchecked Sendable {
 
     // MARK: Steps
 
-    /// Nothing happens, so nothing is lost; and what was given back is gone at once, not when it expires.
+    /// Without faults the lease must not be lost, and its keys must disappear on release and not at their expiry.
     private func holdForLong() {
         let hold = take(clients[0])
         world.drain(until: world.now + world.chaos.between(ttl, 3 * ttl))
@@ -64,16 +66,17 @@ final class SimulationCalm: @unchecked Sendable {
         }
     }
 
-    /// A majority forgets the lock: the next renewal hears of it, and the holder must, too, long before the deadline.
+    /// A majority forgets the lock. The next renewal detects that, and the holder must learn of it long before the
+    /// deadline.
     private func loseMajority() {
         let hold = take(clients[0])
         world.drain(until: world.now + world.chaos.between(0, ttl))
-        // Not in the midst of a renewal, which would hear both.
+        // Wait until no renewal is in progress, because that renewal would get mixed replies.
         for _ in 0..<100 where !hold.client.links.allSatisfy(\.isIdle) {
             world.drain(until: world.now + world.plan.latency)
         }
         for server in world.servers.prefix(world.plan.majority) { world.evict(server, name: 0) }
-        // A renewal follows the one before after a third of the ttl, and up to a tenth of that more.
+        // Renewals are a third of the ttl apart, plus up to a tenth of that interval.
         world.drain(until: world.now + ttl * 2 / 5 + moment)
         if hold.isHeld {
             report(
@@ -82,15 +85,15 @@ final class SimulationCalm: @unchecked Sendable {
         releaseAll()
     }
 
-    /// A bare majority has granted the lock, and the clock of one of them jumps: the key expires there. With those who never had
-    /// it, that node would be a majority for somebody else, were it not known for its clock.
+    /// A bare majority has granted the lock, and the clock of one of those nodes jumps, so that the key expires there.
+    /// Unless the jump is detected, that node and the nodes that never had the key form a majority for another client.
     private func jumpClock() {
         let (count, majority) = (world.servers.count, world.plan.majority)
         guard count > 2, count % 2 == 1, !world.plan.faults.has(.skew), clients.count > 1 else { return }
         for client in clients.prefix(2) { lookAtClocks(client) }
         for link in clients[0].links.suffix(count - majority) { link.breakConnection(forHowLong: ttl) }
         take(clients[0])
-        // Not by so much that the clock would be conspicuous without the jump.
+        // The step is so small that only the jump is detectable, and not the resulting skew.
         world.servers[0].clock.step(by: ttl + 100_000_000, at: world.now)
         take(clients[1], wait: 0)
     }
@@ -109,7 +112,8 @@ final class SimulationCalm: @unchecked Sendable {
         releaseAll()
     }
 
-    /// Two tasks of a process want what another one keeps. The second one has less time, and does not talk to the nodes.
+    /// Two tasks of one process wait for a lock that another process holds. The second task has a shorter timeout, and
+    /// sends no requests.
     private func waitInVain() {
         guard clients.count > 1 else { return }
         forgetJumps()
@@ -127,7 +131,7 @@ final class SimulationCalm: @unchecked Sendable {
         releaseAll()
     }
 
-    /// The same, but a majority does not answer, and nobody has the lock.
+    /// Two tasks of one process wait for a free lock while a majority of the nodes does not answer.
     private func waitForNodes() {
         for server in world.servers.prefix(world.plan.majority) { world.pause(server, 4 * ttl) }
         for wait in [2 * ttl, ttl] { take(clients[0], wait: wait) }
@@ -144,8 +148,8 @@ final class SimulationCalm: @unchecked Sendable {
         }
     }
 
-    /// The clocks of all nodes jump while a lease is held, or the client's does, which looks the same: its deadline rests on
-    /// nothing, and the next renewal shows it. No key has expired, so no node denies the lease.
+    /// The clocks of all nodes jump during a lease, which looks the same as a jump of the client's clock. The deadline
+    /// is then unreliable, and the next renewal must detect that. No key has expired, so no node denies the lease.
     private func jumpAllClocks() {
         guard world.servers.count > 2 else { return }
         forgetJumps()
@@ -159,7 +163,8 @@ final class SimulationCalm: @unchecked Sendable {
         }
     }
 
-    /// A client whose clock runs fast takes a lock after hours without a word from the nodes. Then all of them forget its token.
+    /// A client with a fast clock acquires a lock after hours without contact with the nodes. Then all nodes forget its
+    /// token.
     private func idleAndForget() {
         let byRate = clients.sorted { $0.clock.fastness < $1.clock.fastness }
         guard world.servers.count > 1, let guardTime = world.plan.catalogue.guardTime, let slowest = byRate.first,
@@ -178,10 +183,10 @@ final class SimulationCalm: @unchecked Sendable {
         lookAtClocks(slowest)
     }
 
-    /// Until nobody is distrusted any more for what its clock did.
+    /// Waits until no node is distrusted any more because of a clock jump.
     private func forgetJumps() { world.drain(until: world.now + 3 * ttl) }
 
-    /// Clocks are judged by earlier answers: the fresher they are, the more they prove.
+    /// Refreshes the client's readings. Clocks are judged against earlier replies, and recent replies prove more.
     private func lookAtClocks(_ client: SimulatedClient) {
         take(client)
         releaseAll()
@@ -191,11 +196,11 @@ final class SimulationCalm: @unchecked Sendable {
         world.violations.append(Violation(kind, sentence, operations: [hold.operation]))
     }
 
-    // MARK: Taking and giving back
+    // MARK: Acquiring and releasing
 
     private var holds: [SimulatedHold] = []
 
-    /// What is free is granted within a moment.
+    /// A free lock is granted within `moment`.
     @discardableResult
     private func take(_ client: SimulatedClient, wait: Int64 = 1_000_000_000) -> SimulatedHold {
         let hold = SimulatedHold(client, terms, wait: wait)
@@ -207,7 +212,7 @@ final class SimulationCalm: @unchecked Sendable {
     private func releaseAll() {
         for hold in holds { hold.end() }
         holds = []
-        // Whoever asks again at once may have to let other processes go first.
+        // A process that requests the lock again at once may have to let other processes go first.
         world.drain(until: world.now + moment + 5_000_000)
     }
 }

@@ -2,7 +2,7 @@ import HistoryChecking
 import Reactor
 import RedisLocks
 
-/// What came of many schedules.
+/// The combined results of many schedules.
 package struct SimulationTotals: Sendable {
     package private(set) var schedules = 0
     package private(set) var events = 0
@@ -10,12 +10,12 @@ package struct SimulationTotals: Sendable {
     package private(set) var operations = 0
     package private(set) var grants = 0
     package private(set) var sometimes = SometimesCounts()
-    /// Of the schedules that found something: the first few.
+    /// The results of the first few schedules that failed.
     package private(set) var failures: [SimulationResult] = []
     package private(set) var failureCount = 0
-    /// The smallest schedule, in clients and events, and the number that had no fault at all.
+    /// The number of events in the shortest schedule.
     package private(set) var fewestEvents = Int.max
-    /// Differs when any schedule went differently.
+    /// A hash of the course of all schedules.
     package private(set) var digest: UInt64 = 0
 
     package init() {}
@@ -36,7 +36,7 @@ package struct SimulationTotals: Sendable {
     }
 }
 
-/// Runs many schedules, one after the other, on one reactor: one core.
+/// Runs many schedules, one after the other, on one reactor and thus on one core.
 package struct SimulationCampaign: Sendable {
     package var options: SimulationOptions
     /// Ends the campaign at the first failure.
@@ -49,7 +49,7 @@ package struct SimulationCampaign: Sendable {
         self.options = options
     }
 
-    /// The reactor is busy until it is done.
+    /// Occupies the reactor until the campaign has finished.
     package func run(seeds: Range<UInt64>, on reactor: Reactor) async -> SimulationTotals {
         await Self.perform(on: reactor) {
             var totals = SimulationTotals()
@@ -70,7 +70,7 @@ package struct SimulationCampaign: Sendable {
         }
     }
 
-    /// Looks for the first schedule that shows what the mistake does. Only in builds that have mutants.
+    /// Searches for the first schedule that shows the mutant's symptoms. It needs a build that has mutants.
     package func run(seeds: Range<UInt64>, with mutant: Mutant, on reactor: Reactor) async -> SimulationTotals {
         #if REDIS_LOCKS_MUTANTS
             var campaign = self
@@ -85,7 +85,7 @@ package struct SimulationCampaign: Sendable {
         #endif
     }
 
-    /// Whether this build has the mistakes that the simulator must find.
+    /// Whether this build contains the mutants.
     package static var hasMutants: Bool {
         #if REDIS_LOCKS_MUTANTS
             true

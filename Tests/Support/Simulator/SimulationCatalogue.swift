@@ -1,7 +1,8 @@
 import RedisLocks
 import RedisLocksTesting
 
-/// The settings of locks that schedules choose from. Made once: checking a configuration costs more than a whole acquire.
+/// The lock settings from which schedules choose. They are built once, because validating a configuration costs more
+/// than an acquire.
 struct SimulationCatalogue: Sendable {
     struct Entry: Sendable {
         let driftFactor: Double
@@ -9,14 +10,14 @@ struct SimulationCatalogue: Sendable {
         let guardTime: Int64?
         let maximumSkew: Int64
         let configuration: RedisLocks.Configuration
-        /// Of every ttl that is used.
+        /// The terms for each ttl that is used.
         let terms: [LockTerms]
     }
 
     struct Choice {
-        /// Which row of ``ttls``.
+        /// An index into ``ttls``.
         var ttls: Int
-        /// Which of ``drifts``.
+        /// An index into ``drifts``.
         var drift: Int
         var isGuarded: Bool
         /// Whether clocks must agree closely.
@@ -24,7 +25,7 @@ struct SimulationCatalogue: Sendable {
         var isAlone: Bool
     }
 
-    /// Milliseconds; the last one of a row is the fleet's maximum.
+    /// In milliseconds. The last value of each row is the fleet's maximum.
     static let ttls: [[Int64]] = [[100, 300], [200, 600], [500, 1000], [1000, 2000]]
     static let drifts = [0.01, 0.05, 0.1]
     static let names: [LockName] = ["a", "b", "c", "d"].compactMap { try? LockName($0) }
@@ -65,7 +66,7 @@ struct SimulationCatalogue: Sendable {
         configuration.restartGuard = choice.isGuarded ? .on : .unsafeOff
         configuration.maximumClockSkew = choice.isStrict ? .milliseconds(50) : .seconds(1)
         configuration.connectTimeout = .milliseconds(500)
-        // Few tasks of a process wait at a time: most rows would never be full.
+        // Only a few tasks of a process wait at a time, so a run of hand-offs would rarely reach a large limit.
         configuration.handOff.maximumCount = [31, 1, 2][choice.drift]
         do {
             let terms = try row.map { try configuration.terms(names: [], ttl: .milliseconds($0), nodes: nodes) }
@@ -81,7 +82,7 @@ struct SimulationCatalogue: Sendable {
 }
 
 extension SimulationCatalogue {
-    /// The first name's place among ``names``, which are one letter each.
+    /// The index of the first name in ``names``, which are one letter each.
     static func index(of names: [LockName]) -> Int {
         guard let letter = names.first?.bytes.first else { return 0 }
         return min(max(0, Int(letter) - 97), Self.names.count - 1)

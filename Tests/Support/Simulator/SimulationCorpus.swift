@@ -1,4 +1,4 @@
-/// Schedules that once failed, one a line: `SEED inside|outside # what it found`.
+/// Schedules that once failed, one per line: `SEED inside|outside # what it found`.
 package struct SimulationCorpus: Sendable {
     package struct Entry: Sendable, Equatable {
         package let seed: UInt64

@@ -1,7 +1,7 @@
-/// Something that happens at an instant. Plain numbers only: moving it costs no reference counting.
+/// An event at a given instant. It contains only plain numbers, so that moving it needs no reference counting.
 struct SimulationEvent {
     enum Kind: UInt8 {
-        /// A timer of a client's: client, slot, generation.
+        /// A client's timer fires: client, slot, generation.
         case timer
         /// A request's deadline: client, slot, generation, with the server in `other`.
         case deadline
@@ -11,32 +11,32 @@ struct SimulationEvent {
         case answer
         /// A connection breaks: client, server, connection.
         case breakage
-        /// A task of a client's goes on: client, task, step.
+        /// A client's task takes its next step: client, task, step.
         case act
-        /// Somebody may lose patience: client, task, operation.
+        /// A task may cancel its request: client, task, operation.
         case cancel
         /// A request arrives at the store, or its answer at the client: request.
         case storeArrival, storeAnswer
         /// A fault of the plan begins: its index.
         case fault
-        /// A server goes on, a server is up again, a client lives again: its index.
+        /// A server resumes, a server restarts, or a client restarts: its index.
         case serverResumes, serverStarts, clientStarts
         /// The key of a lock vanishes: server, name.
         case eviction
         /// All faults end.
         case heal
-        /// A client is told of changes from now on, or not any more, or is told: client, server, registration or subscription.
+        /// Notifications to a client begin or end, or one arrives: client, server, registration or subscription.
         case watchBegins, watchEnds, told
-        /// The connection by which it is told breaks: client, server, subscription.
+        /// The connection for notifications breaks: client, server, subscription.
         case subscriptionBreaks
-        /// A server looks for what has expired: its index.
+        /// A server checks for expired keys: its index.
         case expiry
-        /// A client has no connection any more for a while: its index.
+        /// A client loses all its connections for a while: its index.
         case cutOff
     }
 
     var time: Int64
-    /// Decides between events of one instant.
+    /// Orders events that have the same time.
     var tie: UInt32
     var kind: Kind
     var subject: Int32

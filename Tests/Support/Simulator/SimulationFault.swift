@@ -1,75 +1,78 @@
-/// A kind of thing that goes wrong. Each schedule enables a random subset ("swarm testing"): what one fault would hide is
-/// found in schedules without it.
+/// A kind of fault. Each schedule enables a random subset ("swarm testing"), so a bug that one fault would hide is
+/// found in schedules without that fault.
 package enum SimulationFault: Int, CaseIterable, Sendable {
     // Network
-    /// A request or an answer takes up to the ttl and longer.
+    /// A request or a reply is delayed, possibly for longer than the ttl.
     case delay
-    /// A request is delivered once more, later; its answer goes nowhere.
+    /// A request is delivered a second time, later, and the second reply is discarded.
     case duplicate
-    /// A connection breaks; what is under way on it arrives, or a part of it, or nothing, and its successor overtakes it.
+    /// A connection breaks. All, some or none of its messages in transit arrive, and the next connection overtakes
+    /// them.
     case breakage
-    /// Requests pass, answers do not, until the connection is given up.
+    /// Requests arrive but replies do not, until the client drops the connection.
     case halfOpen
     /// No connection for a while.
     case partition
 
     // Servers
-    /// A server stands still. What has arrived is executed when it goes on, however long ago its sender gave up.
+    /// A server pauses. When it resumes, it executes the requests that have arrived, even if their senders gave up long
+    /// ago.
     case serverPause
     /// A server is killed and starts again. What it forgets depends on its persistence.
     case crash
-    /// Several are killed at once.
+    /// Several servers are killed at once.
     case massacre
     /// FLUSHALL.
     case flush
     /// A server starts again with an old backup.
     case rollback
-    /// ACQUIRE is refused for want of memory; EXTEND and RELEASE work.
+    /// ACQUIRE is refused for lack of memory, but EXTEND and RELEASE work.
     case outOfMemory
     /// SCRIPT FLUSH: each script is sent twice.
     case scriptFlush
     /// LOADING after a start, BUSY for a while.
     case busy
-    /// Somebody who knows nothing of tokens holds a name: `SET name value NX PX ms`.
+    /// A program that does not use tokens holds a name: `SET name value NX PX ms`.
     case stranger
 
     // Clients
     /// SIGSTOP: answers and timers come late, and all at once.
     case clientPause
-    /// The machine sleeps; a continuous clock runs on.
+    /// The machine is suspended, and a continuous clock keeps running.
     case suspension
     case clientCrash
     case cancellation
 
-    // What makes rare paths common
-    /// Some nodes have accepted tokens that are ahead of the time.
+    // Faults that make rare code paths common
+    /// Some nodes have accepted tokens that are ahead of the clock.
     case divergedTokens
-    /// Somebody else's token arrives right before ours.
+    /// Another client's token arrives just before this client's.
     case raisedTokens
-    /// Requests may take no longer than answers do.
+    /// The request timeout is about as short as a round trip.
     case tinyTimeouts
     /// A node's clock is off by more than the fleet tolerates.
     case skew
 
     // Outside the assumptions of exclusion
     case clockStep
-    /// Clocks run apart by more than the drift that leases allow for.
+    /// Clocks drift apart by more than leases allow for.
     case clockRate
-    /// A client's clock stands still while it is paused, as on a virtual machine that is frozen.
+    /// A client's clock stops while the client is paused, as on a frozen virtual machine.
     case frozenClock
-    /// A lock's key vanishes before its time. Its tokens stay.
+    /// A lock's key disappears before its expiry. Its tokens remain.
     case eviction
 
-    // Being told of changes
-    /// The connection by which a client is told breaks.
+    // Change notifications
+    /// The connection on which a client receives notifications breaks.
     case brokenSubscription
-    /// What is told does not arrive for a while, and nobody notices.
+    /// Notifications are lost for a while, and no one notices.
     case lostTellings
-    /// A server does not allow to be asked to tell, for a while.
+    /// A server refuses tracking for a while.
     case refusedTracking
 
-    // Late additions: the others keep their numbers, which decide when they strike
-    /// The answers to an EXTEND take nearly as long as they may, and then the client is cut off: it lives on what it was told.
+    // Append new faults here, because a fault's raw value decides when it strikes.
+    /// The replies to an EXTEND arrive just before the timeout, and then the client is cut off and must rely on that
+    /// deadline.
     case lateRenewal
 }
 
@@ -100,60 +103,60 @@ extension SimulationFaults: CustomStringConvertible {
     package var description: String { list.map { "\($0)" }.joined(separator: ",") }
 }
 
-/// Something that must happen in some schedule of every fixed set of seeds; otherwise the set tests less than it says.
+/// An event that must occur in some schedule of every fixed set of seeds. Otherwise the set covers less than intended.
 package enum Sometimes: Int, CaseIterable, Sendable {
     /// A grant for which several nodes had to be asked again, for a later token.
     case secondRound
-    /// A node had given the token, or a later one, to somebody else.
+    /// A node had already given this token, or a later one, to another client.
     case tokenPassed
     /// A majority held the lock and did not agree on a token in time.
     case fencingUnavailable
-    /// A node that may have forgotten what it granted abstained.
+    /// A node abstained because it may have forgotten its grants.
     case quarantineRefusal
     /// A node granted a request whose sender had given up.
     case zombieGrant
-    /// All nodes were held, by nobody in a majority.
+    /// The name was held on all nodes, but no owner had a majority.
     case splitVote
-    /// A lone node was asked again for what its owner had already.
+    /// A single node was asked again for a name that the same owner already held.
     case repeatedRequest
     /// A grant did not count because the node's clock was off.
     case skewFiltered
     case lostAfterExtension
-    /// A node granted an attempt that came to nothing, so its tokens are lost.
+    /// A node granted an attempt that failed overall, so its tokens are wasted.
     case burnedToken
-    /// A node's grant came after the lease had been granted, and is its own.
+    /// A node's grant arrived after the lease had been granted, and became part of that lease.
     case lateWinnerAdopted
     case replanted
     /// A lease was renewed soon after its grant, for the nodes that did not grant it.
     case renewedEarly
-    /// A token that was handed on as one of a block.
+    /// A token of a block was handed off.
     case handedOff
     /// A detached lease was taken over, or its handle was refused.
     case resumed, handleRefused
-    /// A detached lease was released by its handle, or such a release ran beside a resume.
+    /// A detached lease was released by its handle, or such a release raced with a resume.
     case releasedByHandle, releaseRacesResume
     /// The release of a failed resume arrived late, or a repair arrived after the handle was used.
     case lateReleaseOfResume, repairAfterUse
-    /// A client was told of a change.
+    /// A client received a change notification.
     case told
-    /// Tasks waited for a name of somebody else's in a world without other faults.
+    /// Tasks waited for a name that another program held, with no other faults.
     case vigil
-    /// Locks were taken in a world without any faults.
+    /// Locks were acquired with no faults at all.
     case calm
-    /// Near and far processes took one name in turns, in a world without faults.
+    /// Near and distant processes took turns on one name, with no faults.
     case turns
-    /// Two held a name at once, with the assumptions of exclusion broken: what fencing is for.
+    /// Two holders had a name at once while the assumptions of exclusion were violated. Fencing exists for this case.
     case doubleHoldOutside
     /// The store refused a holder that was late.
     case storeRefusal
 
-    /// A waiter was told of its admission, or that got lost.
+    /// A waiter was notified of its admission, or that notification was lost.
     case woken, wakeUpLost
-    /// A ticket gave back what a minority may have granted.
+    /// A ticket gave up the votes that a minority may have granted.
     case yielded
     /// A plain lock was granted by a queue.
     case plainTicket
-    /// Tasks of all modes stood in line in a world without faults.
+    /// Tasks of all modes queued for one name, with no faults.
     case line
 
     package var needsModes: Bool {

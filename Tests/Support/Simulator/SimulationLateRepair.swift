@@ -2,10 +2,10 @@ import RedisLocks
 
 /// A lease is detached and released by its handle while one of its repairs is still on its way to a node.
 ///
-/// Random faults lead there only once in many thousand schedules.
+/// Random faults cause this only once in many thousands of schedules.
 struct SimulationLateRepair {
     let client: SimulatedClient
-    /// Their ttl must outlast this step.
+    /// The ttl of these terms must outlast this step.
     let terms: LockTerms
 
     private var world: Simulation { client.world }
@@ -17,7 +17,7 @@ struct SimulationLateRepair {
         pass(20 * world.plan.latency)
         if let grant = hold.grant, let owner = client.owner(of: grant) {
             world.handleChecker.grant(to: owner)
-            // In a second, the holder repeats the repair.
+            // If a second passes, the holder repeats the repair.
             pass(world.chaos.pick([0, Self.second]))
             world.releasing(hold.operation)
             detachAndRelease(grant)

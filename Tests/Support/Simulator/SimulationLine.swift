@@ -1,15 +1,16 @@
 import HistoryChecking
 import RedisLocks
 
-/// Tasks of all modes stand in line for one name, in a world where nothing goes wrong any more but what a step does itself.
+/// Tasks of all modes queue for one name, with no faults except those that each step injects itself.
 ///
-/// Their tickets live so long that no refresh and no expiry helps. Whoever fits gets the name soon, on one node in order of
-/// arrival; nobody asks while nothing happens; and no key outlasts the last of them.
+/// Their tickets live so long that no refresh or expiry can hide a bug. A task for which there is room must get the
+/// name soon, and with a single node in order of arrival. No client may poll while nothing changes, and no key may
+/// remain after the last task has left.
 final class SimulationLine {
     private let world: Simulation
     private let clients: [SimulatedClient]
     private var terms: LockTerms
-    /// Those that hold or wait, in order of arrival.
+    /// The holders and waiters, in order of arrival.
     private var line: [SimulatedHold] = []
     private let isHerd: Bool
     private var hasDead = false
@@ -19,7 +20,8 @@ final class SimulationLine {
     /// Three round trips at their slowest, and the delay that a plain lock may add in favour of other processes.
     private var moment: Int64 { world.plan.latency * 18 + 5_000_000 }
     private var isAlone: Bool { world.servers.count == 1 }
-    /// Within this, whoever fits has the name. A herd may need any back-off, several nodes the first.
+    /// The time within which a task must get the name if there is room. A herd may need any back-off, and several nodes
+    /// need the first one.
     private var patience: Int64 { isHerd ? 2 * Self.second : 3 * moment + (isAlone ? 0 : BackOff.first.nanoseconds) }
 
     init?(world: Simulation) {
@@ -33,7 +35,7 @@ final class SimulationLine {
 
     func run() {
         world.sometimes.note(.line)
-        // Quarantines begin when somebody asks, and pass.
+        // A quarantine begins with a request, so trigger it and let it pass.
         for client in clients {
             join(client, as: .exclusive)
             leaveAll()
@@ -57,7 +59,7 @@ final class SimulationLine {
 
     // MARK: Steps
 
-    /// A herd comes and goes all at once, and its connections break meanwhile: it has no order, but must get on all the same.
+    /// In a herd, tasks come and go all at once while connections break. No order is required then, but progress is.
     private func serveLine() {
         let first = world.history.operations.count
         formLine()
@@ -72,7 +74,7 @@ final class SimulationLine {
             let history = LockHistory(operations: Array(world.history.operations[first...]))
             world.violations += ArrivalOrderChecker(slack: moment).check(history)
         }
-        // Behind a plain lock, nobody may have come to drop them.
+        // Behind a plain lock, no request may have come that drops the tickets of dead processes.
         if hasDead { pass(terms.times.ttl.nanoseconds * 2) }
         let left = world.servers.filter { !$0.isDown }.flatMap { $0.lockKeys(at: world.now) }
         if !left.isEmpty { report(.keyAfterRelease, "All have left, but not the keys \(left)") }
@@ -105,7 +107,7 @@ final class SimulationLine {
         }
     }
 
-    /// A holder releases, anybody leaves, or a process dies that only waits.
+    /// A holder releases, any task leaves, or a process that only has waiters crashes.
     private func thinOut() {
         let (anybody, holders) = (world.chaos.pick(line), line.filter(\.isHeld))
         switch world.chaos.below(8) {
@@ -120,7 +122,7 @@ final class SimulationLine {
         }
     }
 
-    /// The first in line is taken for dead while it reconnects. It misses one turn, and not more.
+    /// The first waiter is presumed dead while it reconnects. It must miss only one turn.
     private func returnToPlace() {
         let holds = [0, 1, 0, 0].map { join(clients[$0], as: .fair) }
         clients[1].pause(forHowLong: moment, clockStops: false)
@@ -133,7 +135,8 @@ final class SimulationLine {
         leaveAll()
     }
 
-    /// No node sees more than two of three holders: right for readers, and the reason why there is no semaphore.
+    /// No node sees more than two of the three holders. That is fine for readers, and is why Redlock cannot offer a
+    /// semaphore.
     private func reachDifferentPairs() {
         for (node, client) in clients.prefix(3).enumerated() {
             client.links[node].breakConnection(forHowLong: Self.second)
@@ -147,7 +150,7 @@ final class SimulationLine {
 
     private func checkProgress(isOrdered: Bool) {
         let (held, waiting) = (line.filter(\.isHeld).map(\.terms.share), line.filter { !$0.isHeld })
-        // The ticket of a dead process is dropped only when it fits.
+        // The ticket of a dead process is dropped only when there is room to admit it.
         guard !waiting.isEmpty, held.isEmpty || !hasDead else { return }
         let next = isOrdered ? [waiting[0]] : waiting
         if next.allSatisfy({ LockShare.fit(held + [$0.terms.share]) }) {
@@ -168,7 +171,7 @@ final class SimulationLine {
         world.violations.append(Violation(kind, "\(sentence), at \(world.now).", operations: holds.map(\.operation)))
     }
 
-    // MARK: Coming and going
+    // MARK: Joining and leaving
 
     @discardableResult
     private func join(_ client: SimulatedClient, as mode: LockMode, isHasty: Bool = false) -> SimulatedHold {

@@ -1,13 +1,14 @@
 import RedisLocks
 
-/// What a schedule assumes of the world, and thus what must hold in it.
+/// The assumptions that a schedule respects, and thus the guarantees that must hold in it.
 package enum SimulationRegime: String, CaseIterable, Sendable {
-    /// Everything must hold, exclusion too. Clocks of clients and nodes run within the drift factor of each other and do not
-    /// step; nodes differ by no more than the skew that the fleet tolerates (or are a minority that is filtered out); keys
-    /// vanish only with the restart guard on, or not at all: with it off, servers write everything to disk
-    /// (`appendfsync always`) and are neither flushed nor rolled back.
+    /// All guarantees must hold, including mutual exclusion. The clocks of clients and nodes run within the drift
+    /// factor of each other, and do not step. Nodes differ by no more than the skew that the fleet tolerates, except
+    /// for a minority that is filtered out. Keys disappear only if the restart guard is on. If it is off, servers write
+    /// everything to disk (`appendfsync always`), and are neither flushed nor rolled back.
     case inside
-    /// Tokens must still be unique and ordered, and the store safe; two may hold a lock at once. One of two worlds:
+    /// Tokens must still be unique and ordered, and the store must stay safe, but two clients may hold a lock at once.
+    /// A schedule uses one of two worlds:
     ///
     /// - *Broken clocks, kept tokens*: nodes' clocks step and run at any rate, clients' clocks run at any rate or stand
     ///   still, lock keys vanish at any instant; tokens never do (`appendfsync always`, no flush).
@@ -16,15 +17,16 @@ package enum SimulationRegime: String, CaseIterable, Sendable {
     case outside
 }
 
-/// What a caller may change about a schedule that its seed would decide: to make a failure smaller.
+/// Overrides of what a schedule's seed would decide. They are used to shrink a failure.
 package struct SimulationOptions: Sendable, Hashable {
     package var regime: SimulationRegime?
     package var withoutFaults: SimulationFaults = []
     package var maximumClients = Int.max
     package var maximumOperations = Int.max
-    /// Whether tasks also take fair, shared and counted locks, and detach leases. A seed then means another schedule.
+    /// Whether tasks also take fair, shared and counted locks, and detach leases. The same seed then gives a different
+    /// schedule.
     package var hasModes: Bool
-    /// For scripted tests: this many servers, and clients that have no tasks of their own.
+    /// For scripted tests: the number of servers, and the number of clients without tasks of their own.
     var servers: Int?
     var idleClients: Int?
 
@@ -67,31 +69,31 @@ struct SimulationPlan {
     private(set) var servers: [Server] = []
     private(set) var clients: [Client] = []
     let operationsPerTask: Int
-    /// Whether a person, or the search for a smaller failure, has limited it.
+    /// Whether the user or the shrinker has limited the number of operations.
     let isShortened: Bool
     /// When the faults end.
     let horizon: Int64
-    /// The usual time of a request or an answer on its way.
+    /// The typical one-way latency of a message.
     let latency: Int64
-    /// Locks are given back at once and keys vanish all the time: who gets which token is all that matters.
+    /// Whether locks are released at once and keys disappear all the time, so that the schedule tests only the tokens.
     let isTokenStorm: Bool
-    /// Whether clients begin together, so that their attempts meet.
+    /// Whether clients begin together, so that their attempts collide.
     let isHerd: Bool
-    /// Message faults, in thousandths.
+    /// The rate of message faults, per thousand.
     let faultRate: Int
     private(set) var timedFaults: [(time: Int64, fault: SimulationFault)] = []
-    /// Whether servers tell of changes when they are asked to.
+    /// Whether servers send change notifications on request.
     let tellsOfChanges: Bool
-    /// Whether it ends with a ``SimulationVigil``.
+    /// Whether the schedule ends with a ``SimulationVigil``.
     let hasVigil: Bool
-    /// Whether it ends with a ``SimulationCalm``.
+    /// Whether the schedule ends with a ``SimulationCalm``.
     let hasCalm: Bool
     let hasModes: Bool
     /// Whether clients may subscribe to the admissions of their tickets.
     let wakesTickets: Bool
-    /// Whether it ends with a ``SimulationLine``.
+    /// Whether the schedule ends with a ``SimulationLine``.
     let hasLine: Bool
-    /// Whether it ends with ``SimulationTurns``.
+    /// Whether the schedule ends with ``SimulationTurns``.
     let hasTurns: Bool
 
     var isGuarded: Bool { catalogue.guardTime != nil }
@@ -110,15 +112,15 @@ struct SimulationPlan {
         let isGuarded = world == .lostCounters ? false : random.chance(650)
         var drawn = Self.drawFaults(&random, world: world, isGuarded: isGuarded)
         if isTokenStorm {
-            // Mostly alone: what stops everything for a while stops the race.
+            // Usually without other faults, because a fault that stops everything for a while also stops the race.
             drawn = random.chance(700) ? Self.tokenStorm : drawn.union(Self.tokenStorm)
         }
-        // A stream of their own: a schedule in which nobody tells is what it was before anybody could.
+        // Notifications have their own random stream, so that they do not affect the schedules that lack them.
         var telling = SimulationRandom(seed: seed, stream: 5)
         tellsOfChanges = telling.chance(750) || options.idleClients != nil
         hasVigil = tellsOfChanges && world == .sound && telling.chance(500) && !options.hasModes
         if tellsOfChanges { drawn.formUnion(SimulationFaults(Self.telling.filter { _ in telling.chance(250) })) }
-        // Likewise: what came later draws for itself.
+        // These features have their own stream too, so that they do not shift the other choices of a seed.
         var late = SimulationRandom(seed: seed, stream: 6)
         hasCalm = world == .sound && late.chance(250) && !options.hasModes
         if world == .sound, late.chance(150) { drawn.insert(SimulationFaults(.lateRenewal)) }
@@ -132,7 +134,7 @@ struct SimulationPlan {
                     ttls: random.below(SimulationCatalogue.ttls.count), drift: random.below(3), isGuarded: isGuarded,
                     isStrict: drawn.has(.skew) || random.chance(200), isAlone: count == 1)]
         nameCount = isTokenStorm ? 1 : random.pick([1, 1, 2, 3])
-        // A storm: everything happens at once, within one grain of the time anchor.
+        // In a storm, everything happens at once, within the resolution of the time anchor.
         let isStorm = isTokenStorm || random.chance(300)
         let operations = isTokenStorm ? 6 + random.below(6) : isStorm ? 2 + random.below(2) : 1 + random.below(3)
         isShortened = options.maximumOperations < .max
@@ -180,7 +182,7 @@ struct SimulationPlan {
         }
         let likelihood = random.pick([120, 250, 400])
         var faults = SimulationFaults(allowed.filter { _ in random.chance(likelihood) })
-        // One at least that strikes for certain.
+        // Include at least one fault that is certain to strike.
         if faults.isDisjoint(with: SimulationFaults(timed)) {
             faults.insert(SimulationFaults(random.pick(allowed.filter(timed.contains))))
         }
@@ -192,7 +194,7 @@ struct SimulationPlan {
     private func drawTimes(_ seed: UInt64) -> [(Int64, SimulationFault)] {
         var times: [(Int64, SimulationFault)] = []
         for fault in Self.timed + Self.telling where faults.has(fault) {
-            // A stream for each, so that leaving one out moves nothing else.
+            // Each fault has its own stream, so that leaving one out does not move the others.
             var random = SimulationRandom(seed: seed, stream: 100 + UInt64(fault.rawValue))
             let count = fault == .eviction ? 4 + random.below(12) : 1 + random.below(3)
             for _ in 0..<count { times.append((random.between(0, horizon * 4 / 5), fault)) }
@@ -210,7 +212,7 @@ struct SimulationPlan {
 
     // MARK: Clocks, terms, persistence
 
-    /// In the sound world clients and nodes may each deviate by not quite half of the drift factor.
+    /// In the sound world, clients and nodes may each deviate by just under half of the drift factor.
     private var tolerated: Int64 { Int64(catalogue.driftFactor * 480_000) }
 
     private func server(_ random: inout SimulationRandom) -> Server {
@@ -218,7 +220,7 @@ struct SimulationPlan {
         var spread: Int64 = 200_000_000
         switch world {
         case .sound:
-            // Where counters may be lost, nodes rely on each other's time: they may not come apart by more than the skew.
+            // If counters may be lost, nodes rely on each other's time, so their clocks must stay within the skew.
             let limit = tolerated
             let mustAgree = isGuarded || catalogue.maximumSkew < 1_000_000_000
             fastness = mustAgree ? random.between(-20, 20) : random.between(-limit, limit)
@@ -234,12 +236,13 @@ struct SimulationPlan {
             isDurable: isDurable, isNew: isGuarded && random.chance(30))
     }
 
-    /// The difference of the nodes' clocks for which restarts in the world of lost counters make up.
+    /// The difference between the nodes' clocks that the downtime of a restart compensates for, in the world of lost
+    /// counters.
     static let greatestSkewOfLostCounters: Int64 = 200_000_000
 
     private func client(_ random: inout SimulationRandom) -> Client {
         let limit = tolerated
-        // Where leases are lost late, somebody of the same process waits for them, too.
+        // If leases can be lost late, a second task of the same process should often be waiting for them.
         let pairs = hasModes || faults.has(.lateRenewal) ? 600 : 150
         return Client(
             fastness: random.between(-limit, limit), tasks: random.chance(pairs) ? 2 : 1, isRaw: random.chance(120))
@@ -256,7 +259,7 @@ struct SimulationPlan {
             if let timeout { times.nodeTimeout = min(timeout, times.nodeTimeout) }
             if let hold { times.maximumHold = ttl * Int(hold) }
             if isGenerous, !isTiny {
-                // As much time for a request, and as little left of a lease, as there may be.
+                // Use the longest node timeout and the smallest minimum validity that are allowed.
                 times.nodeTimeout = ttl / 4
                 times.minimumValidity = ttl / 4 + .milliseconds(1)
             }

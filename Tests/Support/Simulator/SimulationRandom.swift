@@ -1,4 +1,4 @@
-/// SplitMix64 (Steele, Lea, Flood 2014). Each concern of a schedule draws from a stream of its own, so that leaving out a
+/// SplitMix64 (Steele, Lea, Flood 2014). Each aspect of a schedule draws from its own stream, so that leaving out a
 /// fault does not change everything else.
 package struct SimulationRandom: RandomNumberGenerator, Sendable {
     private var state: UInt64

@@ -1,7 +1,7 @@
 import HistoryChecking
 import Reactor
 
-/// What came of one schedule.
+/// The result of one schedule.
 package struct SimulationResult: Sendable {
     package let seed: UInt64
     package let options: SimulationOptions
@@ -14,15 +14,15 @@ package struct SimulationResult: Sendable {
     package let grants: Int
     package let sometimes: SometimesCounts
     package let violations: [Violation]
-    /// Equal for equal schedules, whatever the machine and the process.
+    /// Equal schedules have equal digests, on any machine and in any process.
     package let digest: UInt64
     package let trace: SimulationTrace?
-    /// When the last of those did what the first violation speaks of.
+    /// The time at which the last operation named in the first violation returned.
     package let violatedAt: Int64
 }
 
 extension Simulation {
-    /// Runs the schedule of a seed. Only on `reactor`.
+    /// Runs the schedule of a seed. Call it only on `reactor`.
     package static func run(
         seed: UInt64, options: SimulationOptions = SimulationOptions(), on reactor: Reactor, isTraced: Bool = false
     ) -> SimulationResult {

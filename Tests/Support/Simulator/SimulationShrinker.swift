@@ -1,9 +1,9 @@
 import Reactor
 import RedisLocks
 
-/// Makes a failure smaller: without fault after fault, then with fewer clients, then with fewer operations.
+/// Shrinks a failure by removing faults one by one, then clients, and then operations.
 package enum SimulationShrinker {
-    /// The smallest schedule found that still fails, with its trace. Only on `reactor`.
+    /// Returns the smallest failing schedule that was found, with its trace. Call it only on `reactor`.
     package static func shrink(_ failure: SimulationResult, on reactor: Reactor) -> SimulationResult {
         var best = failure
         let kind = failure.violations.first?.kind

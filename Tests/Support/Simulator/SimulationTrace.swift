@@ -1,6 +1,6 @@
 import RedisLocks
 
-/// What happened, as lines for people.
+/// The events of a schedule, as readable lines.
 package struct SimulationTrace: Sendable {
     private var lines: [(time: Int64, text: String)] = []
     private static let most = 20_000
@@ -10,10 +10,9 @@ package struct SimulationTrace: Sendable {
         lines.append((now, text()))
     }
 
-    /// All of it.
     package var all: [String] { lines.map(Self.line) }
 
-    /// What happened before and a little after an instant.
+    /// The lines before and shortly after an instant.
     package func around(_ instant: Int64) -> [String] {
         let end = lines.firstIndex { $0.time > instant } ?? lines.endIndex
         return lines[max(0, end - 60)..<min(end + 5, lines.endIndex)].map(Self.line)
@@ -26,7 +25,7 @@ package struct SimulationTrace: Sendable {
 }
 
 extension NodeRequest {
-    /// For people who follow a schedule: its owner values are worth nothing outside of it.
+    /// A description for traces. It can show owner values, because they are useless outside the schedule.
     var summary: String {
         guard let ticket = queuedTicket else { return command }
         return "\(command), \(ticket.role) ticket \(ticket.weight) of \(ticket.limit), attempt \(ticket.attempt)"

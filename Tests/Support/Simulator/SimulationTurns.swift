@@ -2,13 +2,13 @@ import HistoryChecking
 import RedisLocks
 import RedisLocksTesting
 
-/// All processes take one name again and again after the faults have stopped, and one of them is far from the servers.
+/// After the faults have ended, all processes repeatedly acquire one name, and one process is far from the servers.
 ///
-/// In a race it would lose every time. With claims, nobody waits for more than a few rounds.
+/// That process would lose every race. With claims, no process may wait for more than a few rounds.
 final class SimulationTurns {
     private struct Contender {
         var hold: SimulatedHold
-        /// How many grants there had been when it asked.
+        /// The number of grants before this contender's request.
         var grantsBefore: Int
         var releaseTime: Int64?
     }
@@ -21,7 +21,7 @@ final class SimulationTurns {
     private var contenders: [Contender] = []
     private var grants = 0
 
-    /// Three rounds, and the releases that are a race after a newcomer has passed a claim.
+    /// Three rounds, plus the releases that become a race after a newcomer has overtaken a claim.
     private var mostGrantsInAWait: Int { 3 * clients.count + 8 }
 
     init?(world: Simulation) {
@@ -33,7 +33,7 @@ final class SimulationTurns {
     func run() {
         world.sometimes.note(.turns)
         for link in clients.flatMap(\.links) { link.latency = Self.millisecond / (link.client === clients[0] ? 1 : 20) }
-        // Quarantines begin when somebody asks, and pass.
+        // A quarantine begins with a request, so trigger it and let it pass.
         for _ in 0..<2 {
             takeAlone(clients[1])
             pass(2 * (world.plan.catalogue.guardTime ?? 0) + 3 * world.plan.catalogue.maximumTTL)

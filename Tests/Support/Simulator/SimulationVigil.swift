@@ -2,12 +2,13 @@ import HistoryChecking
 import RedisLocks
 import RedisLocksTesting
 
-/// Tasks of several processes wait for a name that somebody else holds for long, in a world where nothing goes wrong any more
-/// but what has to do with being told: connections break, what is told is lost, servers refuse, tasks give up.
+/// Tasks of several processes wait for a name that another program holds for a long time. The only faults concern
+/// notifications: connections break, notifications are lost, servers refuse tracking, and tasks give up.
 ///
-/// Three things must hold. A waiter that hears of changes asks when something has changed, and not otherwise. When the
-/// name is free, all waiters have it soon: at once if they heard of it, or know that they are not told; at the expiry that
-/// they know of if an announcement was lost without a trace. And those of one process have it in the order in which they asked.
+/// Three things must hold. A waiter that receives notifications sends a request only when something has changed. Once
+/// the name is free, all waiters get it soon: at once if they were notified or know that they get no notifications, and
+/// at the expiry that they know of if a notification was lost unnoticed. The waiters of one process get the name in the
+/// order of their requests.
 ///
 /// Guard: a simulation and all of its parts are used on one reactor, in one job.
 final class SimulationVigil: @unchecked Sendable {
@@ -23,22 +24,22 @@ final class SimulationVigil: @unchecked Sendable {
     private let name: LockName
     private let watchers: [SimulatedClient]
     private var waiters: [Waiter] = []
-    /// Processes that are not told what they believe to be told.
+    /// The processes that wrongly believe that they receive notifications.
     private var deaf: Set<Int> = []
-    /// When the name is free on its own, by true time; and the latest of what anybody may believe that to be.
+    /// The true time at which the name expires, and the latest expiry that any waiter may believe in.
     private var expiry: Int64 = 0
     private var latestExpiry: Int64 = 0
     private var strangers: UInt8 = 0
 
-    /// Far longer than anything here but a wait for it.
+    /// Far longer than any step here, except a wait for this hold to expire.
     private static let hold: Int64 = 120_000
-    /// Time for those who know that they must look.
+    /// The time allowed for waiters that know that they have to check the name.
     private static let patience: Int64 = 5_000_000_000
-    /// After this, nobody looks any more because of what has happened.
+    /// After this time, no earlier event causes further requests.
     private static let settling: Int64 = 2_500_000_000
 
     private var latency: Int64 { world.plan.latency }
-    /// A minority that may be emptied: where no other vote is missing.
+    /// Whether one node may be emptied, which is the case only if no other vote is missing.
     private var mayLoseOne: Bool { world.servers.count > 2 && !world.plan.faults.has(.skew) }
 
     init?(world: Simulation) {
@@ -50,7 +51,7 @@ final class SimulationVigil: @unchecked Sendable {
 
     func run() {
         world.sometimes.note(.vigil)
-        // Quarantines begin when somebody asks, and pass.
+        // A quarantine begins with a request, so trigger it and let it pass.
         join(watchers[0])
         let quarantine = 2 * (world.plan.catalogue.guardTime ?? 0)
         world.drain(until: world.now + quarantine + 3 * world.plan.catalogue.maximumTTL + Self.patience)
@@ -78,7 +79,7 @@ final class SimulationVigil: @unchecked Sendable {
             cancel(index)
         }
         world.drain()
-        // What a stranger has kept is no leak of ours, and passes.
+        // Let the stranger's keys expire, so that they are not reported as a leak.
         world.drain(until: max(world.now, latestExpiry))
     }
 
@@ -103,7 +104,7 @@ final class SimulationVigil: @unchecked Sendable {
         let deadline = SimulationTime.nanoseconds(grant.state.deadline)
         world.grant(
             waiter.operation, token: grant.state.token, deadline: waiter.client.clock.instant(of: deadline))
-        // A turn later, as whoever held it would.
+        // Release one turn later, as a real holder would.
         _ = waiter.client.schedule(at: waiter.client.now) { [self] in release(grant, of: waiter) }
     }
 
@@ -130,16 +131,16 @@ final class SimulationVigil: @unchecked Sendable {
         waiters[place].client.engine?.cancel(waiters[place].id)
     }
 
-    /// Cancels the task that asks for all others of its process.
+    /// Cancels the task that sends requests on behalf of all waiters of its process.
     private func cancelFirst() {
         let client = world.chaos.pick(watchers)
         let place = waiters.firstIndex { $0.client === client && !$0.isAnswered }
         if let place { cancel(place) }
     }
 
-    // MARK: What happens
+    // MARK: Steps
 
-    /// Time passes: hardly any, or so much that whoever asks in the end does it without a reason.
+    /// Lets either very little time pass, or so much that any request at the end counts as polling.
     private func pass() {
         guard world.chaos.chance(500) else {
             return world.drain(until: world.now + world.chaos.between(0, 8 * latency))
@@ -181,7 +182,7 @@ final class SimulationVigil: @unchecked Sendable {
         }
     }
 
-    /// A change that comes when two thirds of the waiters' ttl are left, which they answer with a look.
+    /// Changes the key when two thirds of the waiters' ttl are left. The waiters respond by looking at the name.
     private func renewWhenDue() {
         let ttl = world.plan.catalogue.terms[0].times.ttl.milliseconds
         take(for: ttl * 7 / 10)
@@ -189,7 +190,7 @@ final class SimulationVigil: @unchecked Sendable {
         take(for: Self.hold)
     }
 
-    /// `SET name value PX ms` everywhere, whoever had it.
+    /// Runs `SET name value PX ms` on all servers, regardless of the current holder.
     private func take(for milliseconds: Int64) {
         strangers &+= 1
         let value = Array("stranger".utf8) + [strangers]
@@ -203,7 +204,8 @@ final class SimulationVigil: @unchecked Sendable {
         latestExpiry = max(latestExpiry, expiry)
     }
 
-    /// A waiter may have the vote of a node that was emptied before; to take that from it would let two hold the name.
+    /// A waiter may have the vote of a node that was emptied earlier. Evicting that key would let two clients hold the
+    /// name.
     private func hasStranger(_ server: SimulatedServer) -> Bool {
         guard case .string(let value) = server.redis.entry(name.bytes, at: server.wall(world.now))?.value else {
             return false
@@ -217,7 +219,7 @@ final class SimulationVigil: @unchecked Sendable {
             take(for: 300)
             return world.drain(until: expiry)
         }
-        // The others keep it, which must not matter.
+        // A minority of the servers keeps the key, which must not matter.
         let kept = way == 1 && mayLoseOne ? world.servers.count - world.plan.majority : 0
         for server in world.servers.dropFirst(kept) where hasStranger(server) { world.evict(server, name: 0) }
         guard way == 2 else { return }

@@ -1,12 +1,12 @@
 import RedisLocks
 import Testing
 
-/// Keeps short times out of the tests that run beside builds and load tests.
+/// Keeps short timeouts out of the tests that run alongside builds and load tests.
 package enum RealTime {
-    /// A shorter lease may be lost because the machine stands still for a few seconds.
+    /// A shorter lease may be lost if the machine stalls for a few seconds.
     package static let shortestPatientTTL = Duration.seconds(15)
 
-    /// Fails the test unless its name ends in `InRealTime`, by which `scripts/test` runs it on a quiet machine.
+    /// Fails the test unless its name ends in `InRealTime`, which makes `scripts/test` run it on a quiet machine.
     package static func expectMarked() {
         // The body of an exit test runs in a process that does not know its name.
         guard let test = Test.current, !"\(test.id)".contains("InRealTime") else { return }
@@ -19,7 +19,7 @@ package enum RealTime {
 }
 
 extension RedisLocks.Configuration {
-    /// The default of all fixtures: a machine that stands still for seconds causes no timeout and no repetition.
+    /// The default of all fixtures. A machine that stalls for several seconds causes no timeout and no retry.
     package static var patient: RedisLocks.Configuration {
         var configuration = RedisLocks.Configuration()
         configuration.ttl = .seconds(60)
@@ -36,7 +36,8 @@ extension RedisLocks.Configuration {
         }
     }
 
-    /// With the longest node timeout that fits. The ttl also sizes quarantines and pauses, unless `maximumTTL` is given.
+    /// Sets the ttl and the longest node timeout that fits it. The ttl also determines the length of quarantines and
+    /// pauses, unless `maximumTTL` is given.
     package func lasting(_ ttl: Duration, maximumTTL: Duration? = nil) -> RedisLocks.Configuration {
         RealTime.expectMarked(ifShort: ttl)
         return with {

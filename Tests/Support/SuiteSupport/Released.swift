@@ -5,7 +5,8 @@ import Testing
 package enum Released {
     /// Fails for each line of `file` that begins with one of `beginnings` and is not among `found`.
     ///
-    /// Tests/Compatibility/add-release names a folder, in which it collects what has been found for each list.
+    /// Tests/Compatibility/add-release sets `REDIS_LOCKS_FOUND` to a folder, in which this collects the lines found for
+    /// each list.
     package static func expect(
         _ beginnings: String..., of file: String, in found: some Sequence<String>,
         sourceLocation: SourceLocation = #_sourceLocation
@@ -21,7 +22,7 @@ package enum Released {
         }
     }
 
-    /// The lines that begin with these words, without their comments. There must be some.
+    /// The lines that begin with these words, without their comments. Fails if there are none.
     package static func lines(_ beginning: String, of file: String) throws -> [String] {
         let lines = try text(of: file).split(separator: "\n").filter { $0.hasPrefix("\(beginning) ") }
         try #require(!lines.isEmpty, "No line of \(file) begins with \(beginning)")
@@ -40,12 +41,13 @@ package enum Released {
         return try String(contentsOf: root.appendingPathComponent("Compatibility/Released/\(file)"), encoding: .utf8)
     }
 
-    /// A metric as the list has it.
+    /// Formats a metric as in the list.
     package static func metric(_ words: String..., labels: [String]) -> [String] {
         ([words] + labels.map { words + [$0] }).map { $0.joined(separator: " ") }
     }
 
-    /// The commands, flags and choices in what `--experimental-dump-help` prints, hidden ones too, as the lists have them.
+    /// The commands, flags and choices in the output of `--experimental-dump-help`, including hidden ones, formatted as
+    /// in the lists.
     package static func commandLine(_ dump: String) throws -> [String] {
         try JSONDecoder().decode(Dump.self, from: Data(dump.utf8)).command.lines(at: [])
             .map { $0.joined(separator: " ") }

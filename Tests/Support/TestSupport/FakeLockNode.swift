@@ -3,7 +3,8 @@ import Synchronization
 
 /// A scripted lock node: it connects like a Redis server, and answers the lock's scripts as the test says.
 ///
-/// What no real server can be brought to do at a given moment: every error word, a reply that breaks off, one that is late.
+/// It produces replies that a real server cannot be made to send at a given moment: any error, a truncated reply or a
+/// late one.
 package final class FakeLockNode: Sendable {
     /// The scripts, in the order in which a lock client loads them.
     package enum Script: Int, Sendable {
@@ -24,7 +25,7 @@ package final class FakeLockNode: Sendable {
         /// These bytes.
         case bytes(String)
         case error(String)
-        /// These bytes, but not before the next request on the same connection has come.
+        /// These bytes, which are sent only when the next request arrives on the same connection.
         case late(String)
         /// The beginning of a reply, then the end of the stream.
         case endOfFile
@@ -32,13 +33,14 @@ package final class FakeLockNode: Sendable {
         case reset
     }
 
-    /// Gets the request and how many of the same script came before it.
+    /// Receives the request, and the number of earlier requests for the same script.
     package typealias Behaviour = @Sendable (Request, Int) -> Answer
 
     package struct Options: Sendable {
         package var version = "6.0.16"
         package var role = "master"
-        /// What the first connections hear instead of an answer to their first command; each of them is closed then.
+        /// The errors with which the first connections' first commands are answered. Each of these connections is then
+        /// closed.
         package var turnsAway: [String] = []
 
         package init() {}
@@ -59,7 +61,7 @@ package final class FakeLockNode: Sendable {
 
     /// All requests so far. Complete after ``stop()``.
     package var requests: [Request] { log.requests }
-    /// All requests but the renewals that a machine adds which stands still for some seconds.
+    /// All requests except renewals, which a machine that stalls for a few seconds would add.
     package var requestsBesidesRenewals: [Request] { requests.filter { $0.script != .extend } }
     /// Every command after a handshake, in order.
     package var verbs: [String] { log.verbs }
@@ -67,7 +69,8 @@ package final class FakeLockNode: Sendable {
 
     package func requests(_ script: Script) -> [Request] { requests.filter { $0.script == script } }
 
-    /// Waits for a request that no earlier call has passed; `nil` when the task is cancelled or the node stops.
+    /// Waits for a matching request that no earlier call has consumed. Returns `nil` if the task is cancelled or the
+    /// node stops.
     package func next(where condition: (Request) -> Bool) async -> Request? {
         for await request in log.arrivals where condition(request) { return request }
         return nil
@@ -85,7 +88,7 @@ private final class FakeLockSession {
     private let options: FakeLockNode.Options
     private let log: FakeLockLog
     private let behaviour: FakeLockNode.Behaviour
-    /// A server of its own has one of its own.
+    /// Each node has a distinct run id.
     private let runID: String
     private var scripts = LoadedScripts()
     private var withheld: [String] = []
@@ -159,7 +162,7 @@ private final class FakeLockSession {
     }
 }
 
-/// What a ``FakeLockNode`` was asked.
+/// The requests that a ``FakeLockNode`` has received.
 private final class FakeLockLog: Sendable {
     private struct Fields {
         var requests: [FakeLockNode.Request] = []
@@ -177,7 +180,7 @@ private final class FakeLockLog: Sendable {
 
     func add(verb: String) { fields.withLock { $0.verbs.append(verb) } }
 
-    /// Returns how many of the same script came before it.
+    /// Returns the number of earlier requests for the same script.
     func add(_ request: FakeLockNode.Request) -> Int {
         defer { arrive.yield(request) }
         return fields.withLock { fields in
@@ -192,7 +195,7 @@ private final class FakeLockLog: Sendable {
 private func bulk(_ text: String) -> String { "$\(text.utf8.count)\r\n\(text)\r\n" }
 
 extension FakeLockNode.Answer {
-    /// ACQUIRE's 1.
+    /// ACQUIRE's reply with the status 1.
     package static func granted(_ token: Int64) -> Self { .bytes(acquired(1, token)) }
     package static var extended: Self { .bytes("*2\r\n:1\r\n:0\r\n") }
     package static var notOurs: Self { .bytes("*2\r\n:0\r\n:0\r\n") }
@@ -202,7 +205,7 @@ extension FakeLockNode.Answer {
         "*4\r\n:\(status)\r\n\(bulk("\(token)")):0\r\n:0\r\n"
     }
 
-    /// What a healthy server says, when the name is free.
+    /// The reply of a healthy server when the name is free.
     package static func healthy(_ script: FakeLockNode.Script) -> Self {
         switch script {
         case .acquire: .granted(1)

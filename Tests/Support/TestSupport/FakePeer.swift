@@ -7,10 +7,10 @@ import Synchronization
     import Glibc
 #endif
 
-/// A scripted server in this process, for what a real one cannot be brought to do.
+/// A scripted server in this process, for behaviour that a real server cannot be made to show.
 ///
-/// Listens on a loopback port; each connection runs the script on a thread of its own and is closed when it returns or
-/// throws. ``stop()`` ends whatever still runs, and waits for it.
+/// It listens on a loopback port. Each connection runs the script on its own thread, and is closed when the script
+/// returns or throws. ``stop()`` ends all scripts that are still running, and waits for them.
 package final class FakePeer: Sendable {
     package typealias Script = @Sendable (FakePeerConnection) throws -> Void
 
@@ -112,7 +112,7 @@ package final class FakePeer: Sendable {
 
     private func serve(_ socket: CInt, index: Int) {
         let connection = FakePeerConnection(socket: socket, index: index)
-        // A script that throws has met the end of its connection, which is what many of them wait for.
+        // A script throws when its connection ends, which is how many scripts are meant to finish.
         try? script(connection)
         state.withLock { state in
             state.sockets.remove(socket)
@@ -146,7 +146,7 @@ package final class FakePeerConnection {
         return bytes
     }
 
-    /// Whether the client has sent something, or sends it within that time.
+    /// Whether the client has sent data, or sends data within the given time.
     func isReadable(withinMilliseconds time: CInt) -> Bool {
         !unread.isEmpty || POSIX.waitReadable(socket, milliseconds: time)
     }
@@ -180,13 +180,13 @@ package final class FakePeerConnection {
         shutdown(socket, CInt(SHUT_WR))
     }
 
-    /// Makes the close that follows the script's end a reset.
+    /// Makes the connection end with a reset when the script has finished.
     package func resetOnClose() {
         var option = linger(l_onoff: 1, l_linger: 0)
         setsockopt(socket, SOL_SOCKET, SO_LINGER, &option, socklen_t(MemoryLayout<linger>.size))
     }
 
-    /// Sends each small piece at once, so that the client's reads are apart.
+    /// Sends each small piece at once, so that the client reads the pieces separately.
     package func disableDelay() {
         var on: CInt = 1
         setsockopt(socket, CInt(IPPROTO_TCP), TCP_NODELAY, &on, socklen_t(MemoryLayout<CInt>.size))
@@ -201,7 +201,7 @@ package final class FakePeerConnection {
             if let end = unread.firstIndex(of: UInt8(ascii: "\n")) {
                 let line = unread[..<end]
                 guard line.first == type, let number = Int(String(decoding: line.dropFirst().dropLast(), as: UTF8.self))
-                else { throw TestSupportError("That is no command.") }
+                else { throw TestSupportError("The client sent something that is not a command.") }
                 unread = unread[unread.index(after: end)...]
                 return number
             }

@@ -1,14 +1,14 @@
 import Hiredis
 import Synchronization
 
-/// A TCP proxy in front of one server, which does to requests and replies what networks do.
+/// A TCP proxy in front of one server, which injects network faults into requests and replies.
 ///
-/// It knows where requests and replies begin and end (RESP2 without pushes, or PostgreSQL's protocol without passwords),
-/// and which reply belongs to which request. A rule for each direction says what happens to each of them; both may be
-/// changed at any time. Within a connection order is kept, as TCP keeps it: what stands behind something held waits, and
-/// behind something dropped all is lost.
+/// It knows where requests and replies begin and end (RESP2 without pushes, or PostgreSQL's protocol without
+/// passwords), and which reply belongs to which request. A rule for each direction decides what happens to each
+/// message, and both rules can be changed at any time. As with TCP, a connection keeps its order: messages behind a
+/// held message wait, and all messages behind a dropped one are lost.
 ///
-/// One thread, gone with ``stop()`` or with the last reference.
+/// The proxy has one thread, which ends with ``stop()`` or when the last reference is released.
 package final class FaultProxy: Sendable {
     /// The scripts of a lock client, in the order in which it loads them.
     package enum Script: Int, Sendable, CaseIterable {
@@ -20,17 +20,17 @@ package final class FaultProxy: Sendable {
     }
 
     package struct Request: Sendable {
-        /// 1 for the first request that came, whatever the connection.
+        /// Counts from 1, across all connections.
         package let number: Int
         /// 1 for the proxy's first connection.
         package let connection: Int
-        /// What the client called itself with `CLIENT SETNAME`.
+        /// The name that the client set with `CLIENT SETNAME`.
         package let client: String
-        /// Of PostgreSQL the statements' texts, each before its parameters.
+        /// For PostgreSQL, the text of each statement, followed by its parameters.
         package let arguments: [String]
-        /// The lock script that is asked for.
+        /// The lock script that the request calls.
         package let script: Script?
-        /// When it had come in completely.
+        /// The time at which the request had arrived completely.
         package let at: ContinuousClock.Instant
 
         /// The owner value: the script's first argument.
@@ -45,15 +45,15 @@ package final class FaultProxy: Sendable {
         /// Waits for ``release(_:where:)``.
         case hold
         case delay(Duration)
-        /// Swallowed, with all that follows on this connection in this direction.
+        /// Discards the message, and all later ones on this connection in this direction.
         case drop
         /// A request goes to the server twice; the second reply is swallowed.
         case duplicate
-        /// Passes with that text made unreadable, as the fields of `INFO` that some providers leave out.
+        /// Passes with the given text overwritten, to imitate providers that omit fields of `INFO`.
         case hide(String)
-        /// Passes with the first text replaced by the second, which must be as long.
+        /// Passes with the first text replaced by the second, which must have the same length.
         case replace(String, with: String)
-        /// Swallowed, and the connection is closed on both sides.
+        /// Discards the message, and closes the connection on both sides.
         case cut
         /// As ``cut``, with RST instead of FIN.
         case reset
@@ -65,11 +65,11 @@ package final class FaultProxy: Sendable {
 
     package typealias Rule = @Sendable (Request) -> Verdict
 
-    /// What has happened so far.
+    /// The traffic so far.
     package struct Seen: Sendable {
-        /// Every request that came, handshakes included, whatever was done with it.
+        /// Every request that has arrived, including handshakes, regardless of its verdict.
         package var requests: [Request] = []
-        /// The requests that the server has answered, in the order of the answers, whatever was done with those.
+        /// The requests that the server has answered, in the order of the replies, regardless of the replies' verdicts.
         package var replies: [Request] = []
         package var connections = 0
         package var openConnections = 0
@@ -117,7 +117,7 @@ package final class FaultProxy: Sendable {
 
     // MARK: Conditions
 
-    /// What happens from now on. Does not change the fate of what is held or delayed.
+    /// Sets the rule for future messages. Messages that are already held or delayed are not affected.
     package func set(_ direction: Direction, _ rule: @escaping Rule) {
         loop.change { $0.rules[direction.rawValue] = rule }
     }
@@ -126,17 +126,18 @@ package final class FaultProxy: Sendable {
         set(direction) { _ in verdict }
     }
 
-    /// What happens to one kind of script; everything else passes.
+    /// Sets the verdict for one kind of script. Everything else passes.
     package func set(_ direction: Direction, _ script: Script, _ verdict: Verdict) {
         set(direction) { $0.script == script ? verdict : .pass }
     }
 
-    /// Leads new connections to another server, as a name does after a failover. The others stay where they are.
+    /// Routes new connections to another server, as a DNS name does after a failover. Existing connections are not
+    /// affected.
     package func lead(to target: UInt16) {
         loop.change { $0.target = target }
     }
 
-    /// Everything passes from now on, and what is held goes.
+    /// Lets everything pass from now on, and releases the held messages.
     package func heal() {
         loop.change { state in
             state.rules = FaultProxyState.harmless
@@ -147,17 +148,17 @@ package final class FaultProxy: Sendable {
         release(.replies)
     }
 
-    /// From now on what the server sends without having been asked, as to subscribers, goes nowhere.
+    /// From now on, discards the server's unsolicited messages, such as those to subscribers.
     package func muteUnasked() {
         loop.change { $0.tellsUnasked = false }
     }
 
-    /// Sends in pieces of this many bytes; `nil` for as much as there is.
+    /// Sends in pieces of this many bytes, or without splitting if `size` is `nil`.
     package func setSlices(_ direction: Direction, of size: Int?) {
         loop.change { $0.slices[direction.rawValue] = size }
     }
 
-    /// Lets go what is held, if the condition is true for it and nothing else before it is held.
+    /// Releases the held messages that meet the condition. A message still waits if an earlier one is held.
     package func release(_ direction: Direction, where condition: (Request) -> Bool = { _ in true }) {
         loop.change { state in
             for link in state.links { link.release(direction, where: condition) }
@@ -171,7 +172,7 @@ package final class FaultProxy: Sendable {
         }
     }
 
-    /// Closes the clients' side only: what they have sent is still on its way to the server, as after the crash of a client.
+    /// Closes only the clients' side, as if they had crashed. Requests that they have sent still go to the server.
     package func cutClients() {
         loop.change { state in
             for link in state.links { link.clientLeft() }
@@ -182,7 +183,7 @@ package final class FaultProxy: Sendable {
 
     /// Waits until what the proxy has seen meets the condition.
     ///
-    /// - Throws: ``TestSupportError`` that names `what`, when `limit` passes first or the proxy stops.
+    /// - Throws: a ``TestSupportError`` that names `what`, if `limit` passes first or the proxy stops.
     package func wait(
         for what: String, within limit: Duration = .seconds(30), until condition: @escaping @Sendable (Seen) -> Bool
     ) async throws {
@@ -199,7 +200,7 @@ package final class FaultProxy: Sendable {
         try await wait(for: "\(count) requests of \(script)") { $0.requests(script).count >= count }
     }
 
-    /// The server has answered them; so it has executed them. The client may not have read that yet.
+    /// Waits until the server has executed and answered the requests. The client may not have read the replies yet.
     package func waitForReplies(_ script: Script, count: Int) async throws {
         try await wait(for: "\(count) replies to \(script)") { $0.replies(script).count >= count }
     }

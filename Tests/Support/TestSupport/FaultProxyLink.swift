@@ -1,6 +1,6 @@
 import Hiredis
 
-/// One client's connection and the one to the server that goes with it. Belongs to the lock of ``FaultProxyState``.
+/// One client connection and its connection to the server. It is used only under the lock of ``FaultProxyState``.
 final class FaultProxyLink {
     /// A request or a reply on its way.
     private struct Item {
@@ -10,12 +10,12 @@ final class FaultProxyLink {
         var notBefore: ContinuousClock.Instant?
     }
 
-    /// One direction: what has come, and what is to go.
+    /// One direction, with the bytes that were received and those that are still to be sent.
     private struct Lane {
         var unread: ArraySlice<UInt8> = []
         var queue: [Item] = []
         var unsent: ArraySlice<UInt8> = []
-        /// Everything that comes from now on is thrown away.
+        /// Whether all further messages are discarded.
         var isLost = false
         var isAtEnd = false
 
@@ -57,10 +57,10 @@ final class FaultProxyLink {
         lanes[direction.rawValue].queue.filter(\.isHeld).compactMap(\.request)
     }
 
-    /// What `poll` is to look for.
+    /// The events that `poll` should wait for.
     var entries: [pollfd] {
         func entry(_ socket: CInt, reads: FaultProxy.Direction, writes: FaultProxy.Direction) -> pollfd? {
-            // One that is at its end would be told to us again and again.
+            // `poll` would report a socket at the end of its stream again and again.
             guard socket >= 0, !lanes[reads.rawValue].isAtEnd || !lanes[writes.rawValue].unsent.isEmpty else {
                 return nil
             }
@@ -73,7 +73,7 @@ final class FaultProxyLink {
         ].compactMap(\.self)
     }
 
-    /// When something that is delayed is due.
+    /// The time at which the next delayed message is due.
     var nextDue: ContinuousClock.Instant? {
         lanes.compactMap { lane in lane.queue.first.flatMap { $0.isHeld ? nil : $0.notBefore } }.min()
     }
@@ -98,13 +98,13 @@ final class FaultProxyLink {
         }
     }
 
-    /// Sends what may go. In slices, one for each turn of the loop.
+    /// Sends the messages that are ready. If slices are set, it sends one slice in each turn of the loop.
     func flush(_ state: FaultProxyState) {
         flush(.requests, to: server, slice: state.slices[FaultProxy.Direction.requests.rawValue])
         flush(.replies, to: client, slice: state.slices[FaultProxy.Direction.replies.rawValue])
-        // What the server said last is passed on; then the connection ends as its own did.
+        // Forward the server's last bytes, and then close the client's connection too.
         if lanes[1].isAtEnd && (client < 0 || lanes[1].isIdle) { end(reset: false) }
-        // What a client has asked for before it left is heard to the end.
+        // After a client has left, keep the link until the server has answered all of its requests.
         if client < 0 && lanes[0].isIdle && expected.isEmpty { end(reset: false) }
     }
 
@@ -190,7 +190,7 @@ final class FaultProxyLink {
         _ verdict: FaultProxy.Verdict, to item: Item, in direction: FaultProxy.Direction,
         _ answer: PostgreSQLFrames.Answer = .none
     ) {
-        // What is lost is read and counted all the same.
+        // Lost messages are still read and counted.
         guard !lanes[direction.rawValue].isLost else { return }
         var item = item
         switch verdict {
@@ -223,7 +223,7 @@ final class FaultProxyLink {
 
     // MARK: End
 
-    /// What it has sent still goes to the server; nobody hears the answers.
+    /// The client's requests still go to the server, and the replies are discarded.
     func clientLeft() {
         guard client >= 0 else { return }
         close(client)

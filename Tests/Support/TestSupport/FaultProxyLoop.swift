@@ -1,7 +1,7 @@
 import Reactor
 import Synchronization
 
-/// What the thread of a ``FaultProxy`` and its tests share, behind one lock.
+/// The state that a ``FaultProxy``'s thread shares with the tests, under one lock.
 struct FaultProxyState {
     struct Waiter {
         let what: String
@@ -31,7 +31,7 @@ struct FaultProxyState {
         seen.heldReplies = links.flatMap { $0.held(.replies) }.sorted { $0.number < $1.number }
     }
 
-    /// Takes out the waiters whose condition is true or whose time is over.
+    /// Removes and returns the waiters whose condition is met or whose deadline has passed.
     mutating func dueWaiters() -> [(Waiter, isMet: Bool)] {
         let now = ContinuousClock.now
         var due: [(Waiter, isMet: Bool)] = []
@@ -47,7 +47,7 @@ struct FaultProxyState {
 
 /// The thread of a ``FaultProxy``: one `poll` over the listener, a pipe that wakes it, and all connections.
 final class FaultProxyLoop: Sendable {
-    /// Guard: links, which are no Sendable, are reached through this lock only.
+    /// Guard: the links are not Sendable, and are accessed only under this lock.
     let state = Mutex(FaultProxyState())
     private let listener: CInt
     private let language: FaultProxy.Language
@@ -71,7 +71,7 @@ final class FaultProxyLoop: Sendable {
         precondition(status == 0, "No thread for a fault proxy.")
     }
 
-    /// Changes the conditions and wakes the thread, which acts on them. Nothing happens once it has ended.
+    /// Changes the state, and wakes the thread so that it acts on the change, unless the thread has ended.
     func change(_ body: (inout FaultProxyState) -> Void) {
         let orphans = state.withLock { state in
             body(&state)
@@ -115,7 +115,8 @@ final class FaultProxyLoop: Sendable {
         for waiter in ended { waiter.resume() }
     }
 
-    /// Sends what may go, tells those who wait, and waits for something to happen. `nil` in the end.
+    /// Sends ready messages, resumes waiters that are due, and waits for the next event. Returns `nil` when the proxy
+    /// stops.
     private func turn() -> [pollfd]? {
         let (due, plan) = state.withLock { state -> ([(FaultProxyState.Waiter, isMet: Bool)], ([pollfd], CInt)?) in
             for link in state.links { link.flush(state) }
@@ -145,7 +146,7 @@ final class FaultProxyLoop: Sendable {
             welcome()
         } else if entry.revents & Int16(POLLIN | POLLHUP | POLLERR) != 0 {
             state.withLock { state in
-                // A test may have cut it meanwhile.
+                // A test may have cut the link in the meantime.
                 guard let link = state.links.first(where: { $0.client == entry.fd || $0.server == entry.fd }) else {
                     return
                 }
@@ -159,7 +160,7 @@ final class FaultProxyLoop: Sendable {
         guard client >= 0 else { return }
         POSIX.harden(client)
         let target = state.withLock { $0.target }
-        // The client of a server that is down finds its connection closed.
+        // If the server is down, the client's connection is closed.
         guard let server = (try? LoopbackPort.connected(to: target)) ?? nil else {
             close(client)
             return
@@ -177,7 +178,7 @@ final class FaultProxyLoop: Sendable {
             if isMet {
                 waiter.continuation.resume()
             } else {
-                waiter.continuation.resume(throwing: TestSupportError("Waited in vain for \(waiter.what)."))
+                waiter.continuation.resume(throwing: TestSupportError("Timed out waiting for \(waiter.what)."))
             }
         }
     }

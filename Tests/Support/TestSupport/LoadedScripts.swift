@@ -3,12 +3,12 @@ import Synchronization
 
 /// The scripts that a client has loaded on one connection, in their order.
 struct LoadedScripts {
-    /// By source, so that each is hashed once in a process. Under the thread sanitizer on a busy machine, a digest for each
-    /// request or connection takes so long that clients give the node up.
+    /// Keyed by source, so that a process hashes each script once. Under the thread sanitizer on a busy machine,
+    /// hashing for each request or connection takes so long that clients give up on the node.
     private static let known = Mutex<[String: RedisScript]>([:])
 
     private var scripts: [RedisScript] = []
-    /// The places of ACQUIRE_WAITING, which counts as the first script: it is the ACQUIRE of a waiter.
+    /// The indices of ACQUIRE_WAITING. It counts as the first script, because it is a waiter's ACQUIRE.
     private var waiting: Set<Int> = []
 
     var count: Int { scripts.count }
@@ -25,7 +25,7 @@ struct LoadedScripts {
         return script
     }
 
-    /// The place of the script that an `EVAL` or `EVALSHA` runs; `nil` for other scripts and commands.
+    /// The index of the script that an `EVAL` or `EVALSHA` runs, or `nil` for other scripts and commands.
     func index(calledBy command: [String]) -> Int? {
         guard command.count > 2 else { return nil }
         let index: Int? =

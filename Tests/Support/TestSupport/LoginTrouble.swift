@@ -1,6 +1,6 @@
 import Synchronization
 
-/// What can happen to the login of the Redis user `app`, whose password is `secret`.
+/// Breaks the login of the Redis user `app`, whose password is `secret`, in one of several ways.
 package final class LoginTrouble: Sendable {
     package enum Kind: CaseIterable, Sendable {
         case oldToken, disabledUser, deletedUser, providerThrows
@@ -18,7 +18,7 @@ package final class LoginTrouble: Sendable {
         try change("on", ">secret", "~*", "&*", "+@all")
     }
 
-    /// The words with which a log names the trouble.
+    /// The text by which a log message identifies the failure.
     package var cause: String { kind == .providerThrows ? "ProviderError" : "WRONGPASS" }
 
     package func password() throws -> String {

@@ -1,11 +1,12 @@
 /// Finds where requests and replies of PostgreSQL's protocol end, so that a stream of bytes can be taken apart without being
 /// changed.
 ///
-/// A request is what a client sends up to a synchronization, and a reply what the server says up to `ReadyForQuery`. Of
-/// logins it knows those without a password; of encryption, that the server refuses it.
+/// A request is everything that a client sends up to a `Sync` or a simple query, and a reply is everything that the
+/// server sends up to `ReadyForQuery`. Only logins without a password are supported, and the server must refuse
+/// encryption.
 struct PostgreSQLFrames {
     enum Answer {
-        /// Whether the server encrypts, in one byte.
+        /// A single byte, which says whether the server accepts encryption.
         case letter
         case untilReady
         case none
@@ -19,7 +20,7 @@ struct PostgreSQLFrames {
     }
 
     private var isStarting = true
-    /// The texts that were given a name.
+    /// The texts of the prepared statements, by name.
     private var prepared: [String: String] = [:]
 
     /// The request at the start of `bytes`; `nil` while it is incomplete.
@@ -70,7 +71,8 @@ struct PostgreSQLFrames {
         }
     }
 
-    /// The portal's name, the statement's, formats of two bytes each, and then the parameters.
+    /// Parses a `Bind` message: the portal's name, the statement's name, two-byte format codes, and then the
+    /// parameters.
     private func bound(_ body: ArraySlice<UInt8>) -> [String] {
         let names = Self.texts(body, 2)
         var rest = body.dropFirst(names[0].utf8.count + names[1].utf8.count + 2)

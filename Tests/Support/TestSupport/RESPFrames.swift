@@ -1,6 +1,6 @@
 /// Finds where RESP2 frames end, so that a stream of bytes can be taken apart without being changed.
 ///
-/// Throws away nothing and remembers nothing: a frame that has not come completely is looked at again when more is there.
+/// It keeps no state, so an incomplete frame is parsed again when more bytes have arrived.
 enum RESPFrame {
     /// The arguments of the request at the start of `bytes` and how many bytes it takes; `nil` while it is incomplete.
     static func request(_ bytes: ArraySlice<UInt8>) throws(TestSupportError) -> (arguments: [String], length: Int)? {
@@ -44,10 +44,10 @@ enum RESPFrame {
         in bytes: ArraySlice<UInt8>, after type: UInt8
     ) throws(TestSupportError) -> (value: Int, length: Int)? {
         guard let first = bytes.first else { return nil }
-        guard first == type else { throw TestSupportError("That is no RESP2.") }
+        guard first == type else { throw TestSupportError("The bytes are not RESP2.") }
         guard let end = bytes.firstIndex(of: UInt8(ascii: "\n")) else { return nil }
         guard let value = Int(String(decoding: bytes[(bytes.startIndex + 1)..<end].dropLast(), as: UTF8.self)) else {
-            throw TestSupportError("That is no RESP2.")
+            throw TestSupportError("The bytes are not RESP2.")
         }
         return (value, end + 1 - bytes.startIndex)
     }

@@ -1,5 +1,5 @@
-/// Several independent `redis-server`s, for a lock that lives on a majority of them, each behind a proxy if a test wants to
-/// do something to its connections, and with a clock of its own if it wants to move that.
+/// Several independent `redis-server`s, for a lock that needs a majority of them. Each can have a proxy, with which a
+/// test disturbs its connections, and its own clock, which a test can adjust.
 package final class RedisTestQuorum: Sendable {
     package struct Options: Sendable {
         package var count = 3
@@ -77,14 +77,14 @@ package final class RedisTestQuorum: Sendable {
         _ = try? await Self.onEach(servers) { $0.cleanUp() }
     }
 
-    /// Where clients connect to: the proxies, if there are any.
+    /// The URLs for clients, which are those of the proxies if there are any.
     package var urls: [String] { proxies.isEmpty ? directURLs : proxies.map(\.url) }
-    /// Past the proxies.
+    /// The URLs that bypass the proxies.
     package var directURLs: [String] { servers.map(\.url) }
 
     // MARK: All at once
 
-    /// Does something to the servers at the same time, on threads of their own.
+    /// Runs `body` for the given servers concurrently, each on its own thread.
     package func forEach(
         _ indices: some Sequence<Int>, _ body: @escaping @Sendable (RedisTestServer) throws -> Void
     ) async throws {
@@ -93,14 +93,14 @@ package final class RedisTestQuorum: Sendable {
 
     package func kill(_ indices: some Sequence<Int>) async throws { try await forEach(indices) { try $0.kill() } }
     package func restart(_ indices: some Sequence<Int>) async throws { try await forEach(indices) { try $0.restart() } }
-    /// Kill, wipe, restart.
+    /// Kills the servers, deletes their data, and restarts them.
     package func restartEmpty(_ indices: some Sequence<Int>) async throws {
         try await forEach(indices) { try $0.restartEmpty() }
     }
     package func pause(_ indices: some Sequence<Int>) async throws { try await forEach(indices) { try $0.pause() } }
     package func resume(_ indices: some Sequence<Int>) async throws { try await forEach(indices) { try $0.resume() } }
 
-    /// The nodes where somebody holds the name.
+    /// The indices of the nodes on which the name is held.
     package func holders(of name: String) throws -> [Int] {
         try servers.indices.filter { try servers[$0].command("EXISTS", name) == "1" }
     }

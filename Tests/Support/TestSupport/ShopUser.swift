@@ -1,4 +1,4 @@
-/// The manual's Redis user who may touch only `~shop:* &shop:*`.
+/// The manual's Redis user, which may access only `~shop:* &shop:*`.
 package enum ShopUser {
     /// Creates the user, and passes `body` the URLs with its login. Throws if a server has denied it anything.
     ///

@@ -1,20 +1,21 @@
 import Foundation
 import Synchronization
 
-/// The program `reservation-worker` as a process of its own, that a test may stop and kill. It ends with this process: its
-/// standard input does.
+/// The program `reservation-worker` in a separate process, which a test can stop and kill. It exits when this process
+/// does, because its standard input closes.
 package final class WorkerProcess: Sendable {
-    /// What it says, line by line. A line that was cut by its death is not a line.
+    /// The worker's output, line by line. A line that its death cut short is dropped.
     package let lines: AsyncStream<String>
     private let state: State
 
-    /// Shared with the thread that reads: the process goes on when nobody holds this any more.
+    /// Shared with the reading thread, because the process keeps running after the last reference to this object is
+    /// gone.
     private final class State: Sendable {
         struct Values {
             let pid: pid_t
             /// Our end of its standard input.
             let input: CInt
-            /// From then on the id may be another process's.
+            /// Once the process is reaped, its id may belong to another process.
             var isReaped = false
         }
 
@@ -24,7 +25,7 @@ package final class WorkerProcess: Sendable {
             self.values = Mutex(values)
         }
 
-        /// Waits for its end and takes note of it.
+        /// Waits for the process to exit, and reaps it.
         func reap() {
             let pid = values.withLock { $0.pid }
             Self.waitForEnd(of: pid)
@@ -36,7 +37,7 @@ package final class WorkerProcess: Sendable {
             }
         }
 
-        /// Leaves it to be reaped.
+        /// Waits for the process to exit, without reaping it.
         static func waitForEnd(of pid: pid_t) {
             var info = siginfo_t()
             while waitid(P_PID, id_t(pid), &info, WEXITED | WNOWAIT) != 0, errno == EINTR {}
@@ -45,7 +46,7 @@ package final class WorkerProcess: Sendable {
 
     package init(_ arguments: [String]) throws {
         let program = try SupervisedProcess.sibling("reservation-worker")
-        // Whoever is spoken to may be dead.
+        // A write to a dead worker must not kill this process.
         _ = Foundation.signal(SIGPIPE, SIG_IGN)
         let input = try POSIX.makePipe()
         let output: (read: CInt, write: CInt)
@@ -68,7 +69,7 @@ package final class WorkerProcess: Sendable {
         self.state = state
         let (lines, continuation) = AsyncStream.makeStream(of: String.self)
         self.lines = lines
-        // One thread reads to the end of the process.
+        // One thread reads until the process exits.
         Thread.detachNewThread {
             Self.read(output.read, into: continuation)
             close(output.read)
@@ -88,7 +89,7 @@ package final class WorkerProcess: Sendable {
         }
     }
 
-    /// Runs it to its end, and answers its last line.
+    /// Runs the worker until it exits, and returns its last line.
     package static func run(_ arguments: String...) async throws -> String {
         let worker = try WorkerProcess(arguments)
         return await worker.lines.reduce("") { $1 }
@@ -104,10 +105,10 @@ package final class WorkerProcess: Sendable {
         if !isReaped { State.waitForEnd(of: pid) }
     }
 
-    /// Asks it to come to an end by itself.
+    /// Sends a line to the worker, to ask it to exit by itself.
     package func say(_ line: String) {
         let bytes = Array((line + "\n").utf8)
-        // A short line: the pipe takes it as a whole.
+        // The line is short, so the pipe accepts it in one write.
         state.values.withLock { if !$0.isReaped { _ = write($0.input, bytes, bytes.count) } }
     }
 }

@@ -2,15 +2,16 @@ import Testing
 
 @testable import TestSupport
 
-@Suite("The proxy between clients and a server", .timeLimit(.minutes(5)))
+@Suite("FaultProxy, between clients and a server", .timeLimit(.minutes(5)))
 struct FaultProxyTests {
-    @Test("Everything passes, in both directions, in pieces of any size", arguments: [nil, 1, 7])
+    @Test("The proxy forwards requests and replies unchanged, in slices of any size", arguments: [nil, 1, 7])
     func passes(slice: Int?) async throws {
         try await withProxy { server, proxy in
             proxy.setSlices(.requests, of: slice)
             proxy.setSlices(.replies, of: slice)
             let client = try RESPClient(port: proxy.port)
-            // Some two hundred pieces where it is cut: each costs a call, and a slow machine has ten seconds.
+            // Use about two hundred slices, because each costs a system call and a slow machine must finish in ten
+            // seconds.
             let value = String(repeating: "a\r\nb", count: slice.map { $0 * 50 } ?? 50_000)
             #expect(try client.send(["SET", "k", value]) == .text("OK"))
             #expect(try client.send(["MGET", "k", "none"]) == .array([.text(value), .null]))
@@ -19,7 +20,7 @@ struct FaultProxyTests {
         }
     }
 
-    @Test("What is held waits, with all that comes behind it, until it is let go")
+    @Test("A held message, and everything behind it, waits until it is released")
     func holds() async throws {
         try await withProxy { server, proxy in
             proxy.set(.requests) { $0.arguments[0] == "SET" ? .hold : .pass }
@@ -38,7 +39,7 @@ struct FaultProxyTests {
         }
     }
 
-    @Test("A delayed request comes later, and not before")
+    @Test("A delayed request is not answered before the delay has passed")
     func delays() async throws {
         try await withProxy { server, proxy in
             proxy.set(.requests, .delay(.milliseconds(50)))
@@ -49,7 +50,8 @@ struct FaultProxyTests {
         }
     }
 
-    @Test("A dropped request is not executed, a dropped reply was; nothing follows on that connection")
+    @Test(
+        "A dropped request is not executed, a request whose reply is dropped is, and the connection then stays silent")
     func dropsInRealTime() async throws {
         try await withProxy { server, proxy in
             let client = try RESPClient(port: proxy.port, patience: .milliseconds(100))
@@ -77,13 +79,14 @@ struct FaultProxyTests {
         }
     }
 
-    @Test("A connection is closed in the middle of an exchange, gently or not", arguments: [false, true])
+    @Test(
+        "The proxy can close a connection in the middle of an exchange, with FIN or with RST", arguments: [false, true])
     func cuts(reset: Bool) async throws {
         try await withProxy { server, proxy in
             proxy.set(.replies, reset ? .reset : .cut)
             let client = try RESPClient(port: proxy.port)
             #expect(throws: TestSupportError.self) { try client.send(["SET", "k", "1"]) }
-            #expect(try server.command("GET", "k") == "1", "it was executed")
+            #expect(try server.command("GET", "k") == "1", "the request was executed")
             proxy.heal()
             let second = try RESPClient(port: proxy.port)
             #expect(try second.send(["PING"]) == .text("PONG"))
@@ -93,7 +96,7 @@ struct FaultProxyTests {
         }
     }
 
-    @Test("What a client sent before it went away arrives all the same, when it is let go")
+    @Test("A held request of a client that has disconnected still reaches the server when it is released")
     func zombies() async throws {
         try await withProxy { server, proxy in
             proxy.set(.requests, .hold)
@@ -104,11 +107,11 @@ struct FaultProxyTests {
             try await proxy.waitForHeld(.requests, count: 1)
             #expect(try server.command("EXISTS", "k") == "0")
             proxy.release(.requests)
-            try await waitUntil("it has arrived") { try server.command("EXISTS", "k") == "1" }
+            try await waitUntil("the request has arrived") { try server.command("EXISTS", "k") == "1" }
         }
     }
 
-    @Test("Who waits in vain is told for what; a stopped proxy keeps nobody waiting")
+    @Test("A wait that times out names its condition, and all waits fail once the proxy has stopped")
     func waiting() async throws {
         try await withProxy { _, proxy in
             let error = await #expect(throws: TestSupportError.self) {
@@ -122,7 +125,7 @@ struct FaultProxyTests {
         }
     }
 
-    @Test("A server that is down: the client's connection ends at once; when it is up again, connections work")
+    @Test("The proxy closes new connections while the server is down, and forwards them again after its restart")
     func downServer() async throws {
         try await withProxy { server, proxy in
             try server.kill()

@@ -10,7 +10,7 @@ struct LoopbackPortTests {
         #expect(Set(ports).count == ports.count)
     }
 
-    @Test("another process gets none of the ports of this one")
+    @Test("another process gets none of the ports that this process has taken")
     func otherProcess() async throws {
         let ours = try (0..<600).map { _ in try LoopbackPort.findFree() }
         await #expect(processExitsWith: .success) { [ours = ours as [UInt16]] in

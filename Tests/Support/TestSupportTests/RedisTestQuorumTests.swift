@@ -1,9 +1,9 @@
 import TestSupport
 import Testing
 
-@Suite("Several servers at once", .timeLimit(.minutes(5)))
+@Suite("RedisTestQuorum, several servers at once", .timeLimit(.minutes(5)))
 struct RedisTestQuorumTests {
-    @Test("Five servers, killed, wiped and restarted; the others keep their data")
+    @Test("Of five persistent servers, only those that are restarted empty lose their data")
     func wiped() async throws {
         var options = RedisTestServer.Options()
         options.isPersistent = true
@@ -17,15 +17,15 @@ struct RedisTestQuorumTests {
     }
 
     #if os(Linux)
-        @Test("A server's clock jumps, and runs faster, when the test says so")
+        @Test("A test can make a server's clock jump and run faster")
         func clock() async throws {
             try await RedisTestQuorum.with(.init(count: 2, hasClocks: true)) { quorum in
                 func time(_ server: RedisTestServer) throws -> Int {
                     try #require(Int(server.command("TIME").split(separator: "\n").first ?? ""))
                 }
                 try quorum.clocks[0].jump(by: .seconds(3600))
-                // Valkey looks at the clock a little later.
-                try await waitUntil("the first is an hour ahead") {
+                // Valkey reads the clock slightly later.
+                try await waitUntil("the first server is an hour ahead") {
                     (3599...3601).contains(try time(quorum.servers[0]) - time(quorum.servers[1]))
                 }
                 try quorum.servers[0].command("SET", "k", "v", "EX", "3600")

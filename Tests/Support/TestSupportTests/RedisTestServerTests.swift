@@ -3,7 +3,7 @@ import Testing
 
 @Suite(.timeLimit(.minutes(5)))
 struct RedisTestServerTests {
-    @Test("a server answers, and is gone with its folder after cleaning up")
+    @Test("a server answers, and cleanUp removes its process and its folder")
     func startAndCleanUp() throws {
         let server = try RedisTestServer()
         #expect(try server.command("PING") == "PONG")
@@ -17,7 +17,7 @@ struct RedisTestServerTests {
         #expect(throws: TestSupportError.self) { try server.command("PING") }
     }
 
-    @Test("a server goes away with its object")
+    @Test("a server's process and folder are removed when its object is released")
     func deinitCleansUp() throws {
         let (pid, folder) = try {
             let server = try RedisTestServer()
@@ -27,7 +27,7 @@ struct RedisTestServerTests {
         #expect(access(folder, F_OK) != 0)
     }
 
-    @Test("ten servers at once get ten ports")
+    @Test("ten servers that start concurrently get ten distinct ports")
     func manyServers() async throws {
         let servers = try await withThrowingTaskGroup(of: RedisTestServer.self) { group in
             for _ in 0..<10 { group.addTask { try RedisTestServer() } }
@@ -118,7 +118,7 @@ struct RedisTestServerTests {
         }
     }
 
-    @Test("replies keep their shape, and error replies their words")
+    @Test("replies keep their type, and error replies keep their message")
     func replies() async throws {
         try await RedisTestServer.with { server in
             #expect(try server.send(["GET", "none"]) == .null)
@@ -130,7 +130,7 @@ struct RedisTestServerTests {
         }
     }
 
-    @Test("command counts start at nothing and count each command")
+    @Test("commandCounts counts each command since the statistics were reset")
     func commandCounts() async throws {
         try await RedisTestServer.with { server in
             try server.command("CONFIG", "RESETSTAT")
@@ -149,7 +149,7 @@ struct RedisTestServerTests {
         }
     }
 
-    @Test("a bad configuration fails with the server's own words, and leaves nothing behind")
+    @Test("starting with a bad configuration fails with the server's own error message")
     func badConfiguration() throws {
         var options = RedisTestServer.Options()
         options.configuration = ["no-such-directive yes"]
@@ -157,7 +157,7 @@ struct RedisTestServerTests {
         #expect(error.description.contains("no-such-directive"))
     }
 
-    @Test("a server that ends by itself is noticed, not signalled, and can be restarted")
+    @Test("a server that has shut itself down can be terminated without an error, and restarted")
     func endsByItself() async throws {
         try await RedisTestServer.with { server in
             #expect(throws: TestSupportError.self) { try server.command("SHUTDOWN", "NOSAVE") }
@@ -174,7 +174,7 @@ struct RedisTestServerTests {
         defer { close(ends[0]) }
         try await RedisTestServer.with { server in
             close(ends[1])
-            // The end of the file is seen only when nobody, the server included, holds the other end.
+            // End of file is seen only when no process, including the server, holds the other end.
             var byte: UInt8 = 0
             var entry = pollfd(fd: ends[0], events: Int16(POLLIN), revents: 0)
             #expect(poll(&entry, 1, 10_000) == 1)
@@ -183,7 +183,7 @@ struct RedisTestServerTests {
         }
     }
 
-    @Test("a condition that never comes is reported by its name")
+    @Test("waitUntil names its condition when it times out")
     func waitInVain() async throws {
         let error = await #expect(throws: TestSupportError.self) {
             try await waitUntil("pigs fly", within: .zero) { false }
@@ -192,7 +192,7 @@ struct RedisTestServerTests {
     }
 }
 
-/// Signal 0 asks without sending anything.
+/// Signal 0 checks for the process without sending anything.
 func processExists(_ pid: pid_t) -> Bool {
     pid > 0 && kill(pid, 0) == 0
 }

@@ -4,7 +4,8 @@ import Testing
 @Suite("A master with replicas", .timeLimit(.minutes(5)))
 struct RedisTestGroupTests {
     @Test(
-        "A cut link carries no write, and the master hears only of a reset", arguments: [ByteRelay.Cut.reset, .silent])
+        "A cut replication link carries no writes, and the master notices a reset but not a silent cut",
+        arguments: [ByteRelay.Cut.reset, .silent])
     func cut(_ cut: ByteRelay.Cut) async throws {
         try await RedisTestGroup.with(.init(hasRelays: true)) { group in
             let (old, lagging) = (group.master, group.servers[1])
@@ -43,7 +44,7 @@ struct RedisTestGroupTests {
 
 @Suite("A Cluster of private servers", .timeLimit(.minutes(5)))
 struct RedisTestClusterTests {
-    @Test("A slot moves in steps")
+    @Test("A slot migrates in steps: its source answers ASK during the migration, and MOVED afterwards")
     func move() async throws {
         var options = RedisTestCluster.Options()
         options.server.password = "data"
@@ -65,7 +66,9 @@ struct RedisTestClusterTests {
         }
     }
 
-    @Test("A server that has forgotten a slot's owner neither hides the owner nor ends the wait for it")
+    @Test(
+        "If one server has forgotten a slot, the slot's owner is still found, and waitForMaster waits until that server knows it"
+    )
     func forgottenSlot() async throws {
         try await RedisTestCluster.with { cluster in
             let name = try cluster.name(onShard: 1)
@@ -76,7 +79,7 @@ struct RedisTestClusterTests {
         }
     }
 
-    @Test("Masters are replaced on request and after their death, and come back as replicas")
+    @Test("A master is replaced on request or after it is killed, and comes back as a replica")
     func failoverInRealTime() async throws {
         try await RedisTestCluster.with(.init(replicas: 2, nodeTimeout: .seconds(3))) { cluster in
             let name = try cluster.name(onShard: 0)

@@ -2,7 +2,7 @@ import Testing
 
 @testable import TestSupport
 
-/// The promise that makes it safe to kill a test run: no server survives it.
+/// Killing a test run must be safe, so no server may survive it.
 @Suite(.timeLimit(.minutes(5)))
 struct SurvivalTests {
     @Test("no server survives a test process that was killed by SIGKILL")
@@ -11,7 +11,7 @@ struct SurvivalTests {
             let note = "\(folder)/note"
             await #expect(processExitsWith: .signal(SIGKILL)) { [note = note as String] in
                 let servers = try (RedisTestServer(), RedisTestServer(), RedisTestServer())
-                // A stopped process must die as well, and one that is gone must not be missed.
+                // A stopped server must be killed too, and a server that is already gone must cause no error.
                 try servers.1.pause()
                 try servers.2.kill()
                 let line = [servers.0, servers.1].map { "\($0.processIdentifier) \($0.folder)" }.joined(separator: "\n")
@@ -30,7 +30,7 @@ struct SurvivalTests {
         }
     }
 
-    @Test("no program of ours survives it either")
+    @Test("no supervised program survives a test process that was killed by SIGKILL")
     func killedParentOfProgram() async throws {
         try await withTemporaryDirectory { folder in
             let note = "\(folder)/note"
@@ -46,7 +46,7 @@ struct SurvivalTests {
     }
 
     #if os(Linux)
-        @Test("proxies leave no descriptor and no thread behind, stopped or thrown away")
+        @Test("proxies leak no descriptors or threads, whether they are stopped or only released")
         func proxiesLeaveNothing() async {
             await #expect(processExitsWith: .success) {
                 func use() throws -> (descriptors: Int, threads: Int) {
@@ -54,8 +54,8 @@ struct SurvivalTests {
                 }
                 try await RedisTestServer.with { server in
                     try server.command("PING")
-                    // The runtime opens what its timers need with the first sleep.
-                    try await Task.sleep(for: .milliseconds(1))  // sleep: so that it has
+                    // The runtime opens the descriptors for its timers during the first sleep.
+                    try await Task.sleep(for: .milliseconds(1))  // sleep: makes the runtime open them
                     let before = try use()
                     for round in 0..<50 {
                         let proxy = try FaultProxy(to: server.port)
@@ -64,8 +64,8 @@ struct SurvivalTests {
                         _ = try? client.send(["PING"])
                         if round % 2 == 0 { await proxy.stop() }
                     }
-                    // What the runtime has comes and goes by a few; ours would remain by the hundred.
-                    try await waitUntil("everything is given back") {
+                    // The runtime's own usage varies by a few, whereas a leak would leave hundreds.
+                    try await waitUntil("all descriptors and threads are released") {
                         try use().descriptors <= before.descriptors + 8 && use().threads <= before.threads + 8
                     }
                 }
@@ -73,7 +73,7 @@ struct SurvivalTests {
         }
     #endif
 
-    @Test("no PostgreSQL survives a test process that was killed by SIGKILL, although its sessions stand still")
+    @Test("no PostgreSQL server survives a test process that was killed by SIGKILL, even if its sessions are paused")
     func killedParentOfPostgreSQL() async throws {
         try await withTemporaryDirectory { folder in
             let note = "\(folder)/note"
@@ -91,7 +91,7 @@ struct SurvivalTests {
         }
     }
 
-    @Test("PostgreSQL restarts on its port with what was committed, and is gone after cleaning up")
+    @Test("PostgreSQL restarts on the same port, and cleanUp removes its process and its folder")
     func postgreSQLLife() async throws {
         let cluster = try await PostgreSQLTestCluster.started()
         let (pid, port) = (cluster.processIdentifier, cluster.port)

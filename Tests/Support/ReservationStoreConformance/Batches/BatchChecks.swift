@@ -1,21 +1,23 @@
 import Reservations
 
-/// What a store does with many calls in one transaction.
+/// Checks of how a store decides many calls in one transaction.
 enum BatchChecks {
     static let all = [
-        shopCheck("A batch grants what single calls grant in the same order", likeSingleCalls),
-        ConformanceCheck("A refusal in a batch has the numbers of its turn", refusalNumbers),
-        ConformanceCheck("A key that stands twice in a batch has one effect", duplicates),
-        ConformanceCheck("A batch that is sent again finds what it has done", repetition),
-        ConformanceCheck("A batch has one fencing token, and one check of versions", rules),
-        ConformanceCheck("A batch of confirmations answers as single calls do", confirmations),
+        shopCheck("A batch grants the same claims as single calls that are made in the same order", likeSingleCalls),
+        ConformanceCheck(
+            "A refusal in a batch reports the stock as it was when that claim was decided", refusalNumbers),
+        ConformanceCheck("A key that occurs twice in a batch takes effect once", duplicates),
+        ConformanceCheck("A batch that is sent again replays the holds that it has already made", repetition),
+        ConformanceCheck(
+            "An old version or a stale token refuses only those claims of a batch that use the affected bucket", rules),
+        ConformanceCheck("A batch of confirmations returns the same outcomes as single calls", confirmations),
     ]
 
     private static func key(_ holder: String, _ key: String = "click", fingerprint: String = "1") -> RequestKey {
         RequestKey(caller: holder, key: key, operation: "reserve", fingerprint: fingerprint)
     }
 
-    /// A claim that the store leaves out goes by itself, as it does in the service.
+    /// A claim that the store leaves out of the batch is sent alone, as the service would do.
     private static func send(_ claims: [Claim], by rule: ClaimRule = .atomic, _ rig: Rig) async throws -> [ClaimOutcome]
     {
         var outcomes: [ClaimOutcome] = []
@@ -47,7 +49,7 @@ enum BatchChecks {
         var granted = 0
         for round in 0..<4 {
             let wishes = (0..<40).map { _ in
-                // Mostly of the first three buckets. Those from the sixth on are seats.
+                // Most lines use the first three buckets. The sixth and later buckets are seats.
                 let places = (0...roll(2)).map { _ in roll(3) == 0 ? roll(11) : roll(3) }
                 return (holder: roll(16), lines: Set(places).sorted().map { ($0, $0 < 5 ? 1 + roll(2) : 1) })
             }
@@ -63,11 +65,14 @@ enum BatchChecks {
             let batch = try await send(claims("batch"), rig)
             try same(batch.map { $0.held != nil }, single.map { $0.held != nil }, "Granted in round \(round)")
             for case .short(let shortages) in batch {
-                try check(shortages.allSatisfy { $0.requested > $0.state?.available ?? 0 }, "A refusal is not true.")
+                try check(
+                    shortages.allSatisfy { $0.requested > $0.state?.available ?? 0 },
+                    "A claim was refused although enough units were available.")
             }
             granted += batch.count { $0.held != nil }
         }
-        try check((40..<120).contains(granted), "\(granted) of 160 were granted, which tests too little.")
+        try check(
+            (40..<120).contains(granted), "\(granted) of 160 claims were granted, so the check covers too little.")
     }
 
     private static func refusalNumbers(_ rig: Rig) async throws {
@@ -78,8 +83,9 @@ enum BatchChecks {
         let numbers = try [1, 3, 4].flatMap { try outcomes[$0].expectShort() }.map {
             [$0.state?.available, $0.heldByHolder, $0.heldByOthers]
         }
-        try same(numbers, [[2, 0, 2], [1, 2, 1], [1, 0, 3]], "Available, own and others")
-        try same(outcomes[5], .holdLimit(current: 1), "Cid's second")
+        try same(
+            numbers, [[2, 0, 2], [1, 2, 1], [1, 0, 3]], "Units available, held by the holder and held by others")
+        try same(outcomes[5], .holdLimit(current: 1), "Cid's second claim")
     }
 
     private static func duplicates(_ rig: Rig) async throws {
@@ -106,10 +112,11 @@ enum BatchChecks {
         }
         let first = try await send(claims, rig)
         let second = try await send(claims, rig)
-        try same(try second.prefix(3).map { try $0.expectReplayed() }, first.compactMap(\.held), "The holds")
+        try same(try second.prefix(3).map { try $0.expectReplayed() }, first.compactMap(\.held), "The replayed holds")
         _ = try second[3].expectShort()
-        try same(try await rig.store.hasRequest(key("ann").name), true, "Ann's key")
-        try same(try await rig.store.hasRequest(key("dan").name), false, "The key of a refusal")
+        try same(try await rig.store.hasRequest(key("ann").name), true, "Whether Ann's key is recorded")
+        try same(
+            try await rig.store.hasRequest(key("dan").name), false, "Whether the key of a refused claim is recorded")
     }
 
     private static func rules(_ rig: Rig) async throws {
@@ -152,12 +159,16 @@ enum BatchChecks {
         try same(try outcomes[0].expectDone().reference, "paid", "The reference")
         _ = try outcomes[1].expectRepeated()
         try outcomes[2].expectConflict(.confirmed)
-        try same([outcomes[3], outcomes[5]], [.notFound, .notFound], "Somebody else's, and nobody's")
+        try same(
+            [outcomes[3], outcomes[5]], [.notFound, .notFound],
+            "Confirmations of another holder's hold and of an unknown id")
         try outcomes[4].expectConflict(.expired)
         try await rig.expect(shirt, held: 2, sold: 2)
         let entries = try await rig.store.ledger(ofItem: nil, after: 0, limit: 100).filter { $0.kind == .confirm }
         try same(entries.map(\.actor), ["ann", "dan"], "The actors")
-        try same(try await rig.store.hasRequest(RequestName(caller: "cid", key: "late")), false, "The key of a refusal")
+        try same(
+            try await rig.store.hasRequest(RequestName(caller: "cid", key: "late")), false,
+            "Whether the key of a refused confirmation is recorded")
         try same(try await rig.batchingStore.buckets(of: [unknown, holds[1]]), [[], [shirt]], "The buckets")
     }
 }
@@ -166,7 +177,7 @@ extension Rig {
     var batchingStore: any BatchingStore {
         get throws {
             guard let store = store as? any BatchingStore else {
-                throw ContractViolation("The store takes no batches.")
+                throw ContractViolation("The store does not support batches.")
             }
             return store
         }

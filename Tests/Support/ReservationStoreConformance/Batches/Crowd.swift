@@ -1,7 +1,7 @@
 import Reservations
 import Synchronization
 
-/// Stands before a store, and passes batches on. A test sees each write, and can hold it up or make it fail.
+/// Wraps a batching store. A test can observe each write, delay it or make it fail.
 package final class BatchProbe: StoreWrapper, BatchingStore {
     package typealias Hook = @Sendable (_ holders: [String], _ buckets: [Bucket]) async -> StoreError?
 
@@ -12,11 +12,11 @@ package final class BatchProbe: StoreWrapper, BatchingStore {
     private let locked: Mutex<(buckets: Set<Bucket>, gate: Gate)> = Mutex(([], Gate()))
     private let silence: Mutex<Gate?> = Mutex(nil)
     private let waits: Tally = Tally()
-    /// Counts the batches of claims that took a turn.
+    /// Counts the batches of claims that were sent in the mode `.takeTurn`.
     let turns: Tally = Tally()
     private let reads: Tally = Tally()
 
-    /// - Parameter after: its error comes although the write has taken effect.
+    /// - Parameter after: runs after the write, so its error is thrown although the write has taken effect.
     package init(_ store: any BatchingStore, before: @escaping Hook, after: @escaping Hook = { _, _ in nil }) {
         batching = store
         self.before = before
@@ -27,14 +27,14 @@ package final class BatchProbe: StoreWrapper, BatchingStore {
     package var maximumBatchSize: Int { batching.maximumBatchSize }
     package var concurrentBatches: Int { batching.concurrentBatches }
     package var settlingTime: Duration { .zero }
-    /// How many calls each write had.
+    /// The number of calls in each write.
     package var writes: [Int] { sizes.withLock { $0 } }
 
     /// How many writes have waited for a locked bucket, and how many look-ups have begun.
     var rowWaits: Int { waits.value }
     var lookups: Int { reads.value }
 
-    /// Acts for claims as though another transaction had these buckets, until the gate is opened.
+    /// Makes claims behave as if another transaction had locked these buckets, until the returned gate is opened.
     func lock(_ buckets: [Bucket]) -> Gate {
         locked.withLock { locked in
             locked.buckets = Set(buckets)
@@ -104,10 +104,10 @@ package final class BatchProbe: StoreWrapper, BatchingStore {
     }
 }
 
-/// Buyers who are certain to form one batch: they come while the write of the holder `first` is held up.
+/// Buyers who are certain to form one batch, because they arrive while the write of the holder `first` is blocked.
 ///
-/// The writes of the holder `blocker` are held up too, and then fail without reaching the store. Writes that run side by side
-/// wait only briefly for a lock, so on a slow machine one of them could be repeated.
+/// The writes of the holder `blocker` are blocked too, and then fail without reaching the store. Concurrent writes wait
+/// only briefly for a lock, so on a slow machine one of them could otherwise be retried.
 package struct Crowd: Sendable {
     package typealias Buyer = Task<Result<Reservation, ReservationError>, Never>
 
@@ -136,15 +136,16 @@ package struct Crowd: Sendable {
         }
     }
 
-    /// Returns when the first buyer's write is held up.
+    /// Returns once the first buyer's write is blocked.
     package func block(_ buckets: Bucket..., as holder: String = "first") async throws -> Buyer {
         let writes = probe.writes.count
         let first = buy(buckets.map { Line($0) }, as: holder, key: "\(writes)")
-        try await wait("the first is sent") { probe.writes.count > writes }
+        try await wait("the first buyer's write is sent") { probe.writes.count > writes }
         return first
     }
 
-    /// Holds up a write in each place for batches, so that all further buyers wait. Returns the number of places.
+    /// Fills every slot for concurrent batches with a blocked write, so that further buyers wait. Returns the number of
+    /// slots.
     @discardableResult
     package func blockAllPlaces() async throws -> Int {
         for place in 0..<probe.concurrentBatches {
@@ -167,17 +168,17 @@ package struct Crowd: Sendable {
         }
     }
 
-    /// Lets the first go on when so many wait.
+    /// Unblocks the blocked writes once `count` calls are waiting.
     package func release(whenWaiting count: Int) async throws {
         defer { gate.open() }
-        try await wait("\(count) wait") { service.waitingWriters == count }
+        try await wait("\(count) calls are waiting") { service.waitingWriters == count }
     }
 
     package func wait(_ what: String, until condition: () -> Bool) async throws {
         let end = ContinuousClock.now + rig.patience
         while !condition() {
-            try check(.now < end, "Waited in vain until \(what).")
-            try await Task.sleep(for: .milliseconds(2))  // sleep: the pace of looking
+            try check(.now < end, "Timed out waiting until \(what).")
+            try await Task.sleep(for: .milliseconds(2))  // sleep: polling interval
         }
     }
 

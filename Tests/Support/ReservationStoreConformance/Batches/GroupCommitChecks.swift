@@ -1,21 +1,28 @@
 import Reservations
 import Synchronization
 
-/// Each guarantee of a single call, for a member of a batch.
+/// Checks that the guarantees of a single call also hold for a call in a batch.
 enum GroupCommitChecks {
     static let all = [
-        ConformanceCheck("Those who wait for an item go in one write, and nothing is oversold", oneWrite),
-        ConformanceCheck("Double clicks and the limit of holds count within a batch", keysAndLimits),
-        ConformanceCheck("A caller who is cancelled before its batch is sent leaves without effect", cancelledBefore),
-        ConformanceCheck("A caller who is cancelled afterwards gets its answer, as all others do", cancelledAfter),
-        ConformanceCheck("A batch whose answer is lost is found done", lostAnswer),
-        ConformanceCheck("One bad member fails nobody else", badMember),
-        ConformanceCheck("A blocked bucket fails no cart without it", blockedBucket),
-        ConformanceCheck("Those who wait hear of an outage without asking", outage),
-        ConformanceCheck("A locked seat does not stop its hall", otherSeats),
-        ConformanceCheck("A batch gets the units of holds whose time is up", expiredHolds),
-        ConformanceCheck("Confirmations of an item go in one write, and pass those of a blocked item", confirmations),
-        ConformanceCheck("The observer hears each member in the member's own context", observer),
+        ConformanceCheck("Claims that wait for one item are committed in one write, and nothing is oversold", oneWrite),
+        ConformanceCheck("Idempotency keys and the hold limit apply to the calls within one batch", keysAndLimits),
+        ConformanceCheck("A call that is cancelled before its batch is sent has no effect", cancelledBefore),
+        ConformanceCheck(
+            "A call that is cancelled after its batch was sent still gets its result, like the other calls",
+            cancelledAfter),
+        ConformanceCheck(
+            "If the response to a batch is lost, its calls get their results and take effect once", lostAnswer),
+        ConformanceCheck("A call that makes its batch fail does not fail the other calls of that batch", badMember),
+        ConformanceCheck("A lock timeout on one bucket fails only the carts that contain that bucket", blockedBucket),
+        ConformanceCheck(
+            "When a write finds the store unavailable, the calls waiting behind it fail without being sent", outage),
+        ConformanceCheck("A locked seat does not delay claims for other seats of its hall", otherSeats),
+        ConformanceCheck("A batch can claim the units of expired holds that have not been swept", expiredHolds),
+        ConformanceCheck(
+            "Confirmations of one item are committed in one write, and a blocked item does not delay another item",
+            confirmations),
+        ConformanceCheck(
+            "The observer is called for each call of a batch, with that call's task-local values", observer),
     ]
 
     private static func counts(_ answers: [String]) -> [String: Int] {
@@ -52,7 +59,7 @@ enum GroupCommitChecks {
         let crowd = try Crowd(rig)
         _ = try await crowd.block(shirt)
         let buyers = ["ann", "bob", "cid"].map { crowd.buy([Line(shirt)], as: $0) }
-        try await crowd.wait("all wait") { crowd.service.waitingWriters == 3 }
+        try await crowd.wait("all buyers are waiting") { crowd.service.waitingWriters == 3 }
         buyers[1].cancel()
         try same(await crowd.answers([buyers[1]]), ["cancelled"], "Bob's answer")
         try await crowd.release(whenWaiting: 2)
@@ -108,7 +115,7 @@ enum GroupCommitChecks {
     private static func blockedBucket(_ rig: Rig) async throws {
         let a = try await rig.stock(.counted("a"), 9)
         let b = try await rig.stock(.counted("b"), 9)
-        // The optimistic strategy of the rigs tries a hundred times.
+        // By default, the rig's optimistic strategy makes a hundred attempts.
         var rig = rig
         if rig.strategy.name == "optimistic" { rig.strategy = .optimistic(attempts: 1) }
         let crowd = try Crowd(
@@ -135,7 +142,7 @@ enum GroupCommitChecks {
         let lock = crowd.probe.lock([seats[0]])
         defer { lock.open() }
         let blocked = ["ann", "bob"].map { crowd.buy([Line(seats[0])], as: $0) }
-        try await crowd.wait("one waits for the seat") { crowd.probe.rowWaits == 1 }
+        try await crowd.wait("one claim waits for the seat") { crowd.probe.rowWaits == 1 }
         let buyers = seats.dropFirst().map { crowd.buy([Line($0)], as: $0.label) }
         try same(counts(await crowd.answers(buyers)), ["held": 39], "The other seats")
         lock.open()
@@ -162,11 +169,11 @@ enum GroupCommitChecks {
                 try await crowd.service.confirm(hold.id, for: holder, key: "payment")
             }
         }
-        // Two go straight to the store, and the third is a batch of one.
+        // The first two confirmations go straight to the store, and the third forms a batch of one.
         var buyers: [Crowd.Buyer] = []
         for count in 1...3 {
             buyers.append(try await confirm(shirt, "first"))
-            try await crowd.wait("it is sent") { crowd.probe.writes.count == count }
+            try await crowd.wait("the confirmation is sent") { crowd.probe.writes.count == count }
         }
         for number in 1...10 { buyers.append(try await confirm(shirt, "buyer \(number)")) }
         try same(await crowd.answers([try await confirm(cap, "zoe")]), ["confirmed"], "Another item")
@@ -196,6 +203,7 @@ enum GroupCommitChecks {
         try await crowd.release(whenWaiting: 2)
         try same(await crowd.answers(buyers), ["held", "held"], "The answers")
         let token = try await rig.state(of: shirt).fence
-        try same(listener.tokens.withLock { $0 }, ["ann": token, "bob": token], "What the observer has heard")
+        try same(
+            listener.tokens.withLock { $0 }, ["ann": token, "bob": token], "The tokens that the observer received")
     }
 }

@@ -1,17 +1,24 @@
 import Reservations
 
-/// Batches of several items, and what must not hold them up.
+/// Checks of batches that span several items, and of faults that must not delay them.
 enum ManyItemChecks {
     static let all: [ConformanceCheck] = [
-        ConformanceCheck("Those who wait for a place go in one write, and each gets its own answer", oneWrite),
-        ConformanceCheck("A batch of several items whose answer is lost is found done", lostAnswer),
-        ConformanceCheck("A bad or a cancelled member affects no buyer of another item", badMember),
-        ConformanceCheck("More locked items than places delay no other item", lockedItems),
-        ConformanceCheck("Carts that take turns beside locked items get all free units, and no more", turns),
-        ConformanceCheck("A silent batch of many items delays only its own calls", silentBatch),
-        ConformanceCheck("Stalled batches give up their places without another call", stalledBatches),
-        ConformanceCheck("Confirmations and cancellations of several items go in one write", resolutions),
-        ConformanceCheck("Silent look-ups delay only their own confirmations", silentLookups),
+        ConformanceCheck(
+            "Claims for several items that wait for a batch slot are committed in one write, and each gets its own result",
+            oneWrite),
+        ConformanceCheck(
+            "If the response to a batch of several items is lost, its calls get their holds and take effect once",
+            lostAnswer),
+        ConformanceCheck("A failing or cancelled call does not affect buyers of other items in its batch", badMember),
+        ConformanceCheck(
+            "A free item is not delayed when more items are locked than there are batch slots", lockedItems),
+        ConformanceCheck(
+            "While other items are locked, carts that compete for one item get all of its free units and no more", turns
+        ),
+        ConformanceCheck("A stalled batch of many items delays only its own calls", silentBatch),
+        ConformanceCheck("Stalled batches free their slots without needing another call to trigger it", stalledBatches),
+        ConformanceCheck("Confirmations or cancellations of several items are committed in one write", resolutions),
+        ConformanceCheck("A stalled bucket look-up delays only its own confirmation", silentLookups),
     ]
 
     private static func stock(_ rig: Rig, _ count: Int, each units: Int = 9) async throws -> [Bucket] {
@@ -32,7 +39,7 @@ enum ManyItemChecks {
         var buyers: [Crowd.Buyer] = []
         for wish in wishes {
             buyers.append(crowd.buy(wish.items.map { Line(items[$0]) }, as: wish.holder, key: wish.key))
-            try await crowd.wait("it waits") { crowd.service.waitingWriters == buyers.count }
+            try await crowd.wait("the buyer is waiting") { crowd.service.waitingWriters == buyers.count }
         }
         try await crowd.release(whenWaiting: wishes.count)
         try same(
@@ -64,14 +71,14 @@ enum ManyItemChecks {
             rig, before: { holders, _ in holders.contains("bad") ? StoreError(.failed, "Injected.") : nil })
         try await crowd.blockAllPlaces()
         let buyers = zip(items, ["ann", "bad", "leaver", "cid"]).map { crowd.buy([Line($0)], as: $1) }
-        try await crowd.wait("all wait") { crowd.service.waitingWriters == 4 }
+        try await crowd.wait("all buyers are waiting") { crowd.service.waitingWriters == 4 }
         buyers[2].cancel()
         try await crowd.release(whenWaiting: 3)
         try same(await crowd.answers(buyers), ["held", "failed", "cancelled", "held"], "The answers")
         try same(try await rig.store.states(of: items).map(\.held), [1, 0, 0, 1], "Held units")
     }
 
-    /// Nothing stalls here, so a place that a blocked call took would stay taken.
+    /// No batch times out as stalled here, so a slot that a blocked call occupied would never be freed.
     private static func lockedItems(_ rig: Rig) async throws {
         let items = try await stock(rig, 20)
         let free = try await rig.stock(.counted("free"), 9)
@@ -79,7 +86,7 @@ enum ManyItemChecks {
         let lock = crowd.probe.lock(items)
         defer { lock.open() }
         let blocked = items.map { crowd.buy([Line($0)], as: $0.item) }
-        try await crowd.wait("all wait for their rows") { crowd.probe.rowWaits == items.count }
+        try await crowd.wait("all claims wait for their rows") { crowd.probe.rowWaits == items.count }
         try same(await crowd.answers([crowd.buy([Line(free)], as: "ann")]), ["held"], "The free item")
         lock.open()
         try same(Set(await crowd.answers(blocked)), ["held"], "The locked items")
@@ -92,7 +99,7 @@ enum ManyItemChecks {
         let lock = crowd.probe.lock(Array(items[..<20]))
         defer { lock.open() }
         let blocked = items[..<20].map { crowd.buy([Line($0)], as: $0.item) }
-        try await crowd.wait("all wait for their rows") { crowd.probe.rowWaits == 20 }
+        try await crowd.wait("all claims wait for their rows") { crowd.probe.rowWaits == 20 }
         let answers = await crowd.answers(items[20...].map { crowd.buy([Line($0), Line(popular)], as: $0.item) })
         try same([answers.count { $0 == "held" }, answers.count { $0 == "out-of-stock" }], [15, 5], "The answers")
         try same(crowd.probe.turns.value > 0, rig.strategy.name != "optimistic", "Whether batches took turns")
@@ -104,7 +111,7 @@ enum ManyItemChecks {
         let items = try await stock(rig, 12)
         let crowd = try Crowd(rig, configure: { $0.stallTime = .milliseconds(50) })
         let silent = crowd.buy(items.map { Line($0) }, as: "first")
-        try await crowd.wait("it is sent") { crowd.probe.writes == [1] }
+        try await crowd.wait("the claim is sent") { crowd.probe.writes == [1] }
         let answers = await crowd.answers(items.map { crowd.buy([Line($0)], as: $0.item) })
         try await crowd.release(whenWaiting: 0)
         try same(Set(answers + (await crowd.answers([silent]))), ["held"], "The answers")
@@ -124,7 +131,7 @@ enum ManyItemChecks {
         let items = try await stock(rig, 20)
         for kind in [Resolution.Kind.confirm, .cancel] {
             let crowd = try Crowd(rig)
-            // Two go straight to the store.
+            // The first two calls go straight to the store.
             let blockers = 2 + crowd.probe.concurrentBatches
             var buyers: [Crowd.Buyer] = []
             for (index, item) in items.enumerated() {
@@ -134,7 +141,7 @@ enum ManyItemChecks {
                         guard kind == .confirm else { return try await crowd.service.cancel(hold.id, for: hold.holder) }
                         return try await crowd.service.confirm(hold.id, for: hold.holder, key: "payment")
                     })
-                try await crowd.wait("it is sent") { crowd.probe.writes.count >= min(index + 1, blockers) }
+                try await crowd.wait("the call is sent") { crowd.probe.writes.count >= min(index + 1, blockers) }
             }
             try await crowd.release(whenWaiting: items.count - blockers)
             let answers = await crowd.answers(buyers).dropFirst(blockers)
@@ -155,18 +162,20 @@ enum ManyItemChecks {
         }
         var buyers: [Crowd.Buyer] = []
         for _ in 1...2 { buyers.append(confirm(try await rig.hold([Line(shirt)], by: "first"))) }
-        try await crowd.wait("two have gone straight to the store") { crowd.probe.writes.count == 2 }
+        try await crowd.wait("two confirmations have gone straight to the store") { crowd.probe.writes.count == 2 }
         let silence = Gate()
         defer { silence.open() }
         for count in 1...2 {
             let hold = try await rig.hold([Line(shirt)], by: "silent")
             crowd.probe.silenceNextLookup(until: silence)
             buyers.append(confirm(hold))
-            try await crowd.wait("its look-up has begun") { crowd.probe.lookups == count }
+            try await crowd.wait("the confirmation's look-up has begun") { crowd.probe.lookups == count }
         }
-        try same(await crowd.answers([confirm(try await rig.hold([Line(shirt)]))]), ["confirmed"], "The next")
+        try same(
+            await crowd.answers([confirm(try await rig.hold([Line(shirt)]))]), ["confirmed"],
+            "The confirmation after the stalled ones")
         silence.open()
         try await crowd.release(whenWaiting: 0)
-        try same(Set(await crowd.answers(buyers)), ["confirmed"], "The others")
+        try same(Set(await crowd.answers(buyers)), ["confirmed"], "The delayed confirmations")
     }
 }

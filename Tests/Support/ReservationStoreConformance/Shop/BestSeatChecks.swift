@@ -2,22 +2,32 @@ import Reservations
 
 enum BestSeatChecks {
     static let all: [ConformanceCheck] = [
-        shopCheck("The best seats are in the middle of the first row, and a repetition gives the same", best),
-        shopCheck("A refusal of the best seats is true, whatever another process has freed", refusals),
-        shopCheck("A repetition is answered although its own hold took the last block", lastBlock),
-        shopCheck("The best seats keep to a section, a limit and a closing", terms),
-        shopCheck("Another process' new seats and locations count at once", relocation),
-        shopCheck("Locations are stored with their levels, or not at all", locations),
-        shopCheck("Couples that avoid single seats fill the hall, and are never refused for it", singles),
+        shopCheck(
+            "The best seats are in the middle of the first row, and a repeated request returns the same seats", best),
+        shopCheck(
+            "A request for the best seats is refused only if no block fits, even after another process has freed seats",
+            refusals),
+        shopCheck(
+            "A repeated request for the best seats is replayed, although its own hold took the last block", lastBlock),
+        shopCheck(
+            "A request for the best seats respects the section, the buyer limit, a closed item and the window of sale",
+            terms),
+        shopCheck(
+            "The choice of the best seats at once reflects seats and locations that another process has set", relocation
+        ),
+        shopCheck("Seat locations are stored together with their stock levels, or not at all", locations),
+        shopCheck(
+            "Parties that avoid leaving single seats fill the hall, and are never refused because of that preference",
+            singles),
         shopCheck("The alternatives to a taken seat follow the layout", nearby),
     ]
     static let forEachStrategy: [ConformanceCheck] = [
-        shopCheck("Parties of two processes sit together, and none is refused while a block fits", crowd)
+        shopCheck("Parties from two processes each get adjacent seats, and none is refused while a block fits", crowd)
     ]
 
     private static func seat(_ label: String) -> Line { Line(.seat("hall", label)) }
 
-    /// Rows `A`, `B` and so on. Those from `C` on are in the balcony.
+    /// The rows are named `A`, `B` and so on. Row `C` and later rows are in the balcony.
     private static func stock(_ shop: ShopChecker, rows: Int, of length: Int) async throws {
         let levels = "ABCDEFGH".prefix(rows).enumerated().flatMap { order, row in
             (1...length).map { number in
@@ -39,10 +49,10 @@ enum BestSeatChecks {
 
     private static func best(_ shop: ShopChecker) async throws {
         try await stock(shop, rows: 2, of: 6)
-        try same(try await ask(shop, 2, key: "k"), ["A3", "A4"], "The first")
+        try same(try await ask(shop, 2, key: "k"), ["A3", "A4"], "The first party's seats")
         try same(try await ask(ShopChecker(shop.rig), 2, key: "k"), ["A3", "A4"], "Repeated in another process")
         try await refused(.idempotencyKeyReused) { try await ask(shop, 3, key: "k") }
-        try same(try await ask(shop, 4), ["B2", "B3", "B4", "B5"], "The next")
+        try same(try await ask(shop, 4), ["B2", "B3", "B4", "B5"], "The next party's seats")
         try same(try await shop.service.orders.find().reservations.count, 2, "Reservations")
         for count in [0, -1, 1_000] { try await refused(as: "invalid-request") { try await ask(shop, count) } }
         try await refused(as: "unknown-bucket") {
@@ -136,9 +146,9 @@ enum BestSeatChecks {
         let early = try await together(100) { index in
             try await refusalCode { try await ask(shop, 3, by: "early \(index)") }?.name
         }
-        try same(Set(early), ["item-not-open"], "What a crowd is told before the opening")
+        try same(Set(early), ["item-not-open"], "The refusals before the opening")
         try await shop.schedule("hall")
-        try same(try await ask(shop, 2, by: "bob"), ["A2", "A3"], "What was refused is free")
+        try same(try await ask(shop, 2, by: "bob"), ["A2", "A3"], "The best seats after the refusals")
     }
 
     private static func relocation(_ shop: ShopChecker) async throws {
@@ -190,17 +200,17 @@ enum BestSeatChecks {
                     try same(error.code.name, "no-seats-together", "The refusal")
                     return (count, [])
                 } catch let error as ReservationError {
-                    try check(error.isRetryable, "Busy is final.")
+                    try check(error.isRetryable, "A busy error is not retryable.")
                 }
             }
         }
         let seats = parties.flatMap(\.seats)
-        try same(Set(seats).count, seats.count, "Different seats")
+        try same(Set(seats).count, seats.count, "Distinct seats")
         for (count, seats) in parties where !seats.isEmpty {
             let numbers = seats.compactMap { Int($0.dropFirst()) }.sorted()
             try check(
                 Set(seats.map(\.first)).count == 1 && numbers == Array(numbers[0]..<numbers[0] + count),
-                "\(seats) are apart.")
+                "\(seats) are not adjacent.")
         }
         let free = try await shop.service.allBuckets(of: "hall").map { $0.available == 1 }
         try same(free.count { !$0 }, seats.count, "Held seats")
@@ -208,6 +218,6 @@ enum BestSeatChecks {
         let smallestRefused = parties.filter(\.seats.isEmpty).map(\.count).min() ?? 0
         try check(
             blocks.allSatisfy { $0.count < smallestRefused } && smallestRefused > 0,
-            "A party of \(smallestRefused) had room.")
+            "A party of \(smallestRefused) was refused although a block fits.")
     }
 }

@@ -2,13 +2,13 @@ import Reservations
 
 enum BuyerLimitChecks {
     static let all = [
-        shopCheck("A buyer's limit counts what he holds and has bought of all buckets of the item", counting),
-        shopCheck("A buyer's simultaneous claims keep his limit, by every rule", simultaneous),
-        shopCheck("Changes, late confirmations and claims at once keep a buyer's limit", mixed),
-        shopCheck("A change counts against the limit without the hold that it ends", changes),
-        shopCheck("A late confirmation is bound by the limit", late),
-        shopCheck("Who has more than a lowered limit may pay and reduce, and gets no more", lowered),
-        StoreConformance.queueCheck("A buyer's limit counts what the same batch has given him", batch),
+        shopCheck("The buyer limit counts the held and sold units of all buckets of the item", counting),
+        shopCheck("A buyer's concurrent claims respect the buyer limit under every claim rule", simultaneous),
+        shopCheck("Concurrent changes, late confirmations and claims respect the buyer limit", mixed),
+        shopCheck("The buyer limit for a change does not count the hold that the change replaces", changes),
+        shopCheck("A late confirmation is subject to the buyer limit", late),
+        shopCheck("A buyer who is above a lowered limit can pay and reduce a hold, but gets no more units", lowered),
+        StoreConformance.queueCheck("The buyer limit counts the units that the same queue batch has granted", batch),
     ]
 
     private static func counting(_ shop: ShopChecker) async throws {
@@ -36,7 +36,7 @@ enum BuyerLimitChecks {
         _ = try await reserve(5)
     }
 
-    /// Each wants another seat, so that no bucket's row makes them take turns.
+    /// Each claim is for a different seat, so that no row lock serializes the claims.
     private static func simultaneous(_ shop: ShopChecker) async throws {
         let seats = try await shop.seats(50, limit: 3)
         for (round, modes) in (ClaimMode.allCases.map { [$0] } + [ClaimMode.allCases]).enumerated() {
@@ -76,7 +76,7 @@ enum BuyerLimitChecks {
         try await refused(as: "buyer-limit") {
             try await shop.change(new, to: Line(seats[2]), Line(seats[3]), Line(seats[4]))
         }
-        try same(try await shop.stored(new), new, "What she had")
+        try same(try await shop.stored(new), new, "The hold after the refused change")
     }
 
     private static func late(_ shop: ShopChecker) async throws {
@@ -119,6 +119,6 @@ enum BuyerLimitChecks {
         let claims = seats.map { q.claim([Line($0)], by: "cid", key: $0.label) }
         try same(try await q.run(claims), [.held, .refused], "The verdicts on two seats")
         try await shop.limit("hall", to: 2)
-        try same(try await q.run([claims[1]]), [.held], "Asked again under a higher limit")
+        try same(try await q.run([claims[1]]), [.held], "Repeated under a higher limit")
     }
 }

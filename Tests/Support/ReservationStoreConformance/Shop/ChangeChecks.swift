@@ -2,14 +2,17 @@ import Reservations
 
 enum ChangeChecks {
     static let all = [
-        shopCheck("A change ends one hold and makes a linked one with the same clock", links),
-        shopCheck("A change that is short leaves the buyer what he had, and his key", short),
-        shopCheck("A repeated change answers what it made, and its key fits no other", keys),
-        shopCheck("What was changed names its successor to whoever uses it", oldID),
-        shopCheck("Only one's own live hold is changed, and only to a cart", states),
-        shopCheck("A change is no way past a waiting line", waitingLine),
-        shopCheck("Changes and partial returns whose answers get lost are made once", lostAnswers),
-        shopCheck("A wrapper without the new protocols sells within the terms, and refuses the rest", oldWrapper),
+        shopCheck("A change ends the old hold, and makes a linked hold with the same deadlines", links),
+        shopCheck("A change that is refused for lack of stock keeps the old hold, and leaves its key unused", short),
+        shopCheck(
+            "A repeated change returns the reservation that it made, and its key is refused for another change", keys),
+        shopCheck("Calls on a changed hold are refused with the id of its successor", oldID),
+        shopCheck("A change needs the caller's own live hold and a valid cart", states),
+        shopCheck("A change cannot bypass a waiting line", waitingLine),
+        shopCheck("Changes and partial returns whose responses are lost take effect once", lostAnswers),
+        shopCheck(
+            "A wrapper that is only a ReservationStore sells within the terms, and refuses order, feed and inventory calls",
+            oldWrapper),
     ]
 
     private static func links(_ shop: ShopChecker) async throws {
@@ -17,12 +20,12 @@ enum ChangeChecks {
         let first = try await shop.hold(Line(a, quantity: 2), Line(seats[0]), Line(seats[1]))
         try await shop.rig.harness.age(first.id, by: .seconds(10))
         let old = try await shop.service.status(first.id, for: "ann")
-        // The hold that ends makes room for the new one: in the buckets, and among the holder's holds.
+        // The old hold must not count against the new one, neither in the buckets nor for the hold limit.
         let orders = try shop.rig.service { $0.limits.liveHoldsPerHolder = 1 }.orders
         let new = try await orders.change(
             old.id, to: [Line(seats[2]), Line(a), Line(seats[1]), Line(a, quantity: 2)], for: "ann", key: "k")
         try same(new.lines, [Line(a, quantity: 3), Line(seats[1]), Line(seats[2])], "Lines")
-        try same([new.expiresAt, new.hardDeadline], [old.expiresAt, old.hardDeadline], "The clock")
+        try same([new.expiresAt, new.hardDeadline], [old.expiresAt, old.hardDeadline], "The deadlines")
         try same(try await shop.stored(new), new, "Stored")
         let ended = try await shop.service.status(old.id, for: "ann")
         try same([ended.state, new.state], [.cancelled, .held], "States")
@@ -41,11 +44,13 @@ enum ChangeChecks {
         let rival = try await shop.hold(Line(a), Line(seats[1]), by: "bob")
         let ledger = try await shop.service.ledger()
         let code = try await refusalCode { try await shop.change(old, to: Line(a, quantity: 4)) }
-        guard case .outOfStock(let shortfalls)? = code else { throw ContractViolation("It came to \(code as Any).") }
-        try same(shortfalls.map { [$0.requested, $0.available, $0.heldByOthers] }, [[2, 1, 1]], "What is short")
+        guard case .outOfStock(let shortfalls)? = code else {
+            throw ContractViolation("Unexpected refusal: \(code as Any).")
+        }
+        try same(shortfalls.map { [$0.requested, $0.available, $0.heldByOthers] }, [[2, 1, 1]], "The shortfalls")
         try await refused(as: "seat-unavailable") { try await shop.change(old, to: Line(seats[1])) }
         try await refused(.unknownBucket(.counted("b"))) { try await shop.change(old, to: Line(.counted("b"))) }
-        try same(try await shop.stored(old), old, "What she had")
+        try same(try await shop.stored(old), old, "The hold after the refused changes")
         try same(try await shop.service.ledger(), ledger, "Ledger")
         try await shop.outlive(rival)
         try await shop.change(old, to: Line(a, quantity: 4), Line(seats[1]))
@@ -122,7 +127,9 @@ enum ChangeChecks {
     }
 
     private static func lostAnswers(_ shop: ShopChecker) async throws {
-        guard let store = shop.rig.store as? any OrderStore else { throw ContractViolation("It keeps no orders.") }
+        guard let store = shop.rig.store as? any OrderStore else {
+            throw ContractViolation("The store is not an OrderStore.")
+        }
         let (a, calls) = (try await shop.stock("a", 5), Tally())
         let flaky = try ShopChecker(
             shop.rig, over: FlakyOrderStore(orders: store) { calls.add() % 2 == 1 ? .answerLost : nil })
@@ -130,7 +137,7 @@ enum ChangeChecks {
         let rest = try await flaky.giveBack(Line(a, quantity: 2), of: shop.confirm(new))
         try await shop.rig.expect(a, held: 0, sold: 3)
         try same(try await flaky.giveBack(Line(a, quantity: 3), of: rest, key: "rest").state, .returned, "The rest")
-        // Each call twice. The last return also asks whether its own key has returned the order.
+        // Each call is sent twice. The last return also checks whether its own key has returned the order.
         try same(calls.value, 8, "Calls of the store")
         try await shop.rig.expect(a, held: 0)
     }

@@ -2,11 +2,14 @@ import Reservations
 
 enum ErasureChecks {
     static let all = [
-        shopCheck("An erased holder is a pseudonym everywhere, and all else stays", everywhere),
-        shopCheck("An erased holder's keys and limits begin anew, and no refund can be repeated", keys),
-        shopCheck("An exchange from before an erasure is not carried out again", exchangeKeys),
-        shopCheck("A holder who is called like an actor is erased without that actor", namesakes),
-        shopCheck("A purchase beside an erasure falls wholly before or after it", concurrent),
+        shopCheck("An erasure replaces the holder with a pseudonym everywhere, and changes nothing else", everywhere),
+        shopCheck(
+            "An erasure resets the holder's keys and limits, but an earlier refund cannot take effect again", keys),
+        shopCheck("An exchange that is repeated after an erasure does not take effect again", exchangeKeys),
+        shopCheck("Erasing a holder does not rename an actor that has the same name", namesakes),
+        shopCheck(
+            "A purchase that is concurrent with an erasure takes effect entirely before or entirely after it",
+            concurrent),
         StoreConformance.queueCheck("A holder with a live hold or a waiting request is not erased", active),
     ]
 

@@ -2,10 +2,11 @@ import Reservations
 
 enum ExchangeChecks {
     static let all: [ConformanceCheck] = [
-        shopCheck("An exchange keeps the reference, counts only its result, and is one event", exchange),
-        shopCheck("If an exchange is refused, the buyer keeps what was sold", refusals),
-        shopCheck("The keys of refunds and exchanges count for the whole order", keys),
-        shopCheck("Of exchanges that want one seat, one gets it, and of those of one order, one is made", rivals),
+        shopCheck(
+            "An exchange keeps the reference, counts only its result against the limit, and is one event", exchange),
+        shopCheck("If an exchange is refused, the buyer keeps the original sale", refusals),
+        shopCheck("The keys of refunds and exchanges apply to the whole order", keys),
+        shopCheck("Of concurrent exchanges for the same seat or of the same order, exactly one succeeds", rivals),
     ]
 
     private static func exchange(_ shop: ShopChecker) async throws {
@@ -15,7 +16,7 @@ enum ExchangeChecks {
         let new = try await shop.exchange(sale, to: Line(seats[1]), Line(seats[2]))
         let old = try await shop.stored(sale)
         try same([old?.state, new.state], [.returned, .confirmed], "States")
-        try same([old?.isExchange, new.isExchange], [false, true], "Which is the exchange")
+        try same([old?.isExchange, new.isExchange], [false, true], "Which reservation is marked as an exchange")
         try same([old?.replacedBy, new.replaces], [new.id, sale.id], "Links")
         try same(new.reference, "payment", "The reference")
         try same(try await shop.stored(new), new, "As stored")

@@ -2,11 +2,14 @@ import Reservations
 
 enum FeedChecks {
     static let all = [
-        shopCheck("The feed tells each step once and in order, in pages of any size", kinds),
-        shopCheck("The feed passes over stock, and refuses a cursor that it never gave", cursors),
-        shopCheck("A bookmark continues where its cursor does, and a damaged one is refused", bookmarks),
-        shopCheck("Who follows the feed beside many buyers misses nothing", following),
-        StoreConformance.queueCheck("Carts that one transaction holds or ends are one event each", batches),
+        shopCheck("The feed reports each step once and in order, in pages of any size", kinds),
+        shopCheck("The feed skips stock changes, and refuses a cursor that it never issued", cursors),
+        shopCheck(
+            "A bookmark continues the feed at the same place as its cursor, and a damaged bookmark is refused",
+            bookmarks),
+        shopCheck("A reader of the feed misses no event while many buyers are active", following),
+        StoreConformance.queueCheck(
+            "Each cart is one event, even if one transaction holds or expires several carts", batches),
     ]
 
     private static func kinds(_ shop: ShopChecker) async throws {
@@ -30,13 +33,13 @@ enum FeedChecks {
         try same(events.map(\.actor), expected.map(\.by), "Actors")
         try same(events.filter(\.isPartialReturn).map(\.reservation.id), [rest.id], "Partial returns")
         for (index, event) in events.enumerated() {
-            try same(event.reservation, try await shop.stored(expected[index].of), "The reservation as it stands")
+            try same(event.reservation, try await shop.stored(expected[index].of), "The reservation's current state")
             try same(try await feed.page(after: event.cursor).events, Array(events[(index + 1)...]), "After \(index)")
         }
         for limit in 1...3 { try same(try await read(shop, inPagesOf: limit), events, "In pages of \(limit)") }
     }
 
-    /// As a backend would: an empty page is the end.
+    /// Reads the feed as a backend would, until a page is empty.
     private static func read(_ shop: ShopChecker, inPagesOf limit: Int) async throws -> [ReservationEvent] {
         var (events, cursor) = ([ReservationEvent](), Int64(0))
         while true {
@@ -52,7 +55,7 @@ enum FeedChecks {
         try same(try await feed.page().cursor, 0, "The cursor of an empty store")
         let hold = try await shop.hold(Line(shop.seats(150)[0]))
         let page = try await feed.page(limit: 1)
-        try same(page.events.map(\.reservation), [hold], "Behind an import")
+        try same(page.events.map(\.reservation), [hold], "The first event after an import")
         let end = try await feed.page(after: page.cursor, limit: .max, wait: .milliseconds(10))
         try check(end.events.isEmpty && end.cursor == page.cursor, "At the end: \(end)")
         for cursor in [end.cursor + 1, .max] {
@@ -60,7 +63,7 @@ enum FeedChecks {
         }
         async let awaited = feed.page(after: end.cursor, wait: shop.rig.patience)
         try await shop.confirm(hold)
-        try same(try await awaited.events.map(\.kind), [.confirmed], "Waited for")
+        try same(try await awaited.events.map(\.kind), [.confirmed], "The event that the reader waited for")
     }
 
     private static func bookmarks(_ shop: ShopChecker) async throws {
@@ -98,7 +101,7 @@ enum FeedChecks {
         try await shop.hold(Line(seats[60]), by: "last")
         let all = try await read(shop, inPagesOf: 7).map(\.cursor)
         try same(all.count, 61, "Events")
-        try same(try await heard, all, "Heard")
+        try same(try await heard, all, "The cursors that the reader received")
     }
 
     private static func listen(to shop: ShopChecker, until actor: String) async throws -> [Int64] {

@@ -1,10 +1,10 @@
 import Reservations
 
-/// What somebody may break by hand, and the audit must find.
+/// Damage that someone could do to the data by hand, and that the audit must find.
 package enum Forgery: CaseIterable, Sendable {
     case noSuccessor, noPredecessor, laterDeadline, greaterRest, ignoredLimit, falseExchange, ignoredWindow, doubledSeat
 
-    /// For both databases.
+    /// SQL that works in both SQLite and PostgreSQL.
     package var statements: [String] {
         switch self {
         case .noSuccessor: ["UPDATE reservation SET replaced_by = NULL WHERE state = 'cancelled'"]
@@ -22,7 +22,7 @@ package enum Forgery: CaseIterable, Sendable {
         }
     }
 
-    /// - Parameter forge: gets the store's reservations: one in each state but `expired`.
+    /// - Parameter forge: receives one of the store's reservations in each state except `expired`.
     package func expectFound(_ rig: Rig, forge: ([Reservation.State: ReservationID]) async throws -> Void) async throws
     {
         let shop = try ShopChecker(rig)

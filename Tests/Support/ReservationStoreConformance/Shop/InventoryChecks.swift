@@ -2,14 +2,17 @@ import Reservations
 
 enum InventoryChecks {
     static let all = [
-        shopCheck("Capacities are set: a dry run tells the same, and twice is as once", setting),
-        shopCheck("No capacity is set if one is below what is held and sold", commitments),
-        shopCheck("A bad level or term is refused by its index, and nothing is set", flaws),
-        shopCheck("Imports at once, in opposite orders and beside buyers, add nothing up", simultaneous),
-        shopCheck("Terms are replaced as a whole, and leave an item closed", terms),
-        shopCheck("A closed item gives no new units until it is reopened", closing),
-        shopCheck("What is held of a closed item can be repeated, reduced, paid and returned", afterClosing),
-        StoreConformance.queueCheck("Who waits for an item that is closed meanwhile is refused", closedLine),
+        shopCheck(
+            "`set` changes capacities, a dry run reports the same changes, and a second call changes nothing", setting),
+        shopCheck("`set` changes no capacity if one of them is below the held and sold units", commitments),
+        shopCheck("An invalid level or term is refused with its index, and nothing is set", flaws),
+        shopCheck(
+            "Concurrent imports in opposite orders apply each capacity once, while buyers are active", simultaneous),
+        shopCheck("Setting terms replaces them completely, and does not reopen a closed item", terms),
+        shopCheck("No new units of a closed item can be reserved until it is reopened", closing),
+        shopCheck(
+            "An existing hold on a closed item can be replayed, extended, reduced, paid and returned", afterClosing),
+        StoreConformance.queueCheck("A waiting request is refused if its item is closed before its turn", closedLine),
     ]
 
     private static func setting(_ shop: ShopChecker) async throws {
@@ -26,13 +29,13 @@ enum InventoryChecks {
         try same(try await inventory.items().count, 0, "Terms after a dry run")
         let version = try await shop.rig.state(of: levels[0].bucket).version
         let changes = try await inventory.set(levels, terms: terms, actor: "import")
-        try same(changes, planned, "What was done")
+        try same(changes, planned, "The changes, compared with the dry run")
         try same(
             Set(changes.map { [$0.before, $0.after] }), [[5, 2], [nil, 0], [nil, 1], [nil, 1_000_000_000]], "Changes")
         for level in levels {
             try same(try await shop.rig.state(of: level.bucket).capacity, level.capacity, "Capacity")
         }
-        try check(try await shop.rig.state(of: levels[0].bucket).version > version, "The version has not risen.")
+        try check(try await shop.rig.state(of: levels[0].bucket).version > version, "The version has not increased.")
         let ledger = try await shop.service.ledger()
         try same(Set(ledger.dropFirst(2).map(\.actor)), ["import"], "Actors")
         try same(try await inventory.set(levels, terms: terms, actor: "import"), [], "The second time")
@@ -54,7 +57,7 @@ enum InventoryChecks {
         try same(try await inventory.items().count, 0, "Terms")
         try await shop.outlive(hold)
         _ = try await inventory.set(levels, actor: "x")
-        try same(try await capacities(), [2, 2, 2], "Capacities when the hold's time is up")
+        try same(try await capacities(), [2, 2, 2], "Capacities after the hold has expired")
     }
 
     private static func flaws(_ shop: ShopChecker) async throws {
@@ -111,7 +114,7 @@ enum InventoryChecks {
         try await shop.outlive(overdue)
         let version = try await shop.rig.state(of: seats[0]).version
         for _ in 1...2 { try await inventory.close("hall", actor: "eve") }
-        try check(try await shop.rig.state(of: seats[0]).version > version, "The version has not risen.")
+        try check(try await shop.rig.state(of: seats[0]).version > version, "The version has not increased.")
         try await refused(as: "unknown-bucket") { try await inventory.close("none", actor: "eve") }
         for mode in ClaimMode.allCases {
             let outcome = try await mode.claim(shop.rig.claim([Line(a), Line(seats[0])]), in: shop.rig.store)
@@ -149,6 +152,6 @@ enum InventoryChecks {
         guard case .decided(let refusal)? = try await q.state("ann") else { throw ContractViolation("No answer.") }
         try same(try refusal.expectShort().map(\.restriction), [.closed], "Ann's answer")
         try await shop.service.inventory.reopen("a", actor: "eve")
-        try same(try await q.run([claims[0]]), [.held], "Asked again when it is open")
+        try same(try await q.run([claims[0]]), [.held], "Repeated after the reopening")
     }
 }

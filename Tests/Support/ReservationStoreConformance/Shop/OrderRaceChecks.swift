@@ -2,10 +2,12 @@ import Reservations
 
 enum OrderRaceChecks {
     static let all = [
-        shopCheck("Of changes and partial returns at once, one is made", rivals),
-        shopCheck("One change that is sent many times at once is made once", duplicates),
-        shopCheck("A cart is either paid or changed, never both", againstPayment),
-        shopCheck("Changes that cross each other all come through, and one gets the last seat", crossing),
+        shopCheck("Of concurrent changes or partial returns of one reservation, exactly one succeeds", rivals),
+        shopCheck("A change that is sent many times concurrently takes effect once", duplicates),
+        shopCheck("A hold that is paid and changed concurrently is either paid or changed, never both", againstPayment),
+        shopCheck(
+            "Concurrent changes between two items in opposite directions all succeed, and only one gets the last seat",
+            crossing),
     ]
 
     private static func rivals(_ shop: ShopChecker) async throws {
@@ -41,7 +43,7 @@ enum OrderRaceChecks {
             let codes = try await together(2) { index in
                 try await refusalCode {
                     if index == round % 2 { return try await shop.change(old, to: Line(a, quantity: 2)) }
-                    // A change reads before it writes: without this, the payment would always win.
+                    // A change reads before it writes. Without this read, the payment would always win.
                     _ = try await shop.stored(old)
                     return try await shop.confirm(old)
                 }

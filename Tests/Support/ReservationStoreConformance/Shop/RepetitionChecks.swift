@@ -1,9 +1,9 @@
 import Reservations
 
-/// Calls that meet something that has changed since it was read, or since they were first sent.
+/// Checks of calls that find that something has changed since it was read, or since they were first sent.
 enum RepetitionChecks {
     static let all: [ConformanceCheck] = [
-        shopCheck("A request is repeated under limits that would now refuse it", narrowerLimits),
+        shopCheck("A repeated request is replayed even under limits that would now refuse it", narrowerLimits),
         shopCheck("Conditional terms are refused after another change, and can be repeated", conditionalTerms),
         shopCheck("Conditional terms are refused after a seat has moved", conditionalSeats),
     ]

@@ -1,30 +1,33 @@
 import Reservations
 
-/// What becomes of a sale: its reference, partial returns, and the operator's hand.
+/// Checks of what happens after a sale: references, partial returns and operators' actions.
 enum ReturnChecks {
     static let all = [
-        shopCheck("A partial return leaves a confirmed rest with the same reference", partial),
-        shopCheck("A partial return that is repeated with the id of the rest returns nothing more", keyOfOrder),
+        shopCheck("A partial return leaves a confirmed remainder with the same reference", partial),
+        shopCheck(
+            "A partial return that is repeated with the id of the remainder returns no further units", keyOfOrder),
         shopCheck("Of partial returns with different keys, only one gives back the last units", lastUnits),
-        shopCheck("Nothing is returned that was not bought", refusals),
-        shopCheck("A late sale is linked to its hold, and returned in part by either id", late),
-        shopCheck("A payment is known after its key was forgotten", forgotten),
-        shopCheck("An operator ends anybody's reservation, with name and reason in the ledger", operatorActs),
+        shopCheck("A partial return is refused unless the caller has bought those units", refusals),
+        shopCheck("A late sale is linked to its hold, and a partial return accepts the id of either", late),
+        shopCheck("A repeated payment is recognized even after its key was forgotten", forgotten),
+        shopCheck(
+            "An operator can end any holder's reservation, and the ledger records the operator's name and reason",
+            operatorActs),
     ]
 
     private static func partial(_ shop: ShopChecker) async throws {
         let (a, seats) = (try await shop.stock("a", 3), try await shop.seats(2))
         let sale = try await shop.buy(Line(a, quantity: 3), Line(seats[0]), Line(seats[1]))
-        // Returns come long after the hold's time.
+        // Returns happen long after the hold would have expired.
         try await shop.rig.harness.age(sale.id, by: .seconds(86_400))
         let rest = try await shop.giveBack(Line(a), Line(seats[0]), of: sale)
         let old = try await shop.stored(sale)
-        try same(rest.lines, [Line(a, quantity: 2), Line(seats[1])], "The rest")
+        try same(rest.lines, [Line(a, quantity: 2), Line(seats[1])], "The remainder")
         try same([old?.state, rest.state], [.returned, .confirmed], "States")
         try same([old?.reference, rest.reference], ["payment", "payment"], "References")
         try same([old?.replacedBy, rest.replaces], [rest.id, sale.id], "Links")
         try same(try await shop.giveBack(Line(seats[0]), Line(a), of: sale), rest, "Repeated")
-        try same(try await shop.confirm(rest), rest, "The payment, repeated for the rest")
+        try same(try await shop.confirm(rest), rest, "The payment, repeated for the remainder")
         try await refused(.idempotencyKeyReused) { try await shop.giveBack(Line(a), of: sale) }
         try await refused(.alreadyChanged(to: rest.id)) { try await shop.giveBack(Line(a), of: sale, key: "other") }
         try await refused(.alreadyChanged(to: rest.id)) { try await shop.service.giveBack(sale.id, for: "ann") }
@@ -33,7 +36,8 @@ enum ReturnChecks {
         try await shop.rig.expect(a, held: 1, sold: 2)
         for _ in 1...2 {
             let last = try await shop.giveBack(Line(a, quantity: 2), Line(seats[1]), of: rest, key: "rest")
-            try check(last.id == rest.id && last.state == .returned && last.replacedBy == nil, "With no rest: \(last)")
+            try check(
+                last.id == rest.id && last.state == .returned && last.replacedBy == nil, "With no remainder: \(last)")
         }
         try await shop.rig.expect(a, held: 1)
     }
@@ -60,7 +64,7 @@ enum ReturnChecks {
     private static func keyOfOrder(_ shop: ShopChecker) async throws {
         let (a, seat) = (try await shop.stock("a", 3), try await shop.seats(1)[0])
         var sale = try await shop.buy(Line(a, quantity: 3), Line(seat))
-        // Of what is returned, the rest has none, then more, then just as much.
+        // Compared with the returned line, the remainder first has no such units, then more, and then equally many.
         for (key, line) in [("1", Line(seat)), ("2", Line(a)), ("3", Line(a))] {
             sale = try await shop.giveBack(line, of: sale, key: key)
             try same(try await shop.giveBack(line, of: sale, key: key), sale, "Return \(key), repeated")
@@ -96,7 +100,7 @@ enum ReturnChecks {
         let sale = try await shop.confirm(hold)
         try same([try await shop.stored(hold)?.replacedBy, sale.replaces], [sale.id, hold.id], "Links")
         let rest = try await shop.giveBack(Line(a), of: hold)
-        try same(rest.replaces, sale.id, "What the rest replaces")
+        try same(rest.replaces, sale.id, "The reservation that the remainder replaces")
         for old in [hold, sale] { try same(try await shop.giveBack(Line(a), of: old), rest, "Repeated") }
         try await shop.rig.expect(a, held: 0, sold: 2)
     }
@@ -126,7 +130,7 @@ enum ReturnChecks {
     private static func operatorActs(_ shop: ShopChecker) async throws {
         let (a, desk) = (try await shop.stock("a", 9), shop.service.acting(as: "eve", reason: "by phone"))
         let (ann, bob) = (try await shop.hold(Line(a, quantity: 3)), try await shop.hold(Line(a), by: "bob"))
-        try same(try await shop.service.orders.reservation(bob.id), bob, "Read")
+        try same(try await shop.service.orders.reservation(bob.id), bob, "The reservation as an operator reads it")
         try await refused(.notFound) { try await shop.service.orders.reservation(.make()) }
         try await refused(.notFound) { try await desk.cancel(.make()) }
         for (actor, reason) in [("", "why"), ("eve", ""), ("eve", "a\u{0}b")] {
@@ -141,7 +145,7 @@ enum ReturnChecks {
         try await refused(as: "already-confirmed") { try await desk.confirm(ann.id, reference: "cash 2") }
         let rest = try await desk.giveBack([Line(a)], of: ann.id, key: "k")
         try same(try await desk.giveBack([Line(a)], of: ann.id, key: "k"), rest, "Repeated")
-        try same(rest.holder, "ann", "Whose the rest is")
+        try same(rest.holder, "ann", "The holder of the remainder")
         try same(try await desk.giveBack(rest.id).state, .returned, "Returned")
         let entries = try await shop.service.ledger().dropFirst(3)
         try same(entries.map(\.kind), [.cancel, .confirm, .return, .hold, .confirm, .return], "Ledger")

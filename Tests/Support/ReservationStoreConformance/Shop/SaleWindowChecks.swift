@@ -2,14 +2,16 @@ import Reservations
 
 enum SaleWindowChecks {
     static let all: [ConformanceCheck] = [
-        shopCheck("A window is stored with the terms, and one that never opens is refused", storage),
+        shopCheck("A window of sale is stored with the terms, and a window that never opens is refused", storage),
         shopCheck(
-            "Outside the window a hold can be paid and reduced, but not enlarged or confirmed late", existingHolds),
+            "Outside the window of sale, a hold can be paid and reduced, but not enlarged or confirmed late",
+            existingHolds),
         StoreConformance.queueCheck(
-            "A read refuses before the opening, and who waits past the closing is refused", line),
+            "`shortages` reports a window that is not open yet, and a request that waits past the closing is refused",
+            line),
     ]
     static let forEachStrategy: [ConformanceCheck] = [
-        shopCheck("No member of a crowd gets anything outside the window", crowd)
+        shopCheck("Concurrent buyers are all refused outside the window of sale, and all served within it", crowd)
     ]
 
     private static func storage(_ shop: ShopChecker) async throws {
@@ -25,10 +27,12 @@ enum SaleWindowChecks {
         try same(try await inventory.items().map(\.terms.window), [window], "The window")
         do {
             try await shop.hold(Line(a))
-            throw ContractViolation("It was held before the opening.")
+            throw ContractViolation("A hold was granted before the opening.")
         } catch let error as ReservationError {
             let wait = error.retryAfter ?? .zero
-            try check(error.isRetryable && wait > .seconds(3_000) && wait < .seconds(3_602), "It says to wait \(wait).")
+            try check(
+                error.isRetryable && wait > .seconds(3_000) && wait < .seconds(3_602),
+                "The refusal says to retry after \(wait).")
         }
         try await inventory.set(terms: [ItemTerms("a")], actor: "stock")
         try await shop.hold(Line(a))
@@ -62,7 +66,7 @@ enum SaleWindowChecks {
         let window = try await shop.schedule("a", opens: 1)
         try same(
             try await q.store.shortages(for: claims).map { $0.map(\.opensAt) }, [[window.opensAt], []],
-            "What a read says")
+            "The opening times that `shortages` reports")
         try await shop.schedule("a")
         _ = try await q.enqueue(claims)
         try await shop.schedule("a", closes: -1)
@@ -81,11 +85,11 @@ enum SaleWindowChecks {
         }
         let opensAt = try await shop.schedule("b", opens: 1).opensAt
         let early = opensAt.map { ReservationError.Code.itemNotOpen("b", opensAt: $0) }
-        for _ in 1...2 { try same(try await ask(), Array(repeating: early, count: 12), "Before") }
+        for _ in 1...2 { try same(try await ask(), Array(repeating: early, count: 12), "Before the window") }
         try await shop.schedule("b", opens: -1, closes: 1)
-        try same(try await ask(), Array(repeating: nil, count: 12), "Within")
+        try same(try await ask(), Array(repeating: nil, count: 12), "Within the window")
         try await shop.schedule("b", closes: -1)
-        try same(try await ask(), Array(repeating: .itemClosed("b"), count: 12), "After")
+        try same(try await ask(), Array(repeating: .itemClosed("b"), count: 12), "After the window")
         try await shop.rig.expect(a, held: 6)
         try await shop.rig.expect(b, held: 12)
     }

@@ -3,10 +3,10 @@ import Reservations
 
 enum SearchChecks {
     static let all = [
-        shopCheck("Old reservations of an item or a state are found behind many newer ones", behindOthers),
+        shopCheck("A search by item or state finds old reservations behind many newer ones", behindOthers),
         shopCheck("Reservations are found by holder, state, item and reference, in every combination", filters),
-        shopCheck("Pages have each reservation once, newest first, while others are made", pages),
-        shopCheck("A search compares bytes, and refuses what no name can be", texts),
+        shopCheck("The pages of a search list each reservation once, newest first, while new ones are made", pages),
+        shopCheck("A search compares names by their bytes, and refuses invalid names", texts),
     ]
 
     private static func behindOthers(_ shop: ShopChecker) async throws {
@@ -72,7 +72,7 @@ enum SearchChecks {
     private static func pages(_ shop: ShopChecker) async throws {
         let (a, orders) = (try await shop.stock("a", 99), shop.service.orders)
         var (ids, generator) = ([ReservationID](), SystemRandomNumberGenerator())
-        // Seconds apart: within a millisecond, no order is promised.
+        // The ids are seconds apart, because no order is guaranteed within a millisecond.
         for age in 1...6 {
             let id = ReservationID.make(at: Date(timeIntervalSinceNow: -60 * Double(age)), using: &generator)
             _ = try await shop.rig.store.claim(shop.rig.claim([Line(a)], id: id), by: .atomic).expectHeld()
@@ -84,7 +84,7 @@ enum SearchChecks {
             for (limit, count) in [(Int.min, 1), (0, 1), (3, 3), (6, 6), (.max, 6)] {
                 let page = try await orders.find(query, limit: limit)
                 try same(page.reservations.map(\.id), Array(ids.prefix(count)), "The first \(limit)")
-                try same(page.next, count < 6 ? ids[count - 1] : nil, "Where it goes on after \(limit)")
+                try same(page.next, count < 6 ? ids[count - 1] : nil, "The cursor after a page of \(limit)")
             }
         }
         try await shop.hold(Line(a))

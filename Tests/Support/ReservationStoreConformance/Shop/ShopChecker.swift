@@ -2,14 +2,14 @@ import Foundation
 import Reservations
 
 extension StoreConformance {
-    /// The contracts of ``OrderStore``, ``InventoryStore`` and ``SeatingStore``, for stores that keep them.
+    /// The contracts of ``OrderStore``, ``InventoryStore`` and ``SeatingStore``, for stores that implement them.
     package static var shopChecks: [ConformanceCheck] {
         ChangeChecks.all + ReturnChecks.all + OrderRaceChecks.all + SearchChecks.all + BuyerLimitChecks.all
             + InventoryChecks.all + FeedChecks.all + StocktakeChecks.all + ErasureChecks.all + ExchangeChecks.all
             + BestSeatChecks.all + SaleWindowChecks.all + RepetitionChecks.all + TotalsChecks.all
     }
 
-    /// What must hold for the best seats and for windows of sale under each strategy.
+    /// The checks of the best seats and of windows of sale that must pass under each strategy.
     package static var strategyChecks: [ConformanceCheck] {
         BestSeatChecks.forEachStrategy + SaleWindowChecks.forEachStrategy
     }
@@ -19,7 +19,7 @@ func shopCheck(_ name: String, _ body: @escaping @Sendable (ShopChecker) async t
     ConformanceCheck(name) { try await body(ShopChecker($0)) }
 }
 
-/// A service on the store under test, with short ways to what checks of orders and inventory ask of it.
+/// A service on the store under test, with shortcuts for the checks of orders and inventory.
 package struct ShopChecker: Sendable {
     package let rig: Rig
     package let service: ReservationService
@@ -35,7 +35,7 @@ package struct ShopChecker: Sendable {
         return bucket
     }
 
-    /// Of the item `hall`, in the order of buckets.
+    /// Stocks `count` seats of the item `hall`, and returns them in sorted order.
     package func seats(_ count: Int, limit: Int? = nil) async throws -> [Bucket] {
         let seats = (0..<count).map { Bucket.seat("hall", "\(10_000 + $0)") }
         _ = try await service.inventory.set(seats.map { StockLevel($0, capacity: 1) }, actor: "stock")
@@ -89,12 +89,12 @@ package struct ShopChecker: Sendable {
         return window
     }
 
-    /// As the store has it now.
+    /// The reservation as it is currently stored.
     package func stored(_ reservation: Reservation) async throws -> Reservation? {
         try await rig.store.reservation(reservation.id, holder: nil)
     }
 
-    /// Its time is up, and nobody has swept it.
+    /// Makes the hold overdue, without sweeping it.
     package func outlive(_ hold: Reservation) async throws {
         try await rig.harness.age(hold.id, by: .seconds(700))
     }
@@ -106,7 +106,7 @@ package struct ShopChecker: Sendable {
     }
 }
 
-/// What a call was refused with; `nil` when it was not.
+/// The code with which a call was refused, or `nil` if it succeeded.
 package func refusalCode<Answer>(_ body: () async throws -> Answer) async throws -> ReservationError.Code? {
     do {
         _ = try await body()
@@ -122,7 +122,7 @@ func refused<Answer>(
     try same(try await refusalCode(body), code, "The refusal", line: line, file: file)
 }
 
-/// By the name of the code, where its values do not matter.
+/// Compares only the name of the code, for cases in which its values do not matter.
 func refused<Answer>(
     as name: String, line: Int = #line, file: String = #fileID, _ body: () async throws -> Answer
 ) async throws {

@@ -2,9 +2,11 @@ import Reservations
 
 enum StocktakeChecks {
     static let all = [
-        shopCheck("A count leaves what is on the shelf for sale, and is applied once for good", once),
+        shopCheck("A stocktake makes the counted units the unsold stock, and is never applied twice", once),
         shopCheck("A stocktake that is refused changes nothing, and leaves its key unused", refusals),
-        shopCheck("Of equal stocktakes beside buyers, one is applied, and at one moment", concurrent),
+        shopCheck(
+            "Of identical concurrent stocktakes, exactly one is applied, and atomically, while buyers are active",
+            concurrent),
     ]
 
     private static func once(_ shop: ShopChecker) async throws {

@@ -2,8 +2,8 @@ import Reservations
 
 enum TotalsChecks {
     static let all: [ConformanceCheck] = [
-        shopCheck("Totals add up an item's buckets, and have its window and its closed flag", sums),
-        shopCheck("Totals come in pages of a prefix and a range, in the order of bytes", ranges),
+        shopCheck("Totals add up an item's buckets, and include its window of sale and whether it is closed", sums),
+        shopCheck("Totals are listed in pages by prefix and range, in byte order", ranges),
     ]
 
     private static func sums(_ shop: ShopChecker) async throws {
@@ -19,9 +19,9 @@ enum TotalsChecks {
             ItemTotals(item: "shirt", capacity: 9, held: 0, sold: 3, window: SaleWindow(), isClosed: true),
         ]
         try same(try await inventory.totals(of: ["shirt", "only terms", "hall", "shirt", "none"]), expected, "By name")
-        try same(try await inventory.totals(prefix: ""), expected, "All")
-        try same(try await inventory.totals(prefix: "", limit: 1), [expected[0]], "The first")
-        try same(try await inventory.totals(of: []), [], "None")
+        try same(try await inventory.totals(prefix: ""), expected, "All items")
+        try same(try await inventory.totals(prefix: "", limit: 1), [expected[0]], "The first item")
+        try same(try await inventory.totals(of: []), [], "An empty list of items")
     }
 
     private static func ranges(_ shop: ShopChecker) async throws {

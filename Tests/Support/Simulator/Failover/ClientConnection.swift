@@ -1,17 +1,17 @@
 import Reactor
 import RedisLocks
 
-/// A client's side of one connection to one server. Each call is answered once, by its deadline.
+/// The client's side of one connection to one server. Each call completes exactly once, by its deadline.
 final class ClientConnection {
     let server: ReplicatingServer
-    /// Called when either side has ended it, before the calls that were open fail.
+    /// Called when either side has ended the connection, before the open calls fail.
     var onEnd: () -> Void = {}
 
     private let client: ClientHost
     private let session: ServerSession
     private let up: Channel
     private let down: Channel
-    /// What fails each open call, in the order of the calls.
+    /// A closure for each open call that makes it fail, in the order of the calls.
     private var open: [(id: Int, fail: (NodeFailure) -> Void)] = []
     private var lastID = 0
 
@@ -25,7 +25,7 @@ final class ClientConnection {
         up.send(session.open)
     }
 
-    /// `command` runs at the server, and replies then or later.
+    /// `command` runs on the server, and replies immediately or later.
     func call<Reply>(
         by deadline: Instant,
         _ command: @escaping (ServerSession, @escaping (Result<Reply, NodeFailure>) -> Void) -> Void,
@@ -52,7 +52,7 @@ final class ClientConnection {
         open.firstIndex { $0.id == id }.map { open.remove(at: $0).fail }
     }
 
-    /// What was sent still arrives.
+    /// Requests that were already sent still arrive.
     func end() {
         let (calls, tell) = (open, onEnd)
         (open, onEnd) = ([], {})

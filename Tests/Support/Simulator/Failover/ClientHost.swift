@@ -1,13 +1,13 @@
 import Reactor
 
-/// A client process's place in the network, with its own clock and timers, and what it knows of masters.
+/// A client process's host in the network, with its own clock, its own timers and its view of which server is master.
 ///
 /// Guard: a simulation and all of its parts are used on one reactor, in one job.
 final class ClientHost: TimerScheduler, JobScheduler, @unchecked Sendable {
     let network: VirtualNetwork
     let host: VirtualNetwork.Host
     let clock: SimulatedClock
-    /// The server that it takes for the master of its group, whatever is announced.
+    /// If set, the client treats this server as the master of its group, regardless of announcements.
     var pinned: ReplicatingServer?
 
     var loop: EventLoop { network.loop }
@@ -28,7 +28,7 @@ final class ClientHost: TimerScheduler, JobScheduler, @unchecked Sendable {
 
     var now: Instant { SimulationTime.instant(clock.reading(at: loop.now)) }
 
-    /// What is due already takes a turn of the reactor all the same.
+    /// Even a timer that is already due takes one turn of the reactor.
     func schedule(at deadline: Instant, _ action: @escaping () -> Void) -> TimerID {
         TimerID(rawValue: UInt64(loop.schedule(at: max(trueTime(of: deadline), loop.now + 5000), action)))
     }

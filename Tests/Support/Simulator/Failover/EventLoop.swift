@@ -1,8 +1,8 @@
-/// Virtual time for the failover simulation: closures that run at instants, in nanoseconds.
+/// Virtual time for the failover simulation. It runs closures at given instants, which are in nanoseconds.
 final class EventLoop {
     private(set) var now: Int64 = 0
     private(set) var eventCount = 0
-    /// Differs when anything happened at another time.
+    /// A hash of the times of all events.
     private(set) var digest: UInt64 = 0
     var random: SimulationRandom
     var trace: SimulationTrace?
@@ -10,7 +10,7 @@ final class EventLoop {
     private var queue = SimulationQueue()
     private var actions: [Int32: () -> Void] = [:]
     private var lastID: Int32 = 0
-    /// What is left to do at this instant, in order.
+    /// The jobs that still have to run at the current instant, in order.
     private var jobs: [() -> Void] = []
 
     init(seed: UInt64, isTraced: Bool) {
@@ -58,7 +58,7 @@ final class EventLoop {
         trace?.add(now, line)
     }
 
-    /// Forgets what is planned, and with it all that this refers to.
+    /// Discards all scheduled actions, and so releases the objects that they capture.
     func dismantle() { (actions, jobs) = ([:], []) }
 }
 

@@ -7,7 +7,7 @@ package struct FailoverCampaign: Sendable {
     package struct Failure: Sendable {
         package let seed: UInt64
         package let violations: [Violation]
-        /// When the last of those did what the first violation speaks of.
+        /// The time at which the last operation named in the first violation returned.
         package let violatedAt: Int64
     }
 
@@ -15,10 +15,10 @@ package struct FailoverCampaign: Sendable {
         package var schedules = 0
         package var events = 0
         package var grants = 0
-        /// Differs when any schedule went differently.
+        /// A hash of the course of all schedules.
         package var digest: UInt64 = 0
         package var failure: Failure?
-        /// Of the last schedule, if it was asked for.
+        /// The trace of the last schedule, if tracing is on.
         package var trace: SimulationTrace?
     }
 
@@ -29,7 +29,7 @@ package struct FailoverCampaign: Sendable {
     package var isTraced = false
     package var deadline: Instant?
 
-    /// With a mutant only its symptoms count, and without the guard only two holders.
+    /// With a mutant, only its symptoms count as a failure. Without the guard, only overlapping leases do.
     package init(_ scenario: FailoverScenario, isGuarded: Bool = true, mutant: Mutant? = nil) {
         precondition(mutant == nil || SimulationCampaign.hasMutants, "This build has no mutants: run scripts/simulate.")
         self.scenario = scenario
@@ -37,7 +37,7 @@ package struct FailoverCampaign: Sendable {
         self.mutant = mutant
     }
 
-    /// The reactor is busy until it is done.
+    /// Occupies the reactor until the campaign has finished.
     package func run(seeds: Range<UInt64>, on reactor: Reactor) async -> Totals {
         await SimulationCampaign.perform(on: reactor) {
             #if REDIS_LOCKS_MUTANTS

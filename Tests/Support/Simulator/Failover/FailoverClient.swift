@@ -2,7 +2,7 @@ import Hiredis
 import Reactor
 import RedisLocks
 
-/// A process of the failover simulation: the engine, the guard and the router as they ship, put together as for real servers.
+/// A process of the failover simulation. It has the production engine, guard and router, assembled as for real servers.
 ///
 /// Guard: a simulation and all of its parts are used on one reactor, in one job.
 final class FailoverClient: @unchecked Sendable {
@@ -54,10 +54,10 @@ final class FailoverClient: @unchecked Sendable {
         }
     }
 
-    /// `+switch-master`.
+    /// Simulates Sentinel's `+switch-master` message.
     func hearOfSwitch() { for master in masters { master.suspect() } }
 
-    /// What refers to each other does so no longer.
+    /// Breaks the reference cycles.
     func dismantle() {
         for master in masters { master.dismantle() }
         node.take()?.close(deadline: host.now) {}

@@ -1,10 +1,11 @@
-/// What happens to a group or a Cluster in a schedule. All of it is within the failover guard's assumptions.
+/// The faults that a schedule applies to a replica group or a Cluster. All are within the failover guard's assumptions.
 ///
-/// Chance hardly finds what needs five faults in one order, so most of these are scripts: see `FaultScript`.
+/// Random faults rarely find a bug that needs five faults in a certain order, so most scenarios are scripted in
+/// `FaultScript`.
 package enum FailoverScenario: String, CaseIterable, Sendable {
-    /// Crashes, restarts, cuts, stalls and promotions by chance, with one to four replicas.
+    /// Random crashes, restarts, network cuts, stalls and promotions, with one to four replicas.
     case random
-    /// The same with fair, shared and counted locks among the plain ones, and with detached leases.
+    /// Like `random`, with fair, shared and counted locks besides the plain ones, and with detached leases.
     case randomModes
     /// The master crashes, and its replicas have everything: no pause is needed.
     case cleanFailover
@@ -12,7 +13,7 @@ package enum FailoverScenario: String, CaseIterable, Sendable {
     case laggingReplica
     /// The old master loses its replicas, but not its clients.
     case isolatedMaster
-    /// The old master stands still, is replaced, and goes on.
+    /// The old master stalls, is replaced, and resumes.
     case stalledMaster
     /// The master restarts without a lease, and its replicas follow it.
     case restartedMaster
@@ -22,11 +23,11 @@ package enum FailoverScenario: String, CaseIterable, Sendable {
     case secondFailover
     /// A crash under `.unsafePauseOnly`.
     case pauseOnly
-    /// Of four replicas, only one can tell that it was not ahead of the new master.
+    /// Of four replicas, only one can attest that it was not ahead of the new master.
     case minorityOfWitnesses
     /// The replica that has the lease loses it by loading the data of the demoted master.
     case resyncFromDemotedMaster
-    /// The replica that has the lease loses it by loading the data of the one that is about to be promoted.
+    /// The replica that has the lease loses it by loading the data of the replica that is about to be promoted.
     case resyncBeforePromotion
     /// The replica that has the lease restarts from a snapshot, and the other one is promoted.
     case restartedWitness
@@ -34,15 +35,15 @@ package enum FailoverScenario: String, CaseIterable, Sendable {
     case restartedSuccessor
     /// A Cluster moves slots under leases, at once or key by key, and nothing fails.
     case movingSlots
-    /// A shard fails over under a lease that spans two.
+    /// A shard fails over during a lease that spans two shards.
     case shardFailover
 
-    /// Those that end with two holders where the guard is off.
+    /// The scenarios that lead to two holders if the guard is off.
     package static let harmful = allCases.filter { $0 != .movingSlots }
 
     var isCluster: Bool { self == .movingSlots || self == .shardFailover }
 
-    /// One of these for each master.
+    /// The possible numbers of replicas per master.
     var replicas: [Int] {
         switch self {
         case .random, .randomModes: [1, 2, 2, 2, 3, 4]

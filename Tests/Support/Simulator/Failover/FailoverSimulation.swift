@@ -2,18 +2,19 @@ import HistoryChecking
 import Reactor
 import RedisLocks
 
-/// One schedule of a scenario: replicating servers, and clients whose guard and router are the ones that ship.
+/// One schedule of a scenario, with replicating servers and with clients that use the production guard and router.
 ///
-/// The scenario says what happens in which order; the seed decides latencies, clocks, gaps and what clients ask for.
+/// The scenario decides the faults and their order. The seed decides latencies, clocks, intervals and the clients'
+/// requests.
 final class FailoverSimulation {
     /// `maximumTTL`, and the ttl of all leases.
     static let ttl = Int64.ms(2000)
-    /// The guard's, rounded up.
+    /// The failover guard's pause, rounded up.
     static let pause = Int64.ms(4100)
 
     let loop: EventLoop
     let network: VirtualNetwork
-    /// One, or the shards of a Cluster.
+    /// A single group, or one for each shard of a Cluster.
     let groups: [ReplicaGroup]
     let slots: SlotTable?
     let log = FailoverTask.Log()
@@ -50,7 +51,7 @@ final class FailoverSimulation {
         self.configuration = configuration
     }
 
-    /// A new process with a task for each habit.
+    /// Adds a process with one task for each habit.
     @discardableResult
     func addClient(_ habits: [FailoverTask.Habit], pinned: ReplicatingServer? = nil) -> ClientHost {
         let host = ClientHost(network, pinned: pinned)
@@ -73,7 +74,7 @@ final class FailoverSimulation {
 
     func report(_ violation: Violation) { violations.append(violation) }
 
-    /// All faults end. Then everybody must be answered, and whoever waits long enough must get all names.
+    /// Ends all faults. Every task must then get a result, and a task that waits long enough must get all names.
     func finish() {
         loop.log("all faults end")
         network.heal()

@@ -23,7 +23,7 @@ struct FaultScript {
     func play(_ scenario: FailoverScenario) {
         step()
         for group in world.groups { group.initialize() }
-        // Others write all the time, several tasks to a `WAIT`.
+        // Other tasks write all the time, so that several of them share one `WAIT`.
         let others = FailoverTask.Habit(
             names: [[Dataset.names[2]], [Dataset.names[3]], Array(Dataset.names[2...])], wait: 0...Self.ttl,
             hold: 0...Int64.ms(500))
@@ -98,7 +98,7 @@ struct FaultScript {
 
     private func lateMajority() {
         promote(successor)
-        // As many as leave the old master its majority.
+        // Repoint only so many replicas that the old master keeps its majority.
         let replicas = group.servers[1...].dropLast()
         for server in replicas.prefix(replicas.count / 2) { repoint(server) }
         contend(at: successor)
@@ -124,7 +124,7 @@ struct FaultScript {
         repoint(witness)
         world.network.mend(old.host, successor.host)
         repoint(old)
-        // Somebody may meet the term between, and record it.
+        // A client may see the intermediate term and record it.
         if world.loop.random.chance(500) { contend(at: successor) }
         step()
         crash(successor)
@@ -203,7 +203,7 @@ struct FaultScript {
         world.loop.run(for: duration)
     }
 
-    /// The holder hears of no other master, and so believes in its lease for as long as it may.
+    /// The holder is pinned to the old master, so it relies on its lease for as long as the rules allow.
     private func hold(_ names: [LockName] = [prize]) {
         let hold = Self.pause * 4
         world.addClient(

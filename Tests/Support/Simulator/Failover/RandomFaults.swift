@@ -1,6 +1,6 @@
 import RedisLocks
 
-/// Strikes a group by chance, while clients that hear of new masters, and some that do not, want the same names.
+/// Applies random faults to a group while clients compete for the same names. Only some clients learn of new masters.
 struct RandomFaults {
     private let world: FailoverSimulation
     private let group: ReplicaGroup

@@ -1,17 +1,17 @@
-/// A master and its replicas, and what Sentinels or a Cluster do with them. That stays within the guard's assumptions: replicas
-/// are only ever told to follow the server that was promoted last.
+/// A master and its replicas, with the operations that Sentinels or a Cluster perform on them. These stay within the
+/// guard's assumptions: a replica is only ever told to follow the server that was promoted last.
 final class ReplicaGroup {
-    /// The first one is the first master.
+    /// The first server is the initial master.
     let servers: [ReplicatingServer]
     /// The server that was promoted last.
     private(set) var leader: ReplicatingServer
-    /// The master that clients are told of.
+    /// The master that is announced to clients.
     private(set) var announced: ReplicatingServer
 
     private let network: VirtualNetwork
     private static let epoch: Int64 = 1_767_225_600_000_000_000
 
-    /// - Parameter skew: by how much the clocks may differ; those of two servers in three are at a limit.
+    /// - Parameter skew: the greatest difference between the clocks. Two out of three servers get an extreme offset.
     init(_ name: String, replicas: Int, skew: Int64, _ network: VirtualNetwork) {
         self.network = network
         servers = (0...replicas).map { index in
@@ -40,7 +40,8 @@ final class ReplicaGroup {
         announced = leader
     }
 
-    /// From the other servers, not from clients. It may or may not notice that its replicas are gone.
+    /// Cuts the server off from the other servers, but not from clients. It may or may not notice that its replicas are
+    /// gone.
     func isolate(_ server: ReplicatingServer) {
         network.loop.log("\(server.label) is isolated")
         let notices = network.loop.random.chance(500)

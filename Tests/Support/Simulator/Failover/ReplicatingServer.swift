@@ -10,7 +10,7 @@ final class ReplicatingServer {
         unowned let master: ReplicatingServer
         let up: Channel
         let down: Channel
-        /// By the master's clock.
+        /// When the master began to serve the link, in seconds of the master's clock.
         var since: Int64 = 0
         var isOnline = false
         var acknowledged = -1
@@ -28,18 +28,18 @@ final class ReplicatingServer {
     let label: String
     let clock: SimulatedClock
     private(set) var data: Dataset
-    /// Whom it is told to follow, also after a restart; `nil` for a master.
+    /// The server that this one is configured to follow, even after a restart. It is `nil` for a master.
     private(set) weak var master: ReplicatingServer?
     private(set) var isDown = false
     var sessions: [ServerSession] = []
 
-    /// `master_replid2`, and up to which offset this history is the same as that one.
+    /// `master_replid2`, and the offset up to which the two replication histories are identical.
     private var predecessor: (term: String, offset: Int)?
     private var snapshot: Dataset?
     private var link: Link?
     private var isLinkUp = false
     private var followers: [Link] = []
-    /// In seconds of its clock; at first long ago.
+    /// The start time, in seconds of the server's clock. Initially it is long ago.
     private var started: Int64 = 0
     private var fullResyncs = 0
     private var termCount = 0
@@ -66,10 +66,11 @@ final class ReplicatingServer {
         return result
     }
 
-    /// What `WAIT` counts: its own replicas, not theirs.
+    /// The count that `WAIT` returns, which includes only direct replicas.
     func confirmations(of offset: Int) -> Int { followers.count { $0.isOnline && $0.acknowledged >= offset } }
 
-    /// The whole dataset stands for the commands that lead to it: a replica that is served has a prefix of this history.
+    /// Sends the whole dataset in place of the commands. That is equivalent, because a connected replica has a prefix
+    /// of this history.
     private func stream(to link: Link) {
         link.down.send { [data] in link.replica.receive(data, by: link) }
     }
@@ -145,7 +146,7 @@ final class ReplicatingServer {
         for follower in followers { stream(to: follower) }
     }
 
-    /// Its replicas must connect again to learn of it.
+    /// This server's replicas must reconnect to learn of the new term.
     private func begin(_ term: String) {
         predecessor = (data.term, data.offset)
         data.term = term
@@ -157,7 +158,7 @@ final class ReplicatingServer {
         return "\(label).\(termCount)"
     }
 
-    // MARK: What operators and faults do
+    // MARK: Operator commands and faults
 
     /// `REPLICAOF NO ONE`. Clients stay connected.
     func promote() {
@@ -168,7 +169,7 @@ final class ReplicatingServer {
         loop.log("\(label) is promoted: term \(data.term)")
     }
 
-    /// `REPLICAOF`, or the same in the configuration of a server that is down.
+    /// `REPLICAOF`. If the server is down, this changes its configuration.
     func follow(_ other: ReplicatingServer) {
         guard other !== self, other !== master else { return }
         loop.log("\(label) is to follow \(other.label)")
@@ -179,7 +180,7 @@ final class ReplicatingServer {
         connect()
     }
 
-    /// It notices that this replica is gone.
+    /// The server notices that this replica is gone.
     func drop(_ replica: ReplicatingServer) { followers.filter { $0.replica === replica }.forEach(close) }
 
     func takeSnapshot() { if !isDown { snapshot = data } }
@@ -201,7 +202,7 @@ final class ReplicatingServer {
         connect()
     }
 
-    // MARK: What it says of itself
+    // MARK: Status readings
 
     var masterReading: MasterReading {
         let online = followers.filter(\.isOnline)

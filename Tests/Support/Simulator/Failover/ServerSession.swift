@@ -1,7 +1,7 @@
 import Hiredis
 import RedisLocks
 
-/// A server's side of a client's connection: runs its commands in order, and none while a `WAIT` blocks.
+/// The server's side of a client's connection. It runs commands in order, and runs none while a `WAIT` blocks.
 final class ServerSession {
     unowned let server: ReplicatingServer
     /// Set by the client; called once, when the server has closed the connection.
@@ -10,7 +10,7 @@ final class ServerSession {
     private var isClosed = false
     private var backlog: [() -> Void] = []
     private var blocked: (count: Int, timer: Int32, reply: (Result<Int, NodeFailure>) -> Void)?
-    /// The offset behind this connection's last write.
+    /// The replication offset after this connection's last write.
     private var written = 0
 
     static let readOnly = NodeFailure(RedisServerError("READONLY You can't write against a read only replica."))
@@ -21,7 +21,7 @@ final class ServerSession {
         self.server = server
     }
 
-    /// The connection arrives.
+    /// Called when the connection reaches the server.
     func open() {
         if server.isDown { close() } else { server.sessions.append(self) }
     }
@@ -42,7 +42,7 @@ final class ServerSession {
 
     // MARK: Commands
 
-    /// The scripts. `tag` says whose keys and tokens they use.
+    /// Runs a lock script on the keys and tokens of the hash tag `tag`.
     func execute(_ request: NodeRequest, tag: Int) -> NodeResponse {
         let now = server.wall
         if case .acquire(let acquire) = request, let term = acquire.term {

@@ -2,7 +2,7 @@ import Hiredis
 import Reactor
 import RedisLocks
 
-/// What the guard and the router stand on, in place of a connection to Redis. It tells of no changes, so waiters ask again.
+/// Replaces the Redis connection beneath the guard and the router. It sends no change notifications, so waiters poll.
 final class SimulatedMaster: MasterNode, ReplicatedMaster {
     let label: String
     let isDurable = false
@@ -13,7 +13,7 @@ final class SimulatedMaster: MasterNode, ReplicatedMaster {
     private let client: ClientHost
     private let group: ReplicaGroup
     private let slots: SlotTable?
-    /// A shard's address; otherwise the master is looked for, as by Sentinels.
+    /// The fixed server of a Cluster shard. If `nil`, the master is discovered, as it is with Sentinels.
     private let fixed: ReplicatingServer?
     private var connection: ClientConnection?
     private var isClosed = false
@@ -49,7 +49,7 @@ final class SimulatedMaster: MasterNode, ReplicatedMaster {
         if fixed == nil, let connection, connection.server !== client.master(of: group) { connection.end() }
     }
 
-    /// A replica refuses everything. After a timeout, the connection may be given up.
+    /// A replica refuses every command. After a timeout, the client may drop the connection.
     private func call<Reply>(
         by deadline: Instant,
         _ command: @escaping (ServerSession, @escaping (Result<Reply, NodeFailure>) -> Void) -> Void,

@@ -1,6 +1,7 @@
 import HistoryChecking
 
-/// Moves the slots of a Cluster to and fro while clients lock names of one hash tag, or of two. No lease may be lost by that.
+/// Moves a Cluster's slots back and forth while clients lock names of one or two hash tags. No lease may be lost as a
+/// result.
 struct SlotMoves {
     private let world: FailoverSimulation
     private var loop: EventLoop { world.loop }
@@ -31,7 +32,7 @@ struct SlotMoves {
     private func move(_ tag: Int, in slots: SlotTable) {
         loop.log("the slot of \(Dataset.names[tag].string) begins to move")
         slots.beginMove(of: tag)
-        // Otherwise all keys go at once, as in an atomic migration.
+        // Otherwise all keys move at once, as in an atomic migration.
         if loop.random.chance(750) {
             let keys = [Dataset.names[tag].bytes, Dataset.streamKey]
             for key in loop.random.chance(500) ? keys : keys.reversed() {

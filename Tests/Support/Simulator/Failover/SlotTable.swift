@@ -2,10 +2,10 @@ import Hiredis
 import RedisLocks
 import RedisLocksTesting
 
-/// Which shard of a Cluster has which of the simulation's hash tags, and how a slot moves: key by key.
+/// Records which shard of a Cluster owns each of the simulation's hash tags, and migrates slots key by key.
 final class SlotTable {
     let shards: [ReplicaGroup]
-    /// Places in `shards`, by tag.
+    /// The index in `shards` of each tag's owner.
     private var owners: [Int]
     private var targets: [Int: Int] = [:]
 
@@ -16,7 +16,7 @@ final class SlotTable {
         owners = Dataset.names.indices.map { $0 % shards.count }
     }
 
-    /// `CLUSTER SLOTS`. Each shard also has a slot that no name is in.
+    /// `CLUSTER SLOTS`. Each shard also owns a slot that contains no name.
     func map(master: (ReplicaGroup) -> ReplicatingServer) -> SlotMap {
         var map = SlotMap()
         for (slot, shard) in shards.enumerated() { map.assign(slot...slot, to: master(shard).address) }
@@ -24,7 +24,7 @@ final class SlotTable {
         return map
     }
 
-    /// Why that server does not run the script; `nil` if it does.
+    /// The error with which the server refuses the script, or `nil` if it runs the script.
     func redirection(of request: NodeRequest, tag: Int, isAsking: Bool, at server: ReplicatingServer) -> NodeFailure? {
         func error(_ code: String, to other: ReplicatingServer) -> NodeFailure {
             NodeFailure(RedisServerError("\(code) \(Self.slots[tag]) \(other.label):6379"))
@@ -52,7 +52,7 @@ final class SlotTable {
 
     func beginMove(of tag: Int) { targets[tag] = (owners[tag] + 1) % shards.count }
 
-    /// `MIGRATE`, which sends the time that is left, not the instant.
+    /// `MIGRATE`, which sends a key's remaining time to live and not its expiry time.
     func migrate(_ key: [UInt8], of tag: Int) {
         guard let target = targets[tag].map({ shards[$0].leader }) else { return }
         let source = shards[owners[tag]].leader
@@ -64,7 +64,7 @@ final class SlotTable {
         target.write { $0.tags[tag].set(key, to: entry) }
     }
 
-    /// With all keys that are still left.
+    /// Migrates the remaining keys, and gives the slot to the target.
     func finishMove(of tag: Int) {
         for key in [Dataset.names[tag].bytes, Dataset.streamKey] { migrate(key, of: tag) }
         owners[tag] = targets.removeValue(forKey: tag) ?? owners[tag]

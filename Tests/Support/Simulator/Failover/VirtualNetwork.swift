@@ -1,4 +1,4 @@
-/// Who can reach whom. As with TCP, what cannot be delivered waits until it can.
+/// Tracks which hosts can reach each other. As with TCP, a message that cannot be delivered waits until it can be.
 final class VirtualNetwork {
     typealias Host = Int
 
@@ -27,7 +27,7 @@ final class VirtualNetwork {
 
     func isStalled(_ host: Host) -> Bool { stalled.contains(host) }
 
-    /// Silently, in both directions.
+    /// Cuts the link in both directions, without either host noticing.
     func cut(_ first: Host, _ second: Host) { cuts.insert(SIMD2(min(first, second), max(first, second))) }
 
     func stall(_ host: Host) { stalled.insert(host) }
@@ -47,7 +47,7 @@ final class VirtualNetwork {
         retry()
     }
 
-    /// Such actions run in order as soon as any way opens, before all that is still under way.
+    /// Parked actions run in order as soon as any link reopens, ahead of all messages that are still in transit.
     func park(_ action: @escaping () -> Void) { parked.append(action) }
 
     private func retry() {

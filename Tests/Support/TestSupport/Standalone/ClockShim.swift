@@ -3,13 +3,14 @@
     import Glibc
     import Synchronization
 
-    /// A server's wall clock in the hand of a test. Linux only.
+    /// Lets a test control a server's wall clock. Linux only.
     ///
-    /// A small library, compiled once per process, is preloaded into the server; it adds to the time what a mapped file says.
+    /// A small library, which is compiled once per process, is preloaded into the server. It shifts the time by the
+    /// values in a memory-mapped file.
     package final class ClockShim: Sendable {
         private let folder: String
         private let library: String
-        /// Offset in ns, rate in parts per billion, and the instant since when the rate counts.
+        /// The offset in ns, the rate in parts per billion, and the instant from which the rate applies.
         private let settings: Mutex<[Int64]>
 
         package init() throws {
@@ -25,17 +26,17 @@
 
         private var path: String { "\(folder)/settings" }
 
-        /// Makes the server that is started with these options run by this clock.
+        /// Makes a server that is started with these options use this clock.
         package func preload(into options: inout RedisTestServer.Options) {
             options.preload = (library, ["CLOCK_SHIM=\(path)"])
         }
 
-        /// Lets the clock jump, forward or back.
+        /// Makes the clock jump forward or back.
         package func jump(by offset: Duration) throws {
             try change { $0[0] += offset.nanoseconds }
         }
 
-        /// From now on the clock runs faster than the true one by this part, 0.08 for 8 %.
+        /// From now on, the clock runs faster than true time by this fraction, such as 0.08 for 8 %.
         package func setRate(_ rate: Double) throws {
             try change { settings in
                 var now = timespec()
@@ -45,7 +46,7 @@
             }
         }
 
-        /// Written in place, one number after the other: the rate's origin before the rate.
+        /// The numbers are written in place, one at a time, so the rate's origin must be written before the rate.
         private func change(_ body: (inout [Int64]) -> Void) throws {
             try settings.withLock { settings in
                 body(&settings)
@@ -62,7 +63,7 @@
 
         // MARK: The library
 
-        /// Compiled into a folder that stays until the temporary folder is cleaned: it has the process's life.
+        /// The library is compiled into a temporary folder, which is removed when the process exits.
         private static let compiledLibrary = Result { () throws -> String in
             let folder = try makeTemporaryDirectory("clock-shim")
             let library = "\(folder)/clock-shim.so"

@@ -14,7 +14,8 @@ package enum LoopbackPort {
     private static let pool = Mutex(PortPool())
     private static let attempts = 1_000
 
-    /// The first of `count` consecutive ports that were free a moment ago. A program that is no test may still take them.
+    /// The first of `count` consecutive ports that were free a moment ago. A program other than the tests may still
+    /// take them.
     package static func findFree(count: Int = 1) throws(TestSupportError) -> UInt16 {
         let (probe, port) = try bindNext(count)
         close(probe)
@@ -86,7 +87,8 @@ package enum LoopbackPort {
 
 /// The ports that this process has reserved and not yet handed out.
 private struct PortPool {
-    /// Below those that systems give to outgoing connections, one of which would take the port of a server that is down.
+    /// Below the ephemeral ports, because an outgoing connection could otherwise take the port of a server that is
+    /// down.
     private static let range = 10_240..<32_768
     private static let blockSize = 128
 

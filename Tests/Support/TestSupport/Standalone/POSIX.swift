@@ -34,7 +34,7 @@ enum POSIX {
         private static let sendFlags = MSG_NOSIGNAL
     #endif
 
-    /// Keeps the socket out of child processes, and writes to a closed one from raising a signal.
+    /// Keeps the socket out of child processes, and prevents SIGPIPE on writes to a closed socket.
     static func harden(_ socket: CInt) {
         _ = fcntl(socket, F_SETFD, FD_CLOEXEC)
         #if canImport(Darwin)
@@ -53,7 +53,7 @@ enum POSIX {
         }
     }
 
-    /// Sends what the socket takes; -1 with `errno` when it takes nothing.
+    /// Sends as much as the socket accepts. Returns -1 and sets `errno` if it accepts nothing.
     static func trySend(_ bytes: ArraySlice<UInt8>, to socket: CInt) -> Int {
         bytes.withUnsafeBytes { send(socket, $0.baseAddress, $0.count, sendFlags) }
     }
@@ -70,7 +70,7 @@ enum POSIX {
         }
     }
 
-    /// Reads what there is; empty at the end of the stream.
+    /// Reads the available bytes. The result is empty at the end of the stream.
     static func receive(from descriptor: CInt, atMost limit: Int = 65536) throws(TestSupportError) -> [UInt8] {
         var buffer = [UInt8](repeating: 0, count: limit)
         while true {
@@ -124,7 +124,7 @@ extension Duration {
     }
 }
 
-/// The whole of a small file. Also for `/proc`, whose files have no size.
+/// Reads a whole small file. It also works for `/proc`, whose files report no size.
 package func readText(_ path: String) throws -> String {
     try POSIX.readFile(path)
 }

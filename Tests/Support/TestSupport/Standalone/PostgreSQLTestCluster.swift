@@ -6,40 +6,41 @@ import Dispatch
     import Glibc
 #endif
 
-/// A private PostgreSQL on a free loopback port and a Unix socket, with a folder of its own, gone at the latest with this
+/// A private PostgreSQL server with a free loopback port, a Unix socket and its own folder. It never outlives this
 /// process.
 ///
-/// Its superuser is `postgres`, who needs no password. Whoever logs in as `guarded` needs one, and must be created by the test.
-/// PostgreSQL refuses to run as root; for root it runs as the user `postgres` or, where there is none, `nobody`.
+/// The superuser is `postgres`, and needs no password. The user `guarded` needs one, and the test must create that
+/// user. PostgreSQL refuses to run as root, so for root it runs as the user `postgres`, or as `nobody` if that user
+/// does not exist.
 ///
 /// All calls block for as long as a local server takes, and may come from any thread.
 package final class PostgreSQLTestCluster: Sendable {
     package struct Options: Sendable {
-        /// Whether what was committed survives a crash of the machine. A crash of the server alone it survives always.
+        /// Whether committed data survives a crash of the machine. It always survives a crash of the server alone.
         package var isDurable = false
-        /// Whether it takes encrypted connections, with a certificate of its own for `localhost`. That of somebody else is
-        /// `other.crt` in the cluster's folder.
+        /// Whether the server accepts encrypted connections, with its own certificate for `localhost`. The file
+        /// `other.crt` in the cluster's folder is an unrelated certificate.
         package var isEncrypted = false
-        /// Further lines of `postgresql.conf`. They come last and win.
+        /// Further lines of `postgresql.conf`. They come last, and so override the others.
         package var configuration: [String] = []
 
         package init() {}
     }
 
     package let port: UInt16
-    /// The server's folder, and that of its socket.
+    /// The server's folder, which also contains its socket.
     package let folder: String
     private let supervisor: ProcessSupervisor
-    /// The folder of its programs.
+    /// The folder that contains PostgreSQL's programs.
     package let programs: String
     private let user: ServerUser?
 
     private static let portAttempts = 20
 
-    /// One for all tests of this process, each with a schema or a database of its own.
+    /// One cluster for all tests of this process. Each test uses its own schema or database.
     package static let shared = Task { try await PostgreSQLTestCluster.started() }
 
-    /// Makes a cluster, starts it and waits until it takes connections.
+    /// Creates a cluster, starts it, and waits until it accepts connections.
     package init(_ options: Options = Options()) throws {
         programs = try Self.findPrograms()
         user = getuid() == 0 ? try ServerUser() : nil
@@ -115,12 +116,12 @@ package final class PostgreSQLTestCluster: Sendable {
 
     // MARK: Life
 
-    /// SIGQUIT: connections are cut, and nothing is written any more. Returns when all of it is gone.
+    /// Sends SIGQUIT, which cuts the connections and writes nothing more. Returns when the server has exited.
     package func kill() throws {
         try end(with: "QUIT")
     }
 
-    /// SIGINT: connections are cut after a last word, and the data are written.
+    /// Sends SIGINT, which closes the connections after a final message and writes the data.
     package func terminate() throws {
         try end(with: "INT")
     }
@@ -145,7 +146,7 @@ package final class PostgreSQLTestCluster: Sendable {
         try supervisor.signal("CONT")
     }
 
-    /// Kills the server and removes its folder, once. Happens by itself when the object goes away.
+    /// Kills the server and removes its folder. It is idempotent, and is also called when the object is released.
     package func cleanUp() {
         supervisor.close()
     }
@@ -168,7 +169,7 @@ extension PostgreSQLTestCluster {
         case portTaken
     }
 
-    /// Who runs the server where root must not.
+    /// The user that runs the server when the tests run as root.
     private struct ServerUser {
         let name: String
         let uid: uid_t
@@ -189,7 +190,7 @@ extension PostgreSQLTestCluster {
         }
     }
 
-    /// `setpriv` becomes the program: the process that is supervised is the server itself.
+    /// `setpriv` executes the program in its own place, so the supervised process is the server itself.
     private static func command(_ program: String, _ arguments: [String], _ user: ServerUser?) -> (String, [String]) {
         guard let user else { return (program, arguments) }
         return ("setpriv", ["--reuid", "\(user.uid)", "--regid", "\(user.gid)", "--clear-groups", program] + arguments)
@@ -225,9 +226,9 @@ extension PostgreSQLTestCluster {
     private static func configuration(_ options: Options, folder: String, port: UInt16) -> String {
         var lines = [
             "listen_addresses = '127.0.0.1'", "port = \(port)", "unix_socket_directories = '\(folder)'",
-            // Many tests share one, each with stores of ten connections.
+            // Many tests share one cluster, and each of their stores has ten connections.
             "max_connections = 500", "lc_messages = 'C'", "timezone = 'UTC'",
-            // Nothing that outlives a server which was killed.
+            // A killed server must not leave shared memory behind.
             "dynamic_shared_memory_type = mmap",
         ]
         if options.isEncrypted { lines.append("ssl = on") }
@@ -242,7 +243,7 @@ extension PostgreSQLTestCluster {
 
         """
 
-    /// Returns when the server that was started takes connections.
+    /// Starts the server, and returns when it accepts connections.
     private static func start(
         _ supervisor: ProcessSupervisor, _ user: ServerUser?, _ programs: String
     ) throws -> Start {
@@ -250,7 +251,7 @@ extension PostgreSQLTestCluster {
         try supervisor.start(program, arguments)
         let deadline = ContinuousClock.now + .seconds(60)
         while ContinuousClock.now < deadline {
-            // Ends at once when the process does: a real signal. While it starts, this is the pace of looking.
+            // Returns at once if the process exits. Otherwise the timeout is the polling interval.
             let status = try supervisor.waitForExit(within: .milliseconds(5))
             let log = try POSIX.readFile("\(supervisor.folder)/log")
             if let status {
@@ -263,7 +264,7 @@ extension PostgreSQLTestCluster {
         throw TestSupportError("postgres does not start:\n\((try? POSIX.readFile("\(supervisor.folder)/log")) ?? "")")
     }
 
-    /// Those in the `PATH`, if somebody has put them there, and all of them. Debian does not.
+    /// Finds a folder with all required programs. The `PATH` comes first, but Debian does not put them all there.
     private static func findPrograms() throws(TestSupportError) -> String {
         let path = getenv("PATH").map { String(cString: $0) } ?? ""
         var folders = path.split(separator: ":").map(String.init)

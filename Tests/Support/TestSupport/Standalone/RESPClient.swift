@@ -4,7 +4,7 @@
     import Glibc
 #endif
 
-/// What a server answered to a test's own, blocking client.
+/// A server's reply to the tests' own blocking client.
 package indirect enum TestReply: Sendable, Equatable, CustomStringConvertible {
     case text(String)
     case error(String)
@@ -25,7 +25,7 @@ package indirect enum TestReply: Sendable, Equatable, CustomStringConvertible {
 
 /// A blocking RESP2 connection, so that tests can set up and inspect a server without the client under test.
 ///
-/// Not thread-safe: whoever owns it takes care of that.
+/// It is not thread-safe, so its owner must serialize the calls.
 final class RESPClient {
     private let socket: CInt
     private var unread: ArraySlice<UInt8> = []
@@ -55,7 +55,7 @@ final class RESPClient {
         close(socket)
     }
 
-    /// The server closed the connection, or said something unasked. A command sent now might be lost.
+    /// Whether the server has closed the connection or sent unsolicited data. A command sent now might be lost.
     var isStale: Bool {
         !unread.isEmpty || POSIX.waitReadable(socket, milliseconds: 0)
     }

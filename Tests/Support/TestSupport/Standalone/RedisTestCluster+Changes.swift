@@ -39,14 +39,14 @@ extension RedisTestCluster {
                 try server.command("CLUSTER", "SETSLOT", "\(move.slot)", "NODE", id(of: move.target))
             }
         }
-        try await gossip(until: "all servers know who has slot \(move.slot)") {
+        try await gossip(until: "all servers know the owner of slot \(move.slot)") {
             servers.filter(\.isAnswering).allSatisfy {
                 (try? Self.owner(of: move.slot, in: layout(seenBy: $0))) === move.target
             }
         }
     }
 
-    /// Leaves the slot with the source. Keys that have moved are out of reach.
+    /// Leaves the slot with the source. Keys that have already moved become unreachable.
     package func cancelMove(_ move: Move) throws {
         for server in [move.source, move.target] { try server.command("CLUSTER", "SETSLOT", "\(move.slot)", "STABLE") }
     }
@@ -68,7 +68,7 @@ extension RedisTestCluster {
         case orderly
         /// `CLUSTER FAILOVER FORCE`: by a vote, without the master.
         case force
-        /// `CLUSTER FAILOVER TAKEOVER`: nobody is asked.
+        /// `CLUSTER FAILOVER TAKEOVER`: without a vote.
         case takeover
 
         fileprivate var command: [String] {
@@ -88,7 +88,7 @@ extension RedisTestCluster {
             // A replica gives up after five seconds, as when the masters have voted on this shard a moment ago.
             if asked.map({ $0.duration(to: .now) > .seconds(6) }) ?? true {
                 switch try replica.send(kind.command) {
-                // Also said of a master that lives, until the replica has connected to its bus.
+                // A replica also reports this for a live master, until it has connected to the master's cluster bus.
                 case .error(let message) where message.contains("is down or failed"): break
                 case .error(let message): throw TestSupportError(message)
                 default: asked = .now
@@ -126,7 +126,8 @@ extension RedisTestCluster {
         try await waitUntilSettled()
     }
 
-    /// Waits until the servers that answer serve, acknowledge their masters' writes, and list each other.
+    /// Waits until all responsive servers report a healthy Cluster, acknowledge their masters' writes, and list each
+    /// other.
     ///
     /// Shards of which no server answers are left out.
     package func waitUntilSettled() async throws {
@@ -147,7 +148,8 @@ extension RedisTestCluster {
         }
     }
 
-    /// Waits, and lets the servers greet each other meanwhile: by themselves, they may take half the node timeout.
+    /// Waits for the condition, and sends `CLUSTER MEET` meanwhile, because gossip alone may take half the node
+    /// timeout.
     func gossip(until what: String, _ condition: () throws -> Bool) async throws {
         var next = ContinuousClock.now
         try await waitUntil(what) {

@@ -1,10 +1,11 @@
 /// A Redis Cluster whose slots a test moves and whose masters it replaces.
 ///
-/// Roles and owners are asked of the servers each time, so they are right also after what the Cluster did by itself.
+/// Roles and slot owners are queried from the servers each time, so they stay correct after the Cluster's own
+/// failovers.
 package final class RedisTestCluster: Sendable {
     package struct Options: Sendable {
         package var shards: Int
-        /// Of each master.
+        /// The number of replicas of each master.
         package var replicas: Int
         /// `cluster-node-timeout`: a killed master is replaced a second or two after this.
         package var nodeTimeout: Duration
@@ -62,7 +63,7 @@ package final class RedisTestCluster: Sendable {
 
     /// Returns when every server lists all others in `CLUSTER SLOTS`, and replicas acknowledge writes.
     ///
-    /// That takes two seconds at least: so long a master refuses writes after its start.
+    /// That takes at least two seconds, because a master refuses writes for that long after it starts.
     package static func start(_ options: Options = Options()) async throws -> RedisTestCluster {
         let count = options.shards * (1 + options.replicas)
         let members = try await RedisTestServer.inParallel(Array(0..<count)) { _ in try startMember(options) }
@@ -102,7 +103,8 @@ package final class RedisTestCluster: Sendable {
             let (first, end) = (Self.slotCount * index / shards.count, Self.slotCount * (index + 1) / shards.count)
             try shard[0].command("CLUSTER", "ADDSLOTSRANGE", "\(first)", "\(end - 1)")
         }
-        // A server may know a master by hearsay, without its slots, and call the Cluster healthy all the same.
+        // A server may know of a master only through gossip, without its slots, and still report the Cluster as
+        // healthy.
         try await gossip(until: "all servers know each other and all slots") {
             try servers.allSatisfy { server in
                 let known = try server.command("CLUSTER", "NODES")
@@ -128,7 +130,7 @@ package final class RedisTestCluster: Sendable {
     /// `CLUSTER MYID`
     package func id(of server: RedisTestServer) -> String { members.first { $0.server === server }?.id ?? "" }
 
-    // MARK: Who has what
+    // MARK: Slot owners
 
     /// CRC-16 of the key, or of its `{tag}`.
     package static func slot(of key: String) -> Int {
@@ -153,14 +155,14 @@ package final class RedisTestCluster: Sendable {
     /// The owner according to the first server that knows all slots. The owner may be dead.
     package func master(ofSlot slot: Int) throws -> RedisTestServer { try Self.owner(of: slot, in: layout()) }
 
-    /// The server of that shard that answers and calls itself a master.
+    /// The responsive server of that shard that reports itself as a master.
     package func master(ofShard shard: Int) throws -> RedisTestServer {
         let masters = try shards[shard].filter { try $0.isAnswering && $0.isMaster() }
         guard masters.count == 1 else { throw TestSupportError("Shard \(shard) has \(masters.count) masters.") }
         return masters[0]
     }
 
-    /// The other servers of its shard that answer.
+    /// The other responsive servers of the master's shard.
     package func replicas(of master: RedisTestServer) -> [RedisTestServer] {
         shards[shard(of: master)].filter { $0 !== master && $0.isAnswering }
     }

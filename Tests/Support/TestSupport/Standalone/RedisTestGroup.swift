@@ -1,24 +1,27 @@
 import Synchronization
 
-/// A master and its replicas, watched by real Sentinels or failed over by the test, whose links the test may cut.
+/// A master and its replicas, which real Sentinels watch or the test fails over. The test can cut the replication
+/// links.
 package final class RedisTestGroup: Sendable {
     package struct Options: Sendable {
         package var replicas: Int
-        /// A majority of them fails the master over.
+        /// The number of Sentinels. A majority of them fails the master over.
         package var sentinels: Int
-        /// Replicas reach their master through a ``ByteRelay``. Not with Sentinels, which lead them past it.
+        /// Replicas reach their master through a ``ByteRelay``. It cannot be used with Sentinels, which would bypass
+        /// the relay.
         package var hasRelays: Bool
         /// Each data server has a ``ClockShim``. Linux only.
         package var hasClocks: Bool
-        /// Of the data servers. Their password is known to replicas and Sentinels.
+        /// The options of the data servers. Replicas and Sentinels know their password.
         package var server: RedisTestServer.Options
-        /// Of the Sentinels, such as their own password.
+        /// The options of the Sentinels, such as their own password.
         package var sentinel = RedisTestServer.Options()
         package var service = "locks"
-        /// How long a master is silent before Sentinels take it for dead. By default they never take a slow machine for a dead
-        /// master: they are quick only during ``RedisTestGroup/waitForFailover()``.
+        /// How long a master must be silent before Sentinels consider it dead. The default is so long that a slow
+        /// machine never looks like a dead master. The time is shortened only during
+        /// ``RedisTestGroup/waitForFailover()``.
         package var downAfter = Duration.seconds(600)
-        /// After an election without a winner, Sentinels wait twice as long.
+        /// After an election without a winner, Sentinels wait for twice this time.
         package var failoverTimeout = Duration.seconds(3)
 
         package init(
@@ -35,9 +38,10 @@ package final class RedisTestGroup: Sendable {
 
     private struct State {
         var master: RedisTestServer
-        /// By the replica's port: its link to the master that it was last told to follow.
+        /// Each replica's link to the master that it was last told to follow, keyed by the replica's port.
         var links: [UInt16: ByteRelay] = [:]
-        /// Also those that are no longer used: the end of a silent one would tell the former master.
+        /// Includes relays that are no longer used, because the former master would notice if a silent relay were
+        /// closed.
         var relays: [ByteRelay] = []
     }
 
@@ -81,7 +85,7 @@ package final class RedisTestGroup: Sendable {
     /// Returns when all replicas acknowledge writes, and all Sentinels know them and each other.
     package static func start(_ options: Options = Options()) async throws -> RedisTestGroup {
         guard !options.hasRelays || options.sentinels == 0 else {
-            throw TestSupportError("Sentinels would lead the replicas past the relays.")
+            throw TestSupportError("The Sentinels would make the replicas bypass the relays.")
         }
         var clocks: [any Sendable] = []
         var settings = Array(repeating: options.server.replicating, count: 1 + options.replicas)
@@ -118,7 +122,7 @@ package final class RedisTestGroup: Sendable {
     /// As of the last ``promote(_:followedBy:)``, ``waitForFailover()`` or ``failOver()``.
     package var master: RedisTestServer { state.withLock { $0.master } }
 
-    /// All data servers but ``master``, whatever they do.
+    /// All data servers except ``master``, regardless of their actual role.
     package var replicas: [RedisTestServer] {
         let master = master
         return servers.filter { $0 !== master }
@@ -134,7 +138,7 @@ package final class RedisTestGroup: Sendable {
         for follower in followers { try await follow(follower) }
     }
 
-    /// Makes a server a replica of ``master``, also for its restarts, over a link that is not cut.
+    /// Makes a server a replica of ``master``, over a link that is not cut. The setting survives restarts.
     package func follow(_ server: RedisTestServer) async throws {
         let relay = options.hasRelays ? try ByteRelay(to: master.port) : nil
         try await Self.replicate(server, ["127.0.0.1", "\(relay?.port ?? master.port)"])
@@ -152,7 +156,8 @@ package final class RedisTestGroup: Sendable {
         }
     }
 
-    /// Waits until replicas have acknowledged all that ``master`` has written: by default as many as answer.
+    /// Waits until `count` replicas have acknowledged all writes of ``master``. By default, all responsive replicas
+    /// must.
     package func waitForReplicas(_ count: Int? = nil) async throws {
         try await master.waitForReplicas(count ?? replicas.count(where: \.isAnswering))
     }
@@ -170,7 +175,7 @@ package final class RedisTestGroup: Sendable {
 
     private func link(of replica: RedisTestServer) throws -> ByteRelay {
         guard let link = state.withLock({ $0.links[replica.port] }) else {
-            throw TestSupportError("\(replica.address) follows nobody through a relay.")
+            throw TestSupportError("\(replica.address) does not replicate through a relay.")
         }
         return link
     }
@@ -188,7 +193,8 @@ package final class RedisTestGroup: Sendable {
     /// `host:port,host:port,...`
     package var sentinelAddresses: String { sentinels.map(\.address).joined(separator: ",") }
 
-    /// Lets the Sentinels notice that ``master`` is silent, waits until they agree on its successor, and makes it that.
+    /// Lets the Sentinels notice that ``master`` is silent, waits until they agree on a successor, and sets ``master``
+    /// to it.
     @discardableResult
     package func waitForFailover() async throws -> RedisTestServer {
         // With 1 s they sometimes depose the successor, too.
@@ -217,13 +223,13 @@ package final class RedisTestGroup: Sendable {
         return master
     }
 
-    /// `SENTINEL FAILOVER`, which replaces a master that lives. Waits until all Sentinels name the successor.
+    /// `SENTINEL FAILOVER`, which replaces a live master. Waits until all Sentinels name the successor.
     @discardableResult
     package func failOver() async throws -> RedisTestServer {
         guard let sentinel = sentinels.first(where: \.isAnswering) else {
             throw TestSupportError("No Sentinel answers.")
         }
-        // It refuses until it has heard from a replica, and while the last failover is not over.
+        // The Sentinel refuses until it has heard from a replica, and while the previous failover is still in progress.
         try await waitUntil("a Sentinel begins a failover") {
             try sentinel.send(["SENTINEL", "FAILOVER", options.service]) == .text("OK")
         }
@@ -236,13 +242,14 @@ package final class RedisTestGroup: Sendable {
         return servers.first { ports == ["\($0.port)"] }
     }
 
-    /// None if it does not answer: a Sentinel ends all connections of a server whose role it changes.
+    /// The number of online replicas, or 0 if the master does not answer. That can happen because a Sentinel closes all
+    /// connections of a server whose role it changes.
     package func followers(of master: RedisTestServer?) -> Int {
         guard let master, master.isAnswering, let fields = try? master.info("replication") else { return 0 }
         return fields.values.count { $0.split(separator: ",").contains("state=online") }
     }
 
-    /// Asked anew each time, for on a busy machine Sentinels also replace a master unasked.
+    /// Queries the Sentinels each time, because on a busy machine they may replace a master on their own.
     package func settledMaster() async throws -> RedisTestServer {
         var settled = master
         try await waitUntil("all replicas follow the master that the Sentinels name") {
@@ -266,13 +273,14 @@ package final class RedisTestGroup: Sendable {
 
     private func startWatching() async throws {
         _ = try await RedisTestServer.inParallel(sentinels) { [options, master] sentinel in
-            // They find each other sooner, and a busy machine does not make them distrust their clock for 30 s.
+            // These settings let the Sentinels find each other sooner, and keep a busy machine from putting them in
+            // TILT mode for 30 s.
             try sentinel.command(
                 "SENTINEL", "DEBUG", "PUBLISH-PERIOD", "500", "INFO-PERIOD", "500", "TILT-TRIGGER", "600000")
             let service = options.service
             try sentinel.command(
                 "SENTINEL", "MONITOR", service, "127.0.0.1", "\(master.port)", "\(options.sentinels / 2 + 1)")
-            // With the password of a master, they also connect to it anew.
+            // Setting the master's password also makes the Sentinels reconnect to it.
             if let password = options.server.password {
                 try sentinel.command("SENTINEL", "SET", service, "auth-pass", password)
             }

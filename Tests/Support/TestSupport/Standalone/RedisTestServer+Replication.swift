@@ -15,9 +15,9 @@ extension RedisTestServer {
         return term
     }
 
-    /// Waits until so many replicas have acknowledged all that this master has written.
+    /// Waits until `count` replicas have acknowledged all writes of this master.
     ///
-    /// It writes and deletes `key`: a replica that is called online may not yet be sent any writes.
+    /// It writes and deletes `key`, because a replica that is listed as online may not be receiving writes yet.
     package func waitForReplicas(_ count: Int, writing key: String = "test-support") async throws {
         guard count > 0 else { return }
         try await waitUntil("\(count) replicas of \(address) acknowledge") {
@@ -38,7 +38,7 @@ extension RedisTestServer {
         return fields
     }
 
-    /// Does something for all items at the same time, on threads of their own.
+    /// Runs `body` for all items concurrently, each on its own thread.
     static func inParallel<Item: Sendable, Result: Sendable>(
         _ items: [Item], _ body: @escaping @Sendable (Item) throws -> Result
     ) async throws -> [Result] {
@@ -57,7 +57,8 @@ extension RedisTestServer.Options {
     /// For a server that may become the replica of another one with the same options.
     var replicating: Self {
         var options = self
-        // A first synchronization through a file is followed by writes at once, not after the next acknowledgement.
+        // After a first synchronization through a file, writes follow at once and not only after the next
+        // acknowledgement.
         options.configuration.insert("repl-diskless-sync no", at: 0)
         if let password { options.configuration.insert("masterauth \(password)", at: 0) }
         return options

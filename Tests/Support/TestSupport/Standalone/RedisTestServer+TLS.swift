@@ -1,9 +1,9 @@
 extension RedisTestServer {
     /// How a server offers TLS, besides its ordinary port.
     package struct TLS: Sendable {
-        /// To whom its certificate is made out, as OpenSSL writes it.
+        /// The names for which the certificate is issued, in OpenSSL's syntax.
         package var names = "DNS:localhost,IP:127.0.0.1"
-        /// Whether clients must show a certificate. It accepts its own.
+        /// Whether clients must present a certificate. The server accepts its own certificate.
         package var asksForCertificate = false
 
         package init() {}
@@ -15,10 +15,11 @@ extension RedisTestServer {
             ]
         }
 
-        /// An authority, and the certificate that it issues. Their keys are of different types.
+        /// Creates a certificate authority, and the server certificate that it issues.
         func makeCertificates(_ supervisor: ProcessSupervisor) throws(TestSupportError) {
             let folder = supervisor.folder
-            // The keys are of one kind: only then does OpenSSL compare a key with a certificate while it reads the files.
+            // The keys have the same type, because only then does OpenSSL compare a key with a certificate when it
+            // reads the files.
             let request = [
                 "req", "-new", "-x509", "-days", "2", "-nodes", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
             ]
@@ -40,12 +41,12 @@ extension RedisTestServer {
         }
     }
 
-    /// Beside the ordinary port, so that either both are free or both are looked for again.
+    /// Adjacent to the ordinary port, so that both are chosen, and retried, together.
     package var tlsPort: UInt16 { Self.tlsPort(beside: port) }
 
     static func tlsPort(beside port: UInt16) -> UInt16 { port == .max ? port - 1 : port + 1 }
 
-    /// What has issued the server's certificate.
+    /// The certificate of the authority that issued the server's certificate.
     package var authority: String { "\(folder)/ca.crt" }
     package var authorityKey: String { "\(folder)/ca.key" }
     package var certificate: String { "\(folder)/tls.crt" }

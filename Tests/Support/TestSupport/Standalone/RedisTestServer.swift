@@ -7,7 +7,7 @@ import Synchronization
     import Glibc
 #endif
 
-/// A private `redis-server` on a free loopback port, with a folder of its own, gone at the latest with this process.
+/// A private `redis-server` with a free loopback port and its own folder. It never outlives this process.
 ///
 /// All calls block for the milliseconds that a local server takes, and may come from any thread.
 package final class RedisTestServer: Sendable {
@@ -20,18 +20,20 @@ package final class RedisTestServer: Sendable {
         package var unixSocket = false
         /// Listens by TLS, too: ``RedisTestServer/tlsPort``.
         package var tls: TLS?
-        /// Append-only file, written with every command: what was acknowledged survives ``RedisTestServer/kill()``.
+        /// Writes the append-only file with every command, so that acknowledged writes survive
+        /// ``RedisTestServer/kill()``.
         package var isPersistent = false
         /// As in `redis.conf`, such as `"2mb"`. An empty server holds about one megabyte: `"100kb"` is full from the start.
         package var maxMemory: String?
         package var maxMemoryPolicy: String?
-        /// Starts as a replica of this server. Only of one without a password, unless `masterauth` is configured below.
+        /// Starts as a replica of this server, which must have no password unless `configuration` sets `masterauth`.
         package var replicaOf: RedisTestServer?
-        /// Runs as a Sentinel that watches nobody.
+        /// Runs as a Sentinel that monitors no master.
         package var isSentinel = false
-        /// A library that is loaded before all others, and the environment that it needs: ``ClockShim``. Without blanks.
+        /// A library to preload, and the environment that it needs, as for ``ClockShim``. Neither may contain blanks.
         var preload: (library: String, environment: [String])?
-        /// Further lines of `redis.conf`, such as `"notify-keyspace-events KEA"`. They come last and win.
+        /// Further lines of `redis.conf`, such as `"notify-keyspace-events KEA"`. They come last, and so override the
+        /// others.
         package var configuration: [String] = []
 
         package init() {}
@@ -90,7 +92,7 @@ package final class RedisTestServer: Sendable {
         try await blocking { try RedisTestServer(options) }
     }
 
-    /// Runs what waits for a server on a thread of its own, so that it takes none from the tests that run meanwhile.
+    /// Runs blocking work on its own thread, so that it does not take a thread from the concurrently running tests.
     package static func blocking<Result: Sendable>(
         _ body: @escaping @Sendable () throws -> Result
     ) async throws -> Result {
@@ -120,10 +122,10 @@ package final class RedisTestServer: Sendable {
     /// Nothing listens there unless ``Options/unixSocket`` is set.
     package var unixSocketPath: String { "\(folder)/redis.sock" }
 
-    /// The server's process id; 0 while none runs. To look at, not to signal: use the functions below.
+    /// The server's process id, or 0 while none runs. Do not send signals to it: use the functions below.
     package var processIdentifier: pid_t { supervisor.child }
 
-    /// It runs and is not paused.
+    /// Whether the server is running and not paused.
     package var isAnswering: Bool { supervisor.child != 0 && !isPaused.load(ordering: .relaxed) }
 
     /// What the server has logged since it was last started.
@@ -133,8 +135,8 @@ package final class RedisTestServer: Sendable {
 
     /// Sends one command as an administrator and returns the reply as `redis-cli` would print it.
     ///
-    /// - Throws: ``TestSupportError`` with the server's words for an error reply, and when the server does not answer
-    ///   within ten seconds. A command is never sent twice.
+    /// - Throws: a ``TestSupportError`` with the server's message for an error reply, and also if the server does not
+    ///   answer within ten seconds. A command is never sent twice.
     @discardableResult
     package func command(_ arguments: String...) throws -> String {
         let reply = try send(arguments)
@@ -147,8 +149,8 @@ package final class RedisTestServer: Sendable {
         try client.withLock { slot in
             if slot?.isStale ?? true { slot = try connect() }
             guard let client = slot else { throw TestSupportError("Not connected.") }
-            // Not to be used again after a failure, nor after a command that may have killed the very connection it
-            // came by, which the server closes a moment later.
+            // Do not reuse the connection after a failure, or after a command that may have killed this very
+            // connection, which the server closes a moment later.
             slot = nil
             let reply = try client.send(arguments)
             if !arguments.starts(with: ["CLIENT", "KILL"]) { slot = client }
@@ -156,7 +158,7 @@ package final class RedisTestServer: Sendable {
         }
     }
 
-    /// The last fencing token that it has issued as some client's only node; `nil` before the first.
+    /// The last fencing token that the server has issued as a client's only node, or `nil` before the first.
     package func lastToken() throws -> Int64? {
         guard case .array(let fields) = try send(["XINFO", "STREAM", "{redis-locks:tokens}:fence"]),
             let name = fields.firstIndex(where: { $0.description == "last-generated-id" }), name + 1 < fields.count
@@ -165,10 +167,11 @@ package final class RedisTestServer: Sendable {
         return parts.count == 2 ? parts[0] * 1000 + parts[1] : nil
     }
 
-    /// Gives it a sequence of tokens that follows its clock, for tests that count what a free lock costs.
+    /// Creates a token sequence that follows the server's clock, for tests that count the cost of acquiring a free
+    /// lock.
     ///
-    /// One that a first lock begins is 5 ms ahead, anywhere in its millisecond. Should the next locks use that one's tokens up before the
-    /// clock is there, one of them needs the script.
+    /// A sequence that a first lock creates starts 5 ms ahead, at an arbitrary point within that millisecond. If the
+    /// next locks use up that millisecond's tokens before the clock has reached it, one of them needs the script.
     package func beginSequence() throws {
         try command("XADD", "{redis-locks:tokens}:fence", "MAXLEN", "0", "1-0", "", "")
     }
@@ -232,7 +235,7 @@ package final class RedisTestServer: Sendable {
         isPaused.store(false, ordering: .relaxed)
     }
 
-    /// Kills the server and removes its folder, once. Happens by itself when the object goes away.
+    /// Kills the server and removes its folder. It is idempotent, and is also called when the object is released.
     package func cleanUp() {
         client.withLock { $0 = nil }
         supervisor.close()
@@ -243,7 +246,7 @@ package final class RedisTestServer: Sendable {
         isPaused.store(false, ordering: .relaxed)
         guard supervisor.child != 0 else { return }
         try supervisor.signal(signal)
-        // A paused process hears SIGTERM only when it is woken.
+        // A paused process handles SIGTERM only after it has been resumed.
         if signal != "KILL" { try supervisor.signal("CONT") }
         guard try supervisor.waitForExit(within: .seconds(30)) != nil else {
             throw TestSupportError("The server ignores SIG\(signal).")
@@ -259,7 +262,7 @@ extension RedisTestServer {
         case portTaken
     }
 
-    /// Nobody knows the fixture's own user but the fixture, so a test may restrict the default user as it likes.
+    /// The fixture has its own private user, so a test can restrict the default user freely.
     private var needsAdmin: Bool { options.password != nil || !options.users.isEmpty }
 
     private func connect() throws(TestSupportError) -> RESPClient {
@@ -275,7 +278,7 @@ extension RedisTestServer {
     private static func configuration(_ options: Options, folder: String) -> String {
         var lines = [
             "bind 127.0.0.1", "dir \(folder)", "daemonize no", "save \"\"", "shutdown-timeout 0",
-            // A replica's first synchronisation should not wait for company.
+            // A replica's first synchronization should not wait for further replicas.
             "repl-diskless-sync-delay 0",
             "appendonly \(options.isPersistent ? "yes" : "no")", "appendfsync always",
         ]
@@ -298,7 +301,7 @@ extension RedisTestServer {
         if options.isSentinel { command.append("--sentinel") }
         if options.tls != nil { command += ["--tls-port", "\(tlsPort(beside: port))"] }
         if let preload = options.preload {
-            // `env` becomes the server: the process id is the same.
+            // `env` executes the server in its own place, so the process id stays the same.
             try supervisor.start("env", ["LD_PRELOAD=\(preload.library)"] + preload.environment + command)
         } else {
             try supervisor.start(command[0], Array(command.dropFirst()))
@@ -310,13 +313,13 @@ extension RedisTestServer {
         try launch(supervisor, options, port: port)
         let deadline = ContinuousClock.now + .seconds(30)
         while ContinuousClock.now < deadline {
-            // Ends at once when the process does: a real signal. While it starts, this is the pace of looking.
+            // Returns at once if the process exits. Otherwise the timeout is the polling interval.
             if let status = try supervisor.waitForExit(within: .milliseconds(2)) {
                 let log = (try? POSIX.readFile("\(supervisor.folder)/log")) ?? ""
                 if log.contains("Address already in use") { return .portTaken }
                 throw TestSupportError("redis-server ended with status \(status):\n\(log)")
             }
-            // Only the log tells our server from a stranger's on the same port.
+            // Only the log distinguishes our server from another one on the same port.
             let greeting = options.isSentinel ? "Sentinel ID is" : "Ready to accept connections"
             guard try POSIX.readFile("\(supervisor.folder)/log").contains(greeting) else { continue }
             guard let client = try? RESPClient(port: port), let reply = try? client.send(["PING"]) else { continue }

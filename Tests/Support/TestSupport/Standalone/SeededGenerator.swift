@@ -1,4 +1,4 @@
-/// SplitMix64 (Steele, Lea, Flood 2014): random choices that a seed repeats, so that a failing run can be run again.
+/// SplitMix64 (Steele, Lea, Flood 2014). The same seed gives the same choices, so a failing run can be reproduced.
 package struct SeededGenerator: RandomNumberGenerator, Sendable {
     private var state: UInt64
 

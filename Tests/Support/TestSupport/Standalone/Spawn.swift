@@ -5,14 +5,14 @@
 #endif
 
 extension POSIX {
-    /// Starts a program in a process group of its own, with two descriptors of ours and no others, and all signals as they are
-    /// by default.
+    /// Starts a program in its own process group, with only two of our descriptors, and with default signal handling.
     ///
-    /// Not Foundation's `Process`: in a process with many open files that one crashes now and then while it lists them.
+    /// It avoids Foundation's `Process`, which occasionally crashes while listing the files of a process that has many
+    /// open.
     ///
     /// - Parameters:
     ///   - arguments: with the program's name as the first.
-    ///   - isQuiet: whether its standard error goes nowhere; else it is ours.
+    ///   - isQuiet: whether the program's standard error is discarded. Otherwise it shares ours.
     static func spawn(
         _ program: String, _ arguments: [String], input: CInt, output: CInt, isQuiet: Bool
     ) throws(TestSupportError) -> pid_t {
@@ -54,7 +54,7 @@ extension POSIX {
         return pid
     }
 
-    /// A pipe of our own: whatever else we start gets none of its ends.
+    /// Creates a pipe whose ends are not inherited by other programs that we start.
     static func makePipe() throws(TestSupportError) -> (read: CInt, write: CInt) {
         var ends: [CInt] = [0, 0]
         guard pipe(&ends) == 0 else { throw .system("pipe") }
@@ -64,7 +64,8 @@ extension POSIX {
 }
 
 #if !canImport(Darwin)
-    /// Glibc has had the function since 2.34, but hides its declaration from Swift. Without it, the usual range must do.
+    /// Glibc has had the function since 2.34, but hides its declaration from Swift. Without it, only descriptors below
+    /// 1024 are closed.
     private func closeFrom(_ first: CInt, in actions: inout posix_spawn_file_actions_t) {
         typealias Function = @convention(c) (UnsafeMutablePointer<posix_spawn_file_actions_t>, CInt) -> CInt
         if let symbol = dlsym(nil, "posix_spawn_file_actions_addclosefrom_np") {

@@ -4,7 +4,7 @@
     import Glibc
 #endif
 
-/// A program of ours that runs beside the tests, and never outlives them, however they end.
+/// A program of ours that runs alongside the tests, and never outlives them, however they end.
 package final class SupervisedProcess: Sendable {
     private let supervisor: ProcessSupervisor
 
@@ -26,10 +26,10 @@ package final class SupervisedProcess: Sendable {
         supervisor.close()
     }
 
-    /// To look at, not to signal: use the functions below. 0 once its end has been seen.
+    /// The process id, or 0 once the exit has been observed. Do not send signals to it: use the functions below.
     package var processIdentifier: pid_t { supervisor.child }
 
-    /// What it has written to its standard output and error.
+    /// The program's standard output and standard error so far.
     package var output: String { (try? POSIX.readFile("\(supervisor.folder)/log")) ?? "" }
 
     /// SIGSTOP. Returns when every thread has stopped: on a busy machine, some go on for a while after the signal was sent.
@@ -50,11 +50,11 @@ package final class SupervisedProcess: Sendable {
     package func resume() throws { try supervisor.signal("CONT") }
     package func kill() throws { try supervisor.signal("KILL") }
 
-    /// Its exit status, or 128 and the signal; `nil` when `limit` passes first.
+    /// Returns the exit status (128 + n for a signal), or `nil` if `limit` passes first.
     package func waitForExit(within limit: Duration = .seconds(60)) async throws -> CInt? {
         let deadline = ContinuousClock.now + limit
         while ContinuousClock.now < deadline {
-            // In short pieces, so that signals can be sent meanwhile.
+            // Wait in short intervals, so that signals can be sent in between.
             let status = try await RedisTestServer.blocking { [supervisor] in
                 try supervisor.waitForExit(within: .milliseconds(20))
             }
@@ -63,12 +63,12 @@ package final class SupervisedProcess: Sendable {
         return nil
     }
 
-    /// Kills it if it still runs, and removes what it wrote.
+    /// Kills the program if it is still running, and removes its output.
     package func close() {
         supervisor.close()
     }
 
-    /// A program that is built beside the one that runs now.
+    /// The path of a program that is built in the same folder as the running one.
     package static func sibling(_ name: String) throws -> String {
         #if canImport(Darwin)
             let arguments = CommandLine.arguments
@@ -78,7 +78,9 @@ package final class SupervisedProcess: Sendable {
             }
             var size: UInt32 = 4096
             var buffer = [CChar](repeating: 0, count: Int(size))
-            guard _NSGetExecutablePath(&buffer, &size) == 0 else { throw TestSupportError("Where am I?") }
+            guard _NSGetExecutablePath(&buffer, &size) == 0 else {
+                throw TestSupportError("The executable's path is unknown.")
+            }
             let path = String(decoding: buffer.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
         #else
             var buffer = [CChar](repeating: 0, count: 4096)

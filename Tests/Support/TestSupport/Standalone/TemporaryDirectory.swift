@@ -4,7 +4,8 @@
     import Glibc
 #endif
 
-/// Makes an empty folder that only this user can read. Its name is short, because socket paths may have 100 bytes.
+/// Creates an empty folder that only this user can read. Its name is short, because socket paths are limited to about
+/// 100 bytes.
 package func makeTemporaryDirectory(_ prefix: String = "redis-locks") throws -> String {
     let base = getenv("TMPDIR").map { String(cString: $0) } ?? "/tmp"
     var template = Array("\(base)/\(prefix).XXXXXX".utf8CString)
@@ -50,7 +51,7 @@ package func entries(of path: String) throws -> [String] {
     return names
 }
 
-/// Copies the files of a folder, which has no folders of its own, over those of another.
+/// Copies the files of a folder that has no subfolders into another folder, and overwrites existing files.
 package func copyFolder(_ source: String, to target: String) throws {
     mkdir(target, 0o700)
     for name in try entries(of: source) {

@@ -1,6 +1,6 @@
-/// Looks again and again until `condition` holds, and throws an error that names `what` when it does not in time.
+/// Polls until `condition` holds, and throws an error that names `what` on a timeout.
 ///
-/// Only for what another process does and tells nobody. Whatever our own code does has a real signal to wait for.
+/// Use it only for changes in another process that send no signal. Our own code always has a real signal to wait for.
 package func waitUntil(
     _ what: String,
     within limit: Duration = .seconds(120),
@@ -11,8 +11,8 @@ package func waitUntil(
     while true {
         if try await condition() { return }
         guard start.duration(to: .now) < limit else {
-            throw TestSupportError("Waited \(limit) in vain until \(what).")
+            throw TestSupportError("Timed out after \(limit) waiting until \(what).")
         }
-        try await Task.sleep(for: .milliseconds(5))  // sleep: the pace of looking at another process
+        try await Task.sleep(for: .milliseconds(5))  // sleep: interval for polling another process
     }
 }
